@@ -50,7 +50,7 @@ import p2p_labeldp
 from lib.baselines import DELTA, Sampler, Vector, euclidean_laplace, gaussian, hemisphere, laplace, one_coordinate
 from lib.frame import Simulation
 from p2p_labeldp import randomness
-from p2p_labeldp.legacy.research.projunit import ProjUnit
+from p2p_labeldp.research.projunit import ProjUnit
 from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
 from p2p_labeldp.updates.mechanisms.privunit_gaussian import PrivUnitG
 from p2p_labeldp.updates.mechanisms.privunit_infinity import PrivUnitInfinity

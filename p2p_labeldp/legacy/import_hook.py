@@ -52,7 +52,7 @@ _with_old_names = {
     *METHODS,
     *ATTRIBUTES,
     *(module for _, *modules in RENAMED.values() for module in modules),
-}
+} - {"legacy"}  # this package is loaded before its hook
 
 
 def _short(name: str) -> str:
@@ -112,13 +112,13 @@ class _OldPath(Loader):
 
 
 class _OldMethod:
-    """Stands in a class for a function of this folder, which is imported when the method is first used."""
+    """Stands in a class for a function of another module, which is imported when the method is first used."""
 
     def __init__(self, name: str) -> None:
         self._module, _, self._name = name.rpartition(".")
 
     def __get__(self, instance: object, owner: type | None = None) -> Any:
-        module = importlib.import_module(f"{PACKAGE}.legacy.{self._module or 'unused_methods'}")
+        module = importlib.import_module(f"{PACKAGE}.{self._module or 'legacy.unused_methods'}")
         return getattr(module, self._name).__get__(instance, owner)
 
 

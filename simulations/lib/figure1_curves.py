@@ -33,13 +33,13 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.engines import population
 from p2p_labeldp.learning.corrected_loss import SoftLoss, minimise, scores, soft_targets
 from p2p_labeldp.learning.dp_sgd import DPSGD, predict
-from p2p_labeldp.legacy.research import bounds
-from p2p_labeldp.legacy.research.projected_sgd import ProjectedSGD
 from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.randomized_response import largest_flip, local_epsilon
 from p2p_labeldp.mechanisms.staged_rr import OneStageRR, TwoStageRR
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
+from p2p_labeldp.research import bounds
+from p2p_labeldp.research.projected_sgd import ProjectedSGD
 
 TOLERANCE = 1e-4
 MOST_ITERATIONS = 200

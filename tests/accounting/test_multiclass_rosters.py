@@ -17,8 +17,8 @@ from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.legacy import class_bounds
 from p2p_labeldp.legacy.cut_off import cut_off_delta
-from p2p_labeldp.legacy.research import bounds
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
+from p2p_labeldp.research import bounds
 
 POINTS = (Fraction(1), Fraction(3, 2), Fraction(3))
 

@@ -18,7 +18,6 @@ from support.features import needs
 import p2p_labeldp
 from p2p_labeldp import config
 from p2p_labeldp.legacy import import_hook
-from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.processes import round_processes
 
 RELEASED = [line for path in sorted(Path(__file__).parent.glob("released-*")) for line in path.read_text().splitlines()]
@@ -231,5 +230,13 @@ def test_the_fate_of_a_process_is_logged_under_its_released_name():
     assert round_processes._log.name == "p2p_labeldp.engines.processes.supervisor"
 
 
-def test_a_pickle_that_names_an_old_module_loads():
-    assert pickle.loads(b"cp2p_labeldp.protocol.address\nAddress\n.") is Address  # as protocol 0 writes a class
+@pytest.mark.parametrize(
+    ("old", "new", "name"),
+    [
+        ("protocol.address", "runtime.address", "Address"),
+        ("legacy.research.projunit", "research.projunit", "ProjUnit"),
+    ],
+)
+def test_a_pickle_that_names_an_old_module_loads(old, new, name):
+    pickled = f"cp2p_labeldp.{old}\n{name}\n.".encode()  # as protocol 0 writes a class
+    assert pickle.loads(pickled) is getattr(importlib.import_module(f"p2p_labeldp.{new}"), name)

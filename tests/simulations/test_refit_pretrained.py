@@ -15,7 +15,7 @@ from lib.last_layer import LastLayer
 from lib.network_rounds import HONEST, NOT_PRIVATE, REDUCED, Curve, Data, run_curve
 from lib.refit_table import MIDDLE, SWEPT, Row, cohorts, of
 from lib.refit_tasks import FROM_ZEROS, IMAGES, NAMES, NARROW, PLAN, UNTRAINED, WORDS, Task
-from p2p_labeldp.legacy.research.networks import MNIST
+from p2p_labeldp.research.networks import MNIST
 from p2p_labeldp.updates.accounting.epsilon import Rounds, safe_projection
 from p2p_labeldp.updates.accounting.reconstruction import ReconstructionBound
 from p2p_labeldp.updates.models.regression import MultinomialRegression

@@ -5,7 +5,7 @@ import math
 import pytest
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.legacy.research.methods import log_gap_of
+from p2p_labeldp.research.methods import log_gap_of
 from p2p_labeldp.updates.mechanisms import privunit_calibration
 from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
 from p2p_labeldp.updates.mechanisms.privunit_calibration import exact, log_constant, theorem1

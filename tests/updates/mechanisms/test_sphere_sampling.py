@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from scipy.stats import kstest, norm
 
-from p2p_labeldp.legacy.research.methods import log_gap_of
+from p2p_labeldp.research.methods import log_gap_of
 from p2p_labeldp.updates.mechanisms.norms import euclidean
 from p2p_labeldp.updates.mechanisms.sphere_sampling import _propose_cosines, draw_cosines, place, place_rows
 from p2p_labeldp.updates.mechanisms.spherical_cap import cap

@@ -5,7 +5,7 @@ import math
 import pytest
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.legacy.research.methods import log_gap_of
+from p2p_labeldp.research.methods import log_gap_of
 from p2p_labeldp.updates.mechanisms.spherical_cap import cap, log_beta_half
 
 # dimension, log(1 - gamma^2), log P, log r, log(1 - r)

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.legacy.research.projunit import ProjUnit
+from p2p_labeldp.research.projunit import ProjUnit
 from p2p_labeldp.updates.mechanisms.privunit_gaussian import PrivUnitG
 
 # dimension, projected, c of the rotation, c of the Gaussian matrix

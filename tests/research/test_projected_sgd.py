@@ -8,7 +8,7 @@ import pytest
 from p2p_labeldp.data import datasets
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.learning.dp_sgd import clipped_sum, predict, residuals, with_ones
-from p2p_labeldp.legacy.research.projected_sgd import ProjectedSGD, bounded
+from p2p_labeldp.research.projected_sgd import ProjectedSGD, bounded
 
 R = 1.5
 

@@ -8,8 +8,8 @@ import numpy as np
 import pytest
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.legacy.research import networks
-from p2p_labeldp.legacy.research.networks import CIFAR, CIFAR_PARAMETERS, MNIST, MNIST_PARAMETERS, Network
+from p2p_labeldp.research import networks
+from p2p_labeldp.research.networks import CIFAR, CIFAR_PARAMETERS, MNIST, MNIST_PARAMETERS, Network
 from p2p_labeldp.updates.models.local_update import LocalUpdate
 from p2p_labeldp.updates.models.regression import Model
 

@@ -8,7 +8,7 @@ import pytest
 from scipy import stats
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.legacy.research.report_sum import ReportSum
+from p2p_labeldp.research.report_sum import ReportSum
 from p2p_labeldp.updates.accounting.epsilon import safe_projection
 from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
 from p2p_labeldp.updates.mechanisms.separated import Separated

@@ -1,6 +1,6 @@
-"""Released mechanisms, models and formulas that no command or public function uses.
+"""Mechanisms, neural networks and bounds from the literature, which ``simulations/`` uses to reproduce its results.
 
-The scripts in ``simulations/`` and the tests compare today's code with them, so they stay correct and tested.
+The tests also use them as reference implementations. No command depends on this folder.
 
     projunit.py         privatises a direction after projecting it to fewer dimensions
     report_sum.py       samples the sum of many reports, for simulations of large models
