@@ -111,7 +111,7 @@ def test_a_built_in_data_set_keeps_seed_0_and_can_be_saved(capsys):
 
 def test_without_a_seed_no_number_comes_from_a_seeded_generator(capsys, monkeypatch):
     """A seed that is drawn at random would have 64 bits, and the state of Philox shows in its output."""
-    monkeypatch.setattr(randomness, "_philox", lambda *_: pytest.fail("a seeded generator was used"))
+    monkeypatch.setattr(randomness.streams, "philox", lambda *_: pytest.fail("a seeded generator was used"))
     assert result(capsys)["seed"] is None
 
 

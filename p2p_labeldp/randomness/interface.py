@@ -1,0 +1,60 @@
+"""The random choices that a party can ask for. ``seeded`` and ``secret`` implement them."""
+
+from __future__ import annotations
+
+import random
+from typing import Protocol
+
+import numpy as np
+
+
+class Randomness(Protocol):
+    """Random choices of one peer. Each method names the only purpose that its value may be used for."""
+
+    def flip_word(self, *, label_id: str, flip_probability: float) -> int:
+        """Returns the 64 random bits that decide whether the label is flipped, and to which class.
+
+        A deployed peer gets different bits for each flip probability. Two flips with the same bits but different
+        probabilities could reveal the label.
+        """
+
+    def mate_word(self, *, label_id: str, round_id: bytes, roster: bytes) -> int:
+        """Returns 64 bits that select the member whose flipped label is requested."""
+
+    def report_delay(self) -> float:
+        """Returns a number in [0, 1): when the report is sent within its window."""
+
+    def gossip(self) -> random.Random:
+        """Returns a generator that selects gossip partners and times."""
+
+    def identity(self) -> bytes:
+        """Returns 32 secret bytes, from which the peer's keys derive."""
+
+
+class RoundRandomness(Protocol):
+    """Random choices in rounds of updates.
+
+    Each method takes a round's id and its number. Deployed parties derive their choices from the id, which depends on
+    the model that was sent. Seeded runs use the number.
+    """
+
+    def sampling_word(self, *, round_id: bytes, number: int) -> int:
+        """Returns 64 bits that decide whether a peer takes part."""
+
+    def update_generator(self, *, round_id: bytes, number: int) -> np.random.Generator:
+        """Returns the generator for privatising an update: the same for the same round, and a different one for each
+        other round."""
+
+    def noise_generator(self, *, round_id: bytes, number: int, reports: bytes) -> np.random.Generator:
+        """Returns the generator for the learner's noise. Different sums of reports, named by the digest ``reports``,
+        get different noise."""
+
+
+def probes(choices: Randomness, *, round_id: bytes, roster: bytes) -> random.Random:
+    """Returns the generator that chooses which members a peer probes: the same one after a restart.
+
+    An implementation of ``Randomness`` for version 0.1 has no method ``probes``, so its gossip generator is used.
+    """
+    method = getattr(choices, "probes", None)
+    generator: random.Random = choices.gossip() if method is None else method(round_id=round_id, roster=roster)
+    return generator
