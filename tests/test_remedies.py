@@ -42,7 +42,7 @@ UNMARKED = {
     "experiment/tolerated_colluders.py": ["--colluders", "--max-colluder-epsilon"],
     "updates/deployed_learner.py": ["--max-epsilon", "--max-local-epsilon", "--updates"],
     # Texts of events. `take_part` names the arguments.
-    "network/peers.py": ["--updates"],
+    "network/peer_context.py": ["--updates"],
     "protocol/peer/peer.py": ["--listen"],
     "protocol/peer/policy.py": ["--trust-learner"],
 }

@@ -21,7 +21,7 @@ from p2p_labeldp.runtime.address import NOWHERE, Address, authority
 from p2p_labeldp.wording import MOST_SILENT_SECONDS, SECONDS_BETWEEN_LOOKS, StatusLine, clock_time, counted, duration
 
 if TYPE_CHECKING:
-    from p2p_labeldp.network.peers import HostWatcher
+    from p2p_labeldp.network.peer_context import HostWatcher
     from p2p_labeldp.runtime.sockets.host import Host
 
 _MAX_LISTED = 10  # clusters with a line of their own, and hosts in such a line

@@ -12,7 +12,7 @@ from p2p_labeldp.protocol.learner.early_start import EarlyStart, Presence
 from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
-    from p2p_labeldp.network.peers import HostWatcher
+    from p2p_labeldp.network.peer_context import HostWatcher
     from p2p_labeldp.runtime.sockets.host import Host
 
 _MIN_ID_DIGITS = 4  # hex digits; people look for their own id in a list, and read it out

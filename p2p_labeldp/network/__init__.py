@@ -1,8 +1,10 @@
 """Runs the peers and the learner of ``protocol`` on the real host (``runtime.sockets``), with their state files.
 
 peers.py, learner.py     run the peers of a process, or a learner
+label_peer.py            runs one peer of labels, and update_peer.py one of updates; peer_context.py has what they share
 deployed_peers.py        sets up peers with keys and state files; options.py reads their options
 manifest_request.py      asks the learner for the manifest, and for the description of its columns
+manifest_wait.py         how long a peer asks; scout.py limits how many peers ask at once
 simulated_faults.py      what a peer of a local run does on a bad network
 secret_or_id.py          notices an id that is given as a key, and a key that is given as an id
 own_features.py          converts or checks the row of a peer's owner with that description

@@ -16,7 +16,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.deployment.shard import Member, Shard, ShardLimits
 from p2p_labeldp.events import Flipped
-from p2p_labeldp.network import peers, reachability
+from p2p_labeldp.network import manifest_wait, reachability
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import admission, manifest, roster
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
@@ -103,7 +103,7 @@ class Learner:
         async def succeed(*_, **__):
             return True
 
-        monkeypatch.setattr(peers, "fetch_manifest", fetch_manifest)
+        monkeypatch.setattr(manifest_wait, "fetch_manifest", fetch_manifest)
         monkeypatch.setattr(reachability, "is_reached", succeed)
         monkeypatch.setattr(Host, "listen", succeed)
         monkeypatch.setattr(Host, "start", lambda host, peer, elapsed: self._play(host, peer))

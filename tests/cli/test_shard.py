@@ -16,7 +16,7 @@ from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.keygen import keys_of
 from p2p_labeldp.cli.options.garbage_collection import YOUNG_OBJECTS
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.network import peers
+from p2p_labeldp.network import manifest_wait, peers
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import admission
 
@@ -113,7 +113,7 @@ def test_exit_status_tells_a_locked_state_file_and_a_signal_from_an_outcome(tmp_
         await asyncio.Event().wait()
 
     with monkeypatch.context() as patch:
-        patch.setattr(peers, "fetch_manifest", terminated)
+        patch.setattr(manifest_wait, "fetch_manifest", terminated)
         assert (main([*command, "--exit-status"]), capsys.readouterr().out) == (143, "")
         assert (main(command), capsys.readouterr().out) == (0, "abstained (not_ready)\n")
     monkeypatch.setattr(peers, "PATIENCE_SECONDS", 0.0)

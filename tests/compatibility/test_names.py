@@ -236,6 +236,7 @@ def test_the_fate_of_a_process_is_logged_under_its_released_name():
         ("protocol.address", "runtime.address", "Address"),
         ("legacy.research.projunit", "research.projunit", "ProjUnit"),
         ("randomness", "randomness.seeded", "Replay"),
+        ("network.peers", "network.scout", "Scout"),
     ],
 )
 def test_a_pickle_that_names_an_old_module_loads(old, new, name):

@@ -96,7 +96,7 @@ EXCEPTIONS = {
         ("results.verdict.other_mechanisms", "--engine --mechanism", "federate learner report federate() open_round()"),
     ],
     "only a deployed peer says it, and `take_part` replaces the option": [
-        ("network.peers._NOT_LABELS", "--updates", "take_part()"),
+        ("network.peer_context._NOT_LABELS", "--updates", "take_part()"),
         ("protocol.peer.peer.NEEDS_A_PORT", "--listen", ANYONE),
         ("protocol.peer.policy._against_roster", "--trust-learner", ANYONE),
     ],

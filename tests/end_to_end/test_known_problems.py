@@ -29,8 +29,8 @@ from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.events import Answered, Asked, Ended, Joined, Outcome, Reason, transcript
 from p2p_labeldp.network import peers as peer_process
+from p2p_labeldp.network.label_peer import FINISH_SECONDS
 from p2p_labeldp.network.monitoring import SHUTDOWN_SECONDS as OPERATORS_SECONDS
-from p2p_labeldp.network.peers import FINISH_SECONDS
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines
 from p2p_labeldp.protocol.messages import Answer, Ask, CallReply, Refusal
 from p2p_labeldp.reports.dashboard.server import FAREWELL_SECONDS

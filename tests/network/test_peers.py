@@ -36,7 +36,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Answered, Asked, Ended, Flipped, Outcome, Reason, Rejected
 from p2p_labeldp.legacy.unused_learner_functions import serve
 from p2p_labeldp.network import learner as learner_process
-from p2p_labeldp.network import manifest_request, peers
+from p2p_labeldp.network import manifest_request, manifest_wait, peers
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests
@@ -288,7 +288,7 @@ async def test_a_restarted_peer_keeps_its_round_until_its_clock_is_right(tmp_pat
         raise ClockSkew(theirs=right(), ours=right() + off, allowed_seconds=ALLOWED_SKEW_SECONDS)
 
     ports, learner = free_ports(3), Address(LEARNER.peer_id, "127.0.0.1", 1)
-    monkeypatch.setattr(peers, "fetch_manifest", fetch_manifest)
+    monkeypatch.setattr(manifest_wait, "fetch_manifest", fetch_manifest)
     with ExitStack() as keep:
         party = parties(tmp_path, ports, learner, keep=keep)[0]
         party.store(left_behind(party, over_by=right() + 3600))

@@ -12,7 +12,7 @@ from p2p_labeldp import open_round, take_part
 from p2p_labeldp.cli import main
 from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.events import Contributed
-from p2p_labeldp.network import options, peers
+from p2p_labeldp.network import manifest_wait, options
 from p2p_labeldp.network.store import Store
 
 CLASSES, SETTINGS = ["no", "yes"], {"updates.rounds": 2, "updates.poll_seconds": 0.15, "updates.round_seconds": 300}
@@ -115,15 +115,15 @@ async def test_a_peer_keeps_its_place_in_the_run_if_an_option_does_not_fit():
 
 @pytest.mark.slow
 async def test_only_a_peer_in_a_run_waits_for_its_clock_to_be_set(monkeypatch):
-    fetch, wrong = peers.fetch_manifest, []
+    fetch, wrong = manifest_wait.fetch_manifest, []
 
     async def with_the_clock(*arguments, **more):
         if wrong:
             raise wrong.pop()
         return await fetch(*arguments, **more)
 
-    monkeypatch.setattr(peers, "fetch_manifest", with_the_clock)
-    monkeypatch.setattr(peers, "CLOCK_RETRY_SECONDS", 0.0)
+    monkeypatch.setattr(manifest_wait, "fetch_manifest", with_the_clock)
+    monkeypatch.setattr(manifest_wait, "CLOCK_RETRY_SECONDS", 0.0)
     async with learner() as run:
         await answer_once_and_stop(run.address)
         wrong += [ClockSkew(theirs=300.0, ours=0.0, allowed_seconds=60.0)] * 3

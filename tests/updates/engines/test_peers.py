@@ -8,7 +8,7 @@ from support.inputs.twelve_peers import TERMS, local_run
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Ended, Outcome, Reason, Rejected
-from p2p_labeldp.network import peers
+from p2p_labeldp.network import manifest_wait
 from p2p_labeldp.protocol.messages import ManifestReply
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.updates.engines.interface import specs_of
@@ -25,7 +25,7 @@ async def shown(monkeypatch, **changes):
     async def fetched(*_args, **_options):
         return ManifestReply(sign_manifest(manifest, LEARNER), 0.0)
 
-    monkeypatch.setattr(peers, "fetch_manifest", fetched)
+    monkeypatch.setattr(manifest_wait, "fetch_manifest", fetched)
     recorded, stopped = [], asyncio.Event()
     specs = specs_of(local_run(), learner=Address(LEARNER.peer_id, "127.0.0.1", 1), ordinals=[0])
     await asyncio.wait_for(run_contributors(specs, recorded.append, stopped=stopped), 300.0)

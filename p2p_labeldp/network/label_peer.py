@@ -1,0 +1,202 @@
+"""Runs one peer of the label protocol on its host, from the manifest request to the outcome."""
+
+import asyncio
+import logging
+import time
+from contextlib import suppress
+from dataclasses import replace
+
+from p2p_labeldp.crypto.http_signatures import ClockSkew
+from p2p_labeldp.crypto.identity import SigningKey
+from p2p_labeldp.errors import ConfigurationError, LabelDPError, PrivacyError, ProtocolError
+from p2p_labeldp.events import Ended, Event, Explained, Outcome, Reason, Rejected, RosterDue
+from p2p_labeldp.network import leaving, reachability, visits
+from p2p_labeldp.network.manifest_wait import wait_for_round
+from p2p_labeldp.network.peer_causes import explain_outcome
+from p2p_labeldp.network.peer_context import Ending, PeerContext
+from p2p_labeldp.network.peer_setup import PeerSetup
+from p2p_labeldp.network.polling_peer import PollingPeer
+from p2p_labeldp.protocol.manifest import OpenedManifest, open_manifest
+from p2p_labeldp.protocol.messages import ManifestReply
+from p2p_labeldp.protocol.peer.colluder_warning import colluder_warning
+from p2p_labeldp.protocol.stored_events import exported
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.host import Host
+
+_log = logging.getLogger("p2p_labeldp.network.peers")  # the released name, by which programs configure it
+
+FINISH_SECONDS = 1.0  # for the last receipt, after SIGTERM; the whole process has three seconds to end
+
+
+async def run_label_peer(
+    context: PeerContext, setup: PeerSetup, key: SigningKey, host: Host, visit: visits.Visit
+) -> None:
+    """Runs the peer until it has an outcome, or until its visit is over. The caller closes ``host``."""
+    setup.check_learner(time.time())
+    if setup.leave:
+        await leaving.leave(setup, context.client, key, context.sink)
+        return
+    if setup.has_port:
+        setup = await _listen(context, setup, host)
+    context.announce(setup, host)
+    if not setup.has_port and not setup.study:
+        await _run_without_port(context, setup, key, host, visit)
+        return
+    ending = await _take_part(context, setup, key, host)
+    if ending is not None and not _end_expired_round(context, setup):  # its unfinished round can be over by now
+        _store_and_publish(context, setup, setup.gives_up(*ending))
+
+
+async def _listen(context: PeerContext, setup: PeerSetup, host: Host) -> PeerSetup:
+    """Starts the peer's server. Returns the setup with its port, which the system may have chosen."""
+    if context.gateway is not None:
+        host.server.start_behind(context.gateway, setup.host, setup.port)
+        return setup
+    port = await host.listen(setup.bind or setup.host, setup.port, tls=context.tls)
+    return replace(setup, port=setup.port or port)
+
+
+async def _run_without_port(
+    context: PeerContext, setup: PeerSetup, key: SigningKey, host: Host, visit: visits.Visit
+) -> None:
+    """Runs a deployed peer without a port. Only its cluster or the round's limit can end its round."""
+    unstoppable = replace(context, sink=visit, stopped=None)
+    failure: Ended | None = None
+
+    async def take_part() -> None:
+        nonlocal failure
+        ending = await _take_part(unstoppable, setup, key, host)
+        if ending is None:
+            return
+        outcome, reason = ending
+        if reason is Reason.CLOCK_SKEW or not _end_expired_round(unstoppable, setup):
+            failure = Ended(peer=setup.name, outcome=outcome, reason=reason)
+
+    time_limit = None
+    if setup.once:
+        time_limit = visits.MAX_VISIT_SECONDS + visits.SECONDS_PER_PEER * (context.peer_count - 1)
+    try:
+        in_time = await visit.run(take_part(), stopped=context.stopped, seconds=time_limit)
+    except asyncio.CancelledError:
+        if not visit.has_outcome and setup.is_in_a_round:
+            visit.pause(host)
+        raise
+    if not visit.has_outcome:
+        visit.conclude(setup, host, failure, in_time=in_time)
+
+
+async def _take_part(context: PeerContext, setup: PeerSetup, key: SigningKey, host: Host) -> Ending | None:
+    """Runs the peer's round to its end. Returns the outcome if the peer does not get into a round."""
+    try:
+        reply = await context.unless_stopped(wait_for_round(context, setup, key))
+        if reply is None:
+            return Outcome.ABSTAINED, Reason.NOT_READY
+        if _end_expired_round(context, setup):  # only now, because the learner's reply shows that the clock is right
+            return None
+        try:
+            opened = open_manifest(reply.manifest, keys=setup.keys, learner=setup.learner.peer_id)
+        except ProtocolError as exc:
+            return context.refuse_manifest(setup, reply.manifest, exc)
+        resolved = await context.resolve_features(setup, key, reply)
+        if isinstance(resolved, Ended):
+            return resolved.outcome, resolved.reason
+        setup, reply = resolved
+        return await _run_round(context, setup, key, host, opened, reply)
+    except (ConfigurationError, PrivacyError):
+        raise
+    except ClockSkew as skew:  # either clock can be the wrong one, so both must be beyond the round's limit
+        if setup.is_over_at(skew.theirs) and _end_expired_round(context, setup):
+            return None
+        return Outcome.FAILED, Reason.CLOCK_SKEW
+    except LabelDPError as exc:  # the learner cannot be reached
+        host.last_failure = str(exc.__cause__ or exc)
+        return Outcome.UNREACHABLE, None
+
+
+async def _run_round(
+    context: PeerContext, setup: PeerSetup, key: SigningKey, host: Host, opened: OpenedManifest, reply: ManifestReply
+) -> Ending | None:
+    """The part of ``_take_part`` after the peer has read the manifest and resolved its features."""
+    manifest = opened.manifest
+    peer = setup.peer(opened, fan_out=reply.fan_out)
+    elapsed = context.scout.elapsed(reply, manifest)
+    is_deployed = not setup.study
+    if is_deployed and (peer.is_newcomer(elapsed) or setup.is_in_a_round):
+        _warn(context, setup, colluder_warning(opened, peer.policy))
+    if is_deployed and setup.has_port and peer.is_newcomer(elapsed):
+        began = asyncio.get_running_loop().time()
+        ending = await _check_reachability(
+            context, setup, key, host, timeout_seconds=manifest.newcomers_until - elapsed
+        )
+        if ending is not None:
+            return ending
+        elapsed += asyncio.get_running_loop().time() - began
+
+    host.start(peer, elapsed=elapsed)
+    if is_deployed and manifest.mail and peer.part is None and not peer.over:
+        context.sink(RosterDue(peer=setup.name, at=elapsed, seconds=manifest.last_roster - elapsed))
+    await context.unless_stopped(host.finished())
+
+    if peer.waits_for_its_receipt:  # only if it was stopped: a finished peer has erased its report
+        with suppress(TimeoutError):
+            await asyncio.wait_for(host.finished(), FINISH_SECONDS)
+    await context.unless_stopped(host.released(lambda: peer.needed_until))
+    host.stop()
+    if peer.has_left:
+        await host.sent_all(FINISH_SECONDS)
+    return None
+
+
+async def _check_reachability(
+    context: PeerContext, setup: PeerSetup, key: SigningKey, host: Host, *, timeout_seconds: float
+) -> Ending | None:
+    """Asks the learner to call the peer. Returns the peer's outcome if it must not join."""
+    address = Address(key.peer_id, setup.host, setup.port)
+    check = reachability.is_reached(
+        host, context.client, key, own=address, learner=setup.learner, patience=timeout_seconds
+    )
+    is_reached = await context.unless_stopped(check)
+    if is_reached is None:
+        return Outcome.ABSTAINED, Reason.NOT_READY
+    if not is_reached:
+        context.sink(Rejected(peer=setup.name, about=reachability.not_reached(address)))
+        return Outcome.UNREACHABLE, Reason.NOT_CALLED
+    return None
+
+
+def _warn(context: PeerContext, setup: PeerSetup, warning: str) -> None:
+    """Gives the peer's owner a warning, unless it is empty. The peers of a shard share one, in the log."""
+    if not warning:
+        return
+    if setup.given is not None:
+        setup.given.warn(warning)
+    elif warning not in context.logged_warnings:
+        context.logged_warnings.add(warning)
+        _log.warning("%s", warning)
+
+
+def _end_expired_round(context: PeerContext, setup: PeerSetup) -> bool:
+    """Ends the round in which the peer crashed, if that round is over. Returns whether it did."""
+    events = setup.left_behind(time.time())
+    if not events:
+        return False
+    crash = crash_event(setup)
+    if setup.lacks_receipt:
+        events.append(Explained(peer=setup.name, cause=f"{explain_outcome(crash)}; the learner may have its report"))
+    _store_and_publish(context, setup, [*events, crash])
+    return True
+
+
+def _store_and_publish(context: PeerContext, setup: PeerSetup, events: list[Event]) -> None:
+    """Final events must be on disk first, or a restart could publish another outcome."""
+    for event in events:
+        if setup.store is not None:
+            setup.store(event)
+        public_event = exported(event)
+        if public_event is not None:
+            context.sink(public_event)
+
+
+def crash_event(setup: PeerSetup | PollingPeer) -> Ended:
+    """Returns the final event of a peer that has crashed, or cannot store its state."""
+    return Ended(peer=setup.name, outcome=Outcome.FAILED, reason=Reason.CRASHED)
