@@ -9,7 +9,7 @@ import pytest
 from support.rounds.faulty_peers import Scene
 from support.rounds.hand_driven_round import (
     DEADLINES,
-    committed,
+    committed_peer,
 )
 from support.rounds.peer_stages import askers_of, popular
 
@@ -155,22 +155,22 @@ def test_all_peers_abstain_below_the_holding_minimum(round_of):
 @pytest.mark.parametrize("ringing", [True, False])
 def test_a_peer_that_was_suspended_past_the_exchange_deadline_answers_no_request(ringing, monkeypatch):
     """Messages can be handled before timers that are due."""
-    hand = committed()
+    driver = committed_peer()
     if not ringing:  # the control
-        monkeypatch.setattr(hand.machine, "wake", lambda now: None)
-    accepted = hand.machine.my.roster
+        monkeypatch.setattr(driver.machine, "wake", lambda now: None)
+    accepted = driver.machine.my.roster
     ask = Ask(accepted.roster.round_id, accepted.digest, bytes(16))
-    reply = hand.receive(ask, accepted.members[0], DEADLINES.exchange + 0.5)
+    reply = driver.receive(ask, accepted.members[0], DEADLINES.exchange + 0.5)
     assert (reply == Refusal("too_late")) == ringing
-    assert (hand.facts(Answered) == []) == ringing
+    assert (driver.facts(Answered) == []) == ringing
 
 
 @pytest.mark.parametrize("ringing", [True, False])
 def test_a_peer_that_was_suspended_past_the_exchange_deadline_accepts_no_answer(ringing, monkeypatch):
-    hand = committed()
-    hand.run(DEADLINES.exchange - 0.1)
-    (sent, *_) = hand.sent(Ask)
+    driver = committed_peer()
+    driver.run(DEADLINES.exchange - 0.1)
+    (sent, *_) = driver.sent(Ask)
     if not ringing:  # the control
-        monkeypatch.setattr(hand.machine, "wake", lambda now: None)
-    hand.answer(sent, Answer(b"box"), DEADLINES.exchange + 0.5)
-    assert (hand.facts(Held) == []) == ringing
+        monkeypatch.setattr(driver.machine, "wake", lambda now: None)
+    driver.answer(sent, Answer(b"box"), DEADLINES.exchange + 0.5)
+    assert (driver.facts(Held) == []) == ringing

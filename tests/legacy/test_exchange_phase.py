@@ -4,7 +4,16 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.rounds.hand_driven_exchange import ROSTER, ask, expected_flip, opened_box
-from support.rounds.hand_driven_round import DEADLINES, OPENED, address, committed, gathered, keys, peer, record
+from support.rounds.hand_driven_round import (
+    DEADLINES,
+    OPENED,
+    address,
+    committed_peer,
+    keys,
+    peer,
+    peer_awaiting_roster,
+    record,
+)
 
 from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.events import Answered, Asked, Ended, Flipped, Held, Outcome, Reason
@@ -19,19 +28,19 @@ NOW = DEADLINES.join + 3.5
 def drawn(mate, **changes):
     """Returns a peer 1 that has selected ``mate`` and just sent its calls."""
     for seed in range(200):
-        hand = committed(seed=seed, **changes)
-        while not hand.persisted(Asked):
-            hand.run(hand.machine.wake_at())
-        if hand.persisted(Asked)[0].mate == mate:
-            return hand
+        driver = committed_peer(seed=seed, **changes)
+        while not driver.persisted(Asked):
+            driver.run(driver.machine.wake_at())
+        if driver.persisted(Asked)[0].mate == mate:
+            return driver
     raise AssertionError("no seed draws this mate")
 
 
 def test_the_flip_is_stored_once_and_before_the_first_answer():
-    hand = committed()
-    before = len(hand.effects)
-    hand.machine.receive(ask(2), keys(2).peer_id, NOW)
-    flip, answered = hand.settle()
+    driver = committed_peer()
+    before = len(driver.effects)
+    driver.machine.receive(ask(2), keys(2).peer_id, NOW)
+    flip, answered = driver.settle()
     assert isinstance(flip, Persist)
     assert isinstance(flip.fact, Flipped)
     assert isinstance(answered, Persist)
@@ -40,19 +49,19 @@ def test_the_flip_is_stored_once_and_before_the_first_answer():
     assert flip.fact.flip_probability == ROSTER.roster.flip_probability
     assert flip.fact.label_id == "1"
     assert (flip.fact.round_id, flip.fact.roster) == (OPENED.round_id.hex(), ROSTER.digest.hex())
-    hand.receive(ask(3), keys(3).peer_id, NOW)
-    hand.receive(ask(2), keys(2).peer_id, NOW)  # a repeated request stores no event
-    assert [e.fact.asker for e in hand.effects[before:] if isinstance(e.fact, Answered)] == [2, 3]
-    assert len(hand.facts(Flipped)) == 1
+    driver.receive(ask(3), keys(3).peer_id, NOW)
+    driver.receive(ask(2), keys(2).peer_id, NOW)  # a repeated request stores no event
+    assert [e.fact.asker for e in driver.effects[before:] if isinstance(e.fact, Answered)] == [2, 3]
+    assert len(driver.facts(Flipped)) == 1
 
 
 def test_the_selected_member_is_stored_before_the_label_request_is_sent():
-    hand = committed()
-    before = len(hand.effects)
-    hand.run(DEADLINES.join + 6.0)
+    driver = committed_peer()
+    before = len(driver.effects)
+    driver.run(DEADLINES.join + 6.0)
     asked, send, *_ = [
         effect
-        for effect in hand.effects[before:]
+        for effect in driver.effects[before:]
         if isinstance(effect, Persist) or (isinstance(effect, Send) and not isinstance(effect.message, Probe))
     ]
     assert isinstance(asked, Persist)
@@ -70,84 +79,84 @@ def test_the_selected_member_is_stored_before_the_label_request_is_sent():
     ],
 )
 def test_an_invalid_label_request_is_refused_and_logged_without_a_flip(message, sender, reason):
-    hand = committed()
-    assert hand.receive(message, keys(sender).peer_id, NOW) == Refusal(reason)
-    assert reason in hand.effects[-1].fact.about
-    assert hand.label_is_untouched
-    assert isinstance(hand.receive(ask(2), keys(2).peer_id, NOW), Answer)
-    assert not hand.label_is_untouched
+    driver = committed_peer()
+    assert driver.receive(message, keys(sender).peer_id, NOW) == Refusal(reason)
+    assert reason in driver.effects[-1].fact.about
+    assert driver.label_is_untouched
+    assert isinstance(driver.receive(ask(2), keys(2).peer_id, NOW), Answer)
+    assert not driver.label_is_untouched
 
 
 def test_label_requests_are_answered_only_in_the_exchange_phase():
-    assert gathered().receive(ask(2), keys(2).peer_id, NOW) == Refusal("not_ready", retry=True)
-    hand = committed()
-    assert isinstance(hand.receive(ask(2), keys(2).peer_id, DEADLINES.exchange - 0.1), Answer)
-    hand.run(DEADLINES.exchange)
+    assert peer_awaiting_roster().receive(ask(2), keys(2).peer_id, NOW) == Refusal("not_ready", retry=True)
+    driver = committed_peer()
+    assert isinstance(driver.receive(ask(2), keys(2).peer_id, DEADLINES.exchange - 0.1), Answer)
+    driver.run(DEADLINES.exchange)
     for asker in (2, 3):
-        assert hand.receive(ask(asker), keys(asker).peer_id, DEADLINES.exchange + 0.1) == Refusal("too_late")
+        assert driver.receive(ask(asker), keys(asker).peer_id, DEADLINES.exchange + 0.1) == Refusal("too_late")
 
 
 def test_a_peer_that_selects_itself_calls_as_many_members_and_takes_its_own_answer():
-    hand, other = drawn(1), drawn(3)
-    assert not hand.sent(Ask)
-    assert len(hand.sent(Probe)) == len(other.sent(Probe)) + len(other.sent(Ask)) == 4
-    assert [event.asker for event in hand.facts(Answered)] == [1]
-    assert len(hand.persisted(Held)) == 1
-    assert opened_box(hand.machine.my.exchange.box, 1) == bytes([hand.persisted(Flipped)[0].flipped_label])
+    driver, other = drawn(1), drawn(3)
+    assert not driver.sent(Ask)
+    assert len(driver.sent(Probe)) == len(other.sent(Probe)) + len(other.sent(Ask)) == 4
+    assert [event.asker for event in driver.facts(Answered)] == [1]
+    assert len(driver.persisted(Held)) == 1
+    assert opened_box(driver.machine.my.exchange.box, 1) == bytes([driver.persisted(Flipped)[0].flipped_label])
 
 
 @pytest.mark.parametrize(
     ("reason", "expected"), [("timeout", Reason.MATE_TIMEOUT), ("unreachable", Reason.MATE_UNREACHABLE)]
 )
 def test_after_a_failure_only_the_same_member_is_asked_again(reason, expected):
-    hand = drawn(3)
+    driver = drawn(3)
     failed, now = 0, DEADLINES.join + 6.0
-    while not hand.machine.over:
-        for send in hand.sent(Ask)[failed:]:
-            hand.fail(send, reason, now)
+    while not driver.machine.over:
+        for send in driver.sent(Ask)[failed:]:
+            driver.fail(send, reason, now)
             failed += 1
-        now = hand.machine.wake_at()
-        hand.run(now)
+        now = driver.machine.wake_at()
+        driver.run(now)
     assert failed > 1
-    assert {send.to for send in hand.sent(Ask)} == {address(3)}
-    assert len({send.message.ask_id for send in hand.sent(Ask)}) == 1
-    assert [event.mate for event in hand.persisted(Asked)] == [3]
-    assert hand.end == (Outcome.ABSTAINED, expected)
+    assert {send.to for send in driver.sent(Ask)} == {address(3)}
+    assert len({send.message.ask_id for send in driver.sent(Ask)}) == 1
+    assert [event.mate for event in driver.persisted(Asked)] == [3]
+    assert driver.end == (Outcome.ABSTAINED, expected)
 
 
 @pytest.mark.parametrize("reply", [Refusal("second_ask"), Refusal("not_in_roster"), Done()])
 def test_a_finally_refused_request_is_not_repeated(reply):
-    hand = drawn(3)
-    hand.answer(hand.sent(Ask)[0], reply, hand.persisted(Asked)[0].at)
-    hand.run(DEADLINES.closing)
-    assert len(hand.sent(Ask)) == 1
-    assert hand.end == (Outcome.ABSTAINED, Reason.MATE_TIMEOUT)
+    driver = drawn(3)
+    driver.answer(driver.sent(Ask)[0], reply, driver.persisted(Asked)[0].at)
+    driver.run(DEADLINES.closing)
+    assert len(driver.sent(Ask)) == 1
+    assert driver.end == (Outcome.ABSTAINED, Reason.MATE_TIMEOUT)
 
 
 def test_an_answer_after_the_exchange_deadline_is_ignored():
-    hand = drawn(3)
-    hand.run(DEADLINES.exchange)
-    hand.answer(hand.sent(Ask)[0], Answer(b"box"), DEADLINES.exchange + 0.01)
-    assert hand.facts(Held) == []
-    hand.run(DEADLINES.closing)
-    assert hand.end == (Outcome.ABSTAINED, Reason.MATE_TIMEOUT)
+    driver = drawn(3)
+    driver.run(DEADLINES.exchange)
+    driver.answer(driver.sent(Ask)[0], Answer(b"box"), DEADLINES.exchange + 0.01)
+    assert driver.facts(Held) == []
+    driver.run(DEADLINES.closing)
+    assert driver.end == (Outcome.ABSTAINED, Reason.MATE_TIMEOUT)
 
 
 def test_an_excluded_selected_member_is_not_replaced():
     struck = []
     for seed in range(20):
-        hand = committed(seed=seed)
-        hand.tell(record(3, port=7001), now=NOW)
-        hand.run(DEADLINES.closing)
-        if hand.persisted(Asked)[0].mate_id == keys(3).peer_id:
-            struck.append(hand)
+        driver = committed_peer(seed=seed)
+        driver.push_records(record(3, port=7001), now=NOW)
+        driver.run(DEADLINES.closing)
+        if driver.persisted(Asked)[0].mate_id == keys(3).peer_id:
+            struck.append(driver)
         else:
-            assert address(3) not in {send.to for send in hand.sent(Ask)}
+            assert address(3) not in {send.to for send in driver.sent(Ask)}
     assert struck
-    for hand in struck:
-        assert len(hand.persisted(Asked)) == 1
-        assert not hand.sent(Ask)
-        assert hand.end == (Outcome.ABSTAINED, Reason.MATE_UNREACHABLE)
+    for driver in struck:
+        assert len(driver.persisted(Asked)) == 1
+        assert not driver.sent(Ask)
+        assert driver.end == (Outcome.ABSTAINED, Reason.MATE_UNREACHABLE)
 
 
 # -- any state of the peer, any input -------------------------------------------------------------------------------
@@ -191,8 +200,8 @@ def shape(machine):
 @settings(max_examples=150, deadline=None)
 @given(st.booleans(), st.lists(st.tuples(st.sampled_from(MOMENTS), INPUTS), max_size=20))
 def test_any_input_in_any_state_is_legal_or_raises_and_changes_nothing(ahead, script):
-    hand = committed() if ahead else None
-    machine = hand.machine if hand else peer()
+    driver = committed_peer() if ahead else None
+    machine = driver.machine if driver else peer()
     ends, members, effects = 0, set(), []
     for now, (kind, what, number) in sorted(script, key=lambda step: step[0]):
         before = shape(machine)
@@ -222,24 +231,24 @@ def test_any_input_in_any_state_is_legal_or_raises_and_changes_nothing(ahead, sc
 
 
 def test_a_request_can_get_only_one_reply():
-    hand = drawn(3)
-    send = hand.sent(Ask)[0]
-    hand.answer(send, Answer(b"box"), NOW + 5)
-    before = shape(hand.machine)
+    driver = drawn(3)
+    send = driver.sent(Ask)[0]
+    driver.answer(send, Answer(b"box"), NOW + 5)
+    before = shape(driver.machine)
     for again in (
-        lambda: hand.machine.answered(send.send_id, Answer(b"other"), NOW + 5),
-        lambda: hand.machine.failed(send.send_id, "timeout", NOW + 5),
-        lambda: hand.machine.answered(10_000, Answer(b"other"), NOW + 5),
+        lambda: driver.machine.answered(send.send_id, Answer(b"other"), NOW + 5),
+        lambda: driver.machine.failed(send.send_id, "timeout", NOW + 5),
+        lambda: driver.machine.answered(10_000, Answer(b"other"), NOW + 5),
     ):
         with pytest.raises(LocalProtocolError):
             again()
-        assert shape(hand.machine) == before
+        assert shape(driver.machine) == before
 
 
 def test_a_peer_joins_once():
-    hand = committed()
-    before = shape(hand.machine)
+    driver = committed_peer()
+    before = shape(driver.machine)
     with pytest.raises(LocalProtocolError):
-        hand.machine.start(NOW)
-    assert shape(hand.machine) == before
-    assert hand.machine.effects() == []
+        driver.machine.start(NOW)
+    assert shape(driver.machine) == before
+    assert driver.machine.effects() == []

@@ -15,11 +15,11 @@ from support.rounds.hand_driven_round import (
     MEMBERS,
     OPENED,
     address,
-    back,
-    committed,
-    gathered,
-    given,
+    committed_peer,
     keys,
+    peer_awaiting_roster,
+    peer_given_roster,
+    restarted_peer,
     roster,
 )
 
@@ -86,11 +86,11 @@ def test_a_peer_that_accepts_its_roster_while_all_can_repeat_their_requests_is_r
 
 @pytest.mark.parametrize(("now", "ready"), [(LAST, True), (LAST + 0.001, False)])
 def test_a_roster_is_too_late_within_one_repetition_before_the_last_try(now, ready):
-    hand = given(roster(), hand=gathered(), now=now)
-    hand.run(DEADLINES.exchange)
-    assert len(hand.persisted(Ready)) == ready
-    assert len(hand.sent(Ask)) >= 1  # it asks all the same
-    assert {send.to for send in hand.sent(Ask)} <= {address(i) for i in MEMBERS}
+    driver = peer_given_roster(roster(), driver=peer_awaiting_roster(), now=now)
+    driver.run(DEADLINES.exchange)
+    assert len(driver.persisted(Ready)) == ready
+    assert len(driver.sent(Ask)) >= 1  # it asks all the same
+    assert {send.to for send in driver.sent(Ask)} <= {address(i) for i in MEMBERS}
 
 
 SEED = 2
@@ -100,13 +100,13 @@ SEED = 2
 QUARTER = (DEADLINES.exchange - DEADLINES.join) / 4  # every member has sent its first request by the last time
 
 
-def stopped(*, since, until, hand=None):
+def stopped(*, since, until, driver=None):
     """A member that is suspended, and then handles a message that arrived meanwhile."""
-    hand = hand or committed()
-    hand.run(since)
-    hand.receive(Ask(OPENED.round_id, hand.machine.my.roster.digest, bytes(16)), keys(2).peer_id, until)
-    hand.run(max(until, DEADLINES.exchange))
-    return hand
+    driver = driver or committed_peer()
+    driver.run(since)
+    driver.receive(Ask(OPENED.round_id, driver.machine.my.roster.digest, bytes(16)), keys(2).peer_id, until)
+    driver.run(max(until, DEADLINES.exchange))
+    return driver
 
 
 @pytest.mark.parametrize(
@@ -120,16 +120,16 @@ def stopped(*, since, until, hand=None):
     ],
 )
 def test_a_peer_that_was_suspended_until_the_end_of_the_exchange_is_not_ready(since, until, ready):
-    hand = stopped(since=since, until=until)
-    assert len(hand.persisted(Ready)) == ready
-    assert len(hand.persisted(Flipped)) == 1
+    driver = stopped(since=since, until=until)
+    assert len(driver.persisted(Ready)) == ready
+    assert len(driver.persisted(Flipped)) == 1
 
 
 def test_a_restarted_peer_that_missed_the_end_of_the_exchange_is_not_ready():
-    hand = back(committed(), DEADLINES.join + 4.0)
-    assert not stopped(since=DEADLINES.join + 4.5, until=DEADLINES.closing - 0.1, hand=hand).persisted(Ready)
-    hand = back(committed(), DEADLINES.join + 4.0)
-    assert stopped(since=DEADLINES.exchange - 1.0, until=DEADLINES.closing - 0.1, hand=hand).persisted(Ready)
+    driver = restarted_peer(committed_peer(), DEADLINES.join + 4.0)
+    assert not stopped(since=DEADLINES.join + 4.5, until=DEADLINES.closing - 0.1, driver=driver).persisted(Ready)
+    driver = restarted_peer(committed_peer(), DEADLINES.join + 4.0)
+    assert stopped(since=DEADLINES.exchange - 1.0, until=DEADLINES.closing - 0.1, driver=driver).persisted(Ready)
 
 
 def test_neither_a_suspended_member_nor_the_peers_that_it_answered_report():

@@ -7,14 +7,14 @@ from support.rounds.hand_driven_round import (
     DEADLINES,
     OPENED,
     address,
-    back,
-    committed,
-    gathered,
-    given,
-    ids,
+    committed_peer,
     keys,
     open_roster,
     open_round,
+    peer_awaiting_roster,
+    peer_given_roster,
+    peer_ids,
+    restarted_peer,
     roster,
 )
 
@@ -33,35 +33,35 @@ NOW = DEADLINES.join + 3.5
 
 def exchanging(silent=(), *, answered=True, **changes):
     """Peer 1 of twelve at its exchange deadline; the ``silent`` members replied to no probe."""
-    hand = committed(members=MANY, **changes)
-    hand.silent = [address(member) for member in silent]
-    hand.run(DEADLINES.join + 6.0)
+    driver = committed_peer(members=MANY, **changes)
+    driver.silent = [address(member) for member in silent]
+    driver.run(DEADLINES.join + 6.0)
     if answered:
-        hand.answer(hand.sent(Ask)[0], Answer(b"box"), DEADLINES.join + 6.0)
-    hand.run(DEADLINES.exchange)
-    return hand
+        driver.answer(driver.sent(Ask)[0], Answer(b"box"), DEADLINES.join + 6.0)
+    driver.run(DEADLINES.exchange)
+    return driver
 
 
-def probed(hand):
-    return {send.to for send in hand.sent(Probe)}
+def probed(driver):
+    return {send.to for send in driver.sent(Probe)}
 
 
 FIVE = [number for number in MANY if address(number) in probed(exchanging())]
 
 
 def test_a_peer_probes_five_other_members_together_with_its_label_request():
-    hand = committed(members=MANY)
-    while not hand.sent(Probe):
-        now = hand.machine.wake_at()
-        hand.run(now)
-    assert len(hand.sent(Ask)) == 1
-    assert len(probed(hand)) == 5
-    assert address(1) not in probed(hand)
+    driver = committed_peer(members=MANY)
+    while not driver.sent(Probe):
+        now = driver.machine.wake_at()
+        driver.run(now)
+    assert len(driver.sent(Ask)) == 1
+    assert len(probed(driver)) == 5
+    assert address(1) not in probed(driver)
 
 
 @pytest.mark.parametrize("selected", [1, 7])
 def test_the_probed_members_are_uniform_among_those_that_get_no_label_request(selected):
-    me, mate = ids([1, selected])
+    me, mate = peer_ids([1, selected])
     drawn = [probes.draw(ROSTER, me=me, randomness=randomness.replay(seed, 1), selected=mate) for seed in range(2000)]
     assert all(len(set(called) - {me}) == len(called) == 6 for called in drawn)
     assert selected == 1 or {called[0] for called in drawn} == {mate}
@@ -74,26 +74,26 @@ def test_the_probed_members_are_uniform_among_those_that_get_no_label_request(se
 def test_the_label_request_has_a_uniform_place_among_the_calls():
     places = []
     for seed in range(120):
-        hand = committed(members=MANY, seed=seed)
-        hand.run(DEADLINES.join + 6.0)
-        places += [place for place, send in enumerate(hand.sent(Ask | Probe)[:6]) if isinstance(send.message, Ask)]
+        driver = committed_peer(members=MANY, seed=seed)
+        driver.run(DEADLINES.join + 6.0)
+        places += [place for place, send in enumerate(driver.sent(Ask | Probe)[:6]) if isinstance(send.message, Ask)]
     # Each count is Bin(120, 11/72): one of six is below 4 with probability under 1e-4.
     assert min(map(places.count, range(6))) >= 4
 
 
 def tries_of_silent_calls(place, result):
     """Returns the calls that leave at each moment. Only the first try at ``place`` has a result, at once."""
-    hand = committed(members=MANY)
-    hand.silent = [address(member) for member in MANY]
+    driver = committed_peer(members=MANY)
+    driver.silent = [address(member) for member in MANY]
     tries = {}
-    while (now := hand.machine.wake_at()) < DEADLINES.exchange:
-        before = len(hand.sent(Ask | Probe))
-        hand.run(now)
-        if sent := hand.sent(Ask | Probe)[before:]:
-            first = [send.to for send in hand.sent(Ask | Probe)[:6]]
+    while (now := driver.machine.wake_at()) < DEADLINES.exchange:
+        before = len(driver.sent(Ask | Probe))
+        driver.run(now)
+        if sent := driver.sent(Ask | Probe)[before:]:
+            first = [send.to for send in driver.sent(Ask | Probe)[:6]]
             tries[now] = [(first.index(send.to) == place, send.timeout) for send in sent]
             if not before:
-                result(hand, sent[place], now)
+                result(driver, sent[place], now)
     return {now: sorted(sent) for now, sent in tries.items()}
 
 
@@ -101,9 +101,9 @@ def tries_of_silent_calls(place, result):
     "result",
     [
         lambda *_: None,
-        lambda hand, send, now: hand.fail(send, "unreachable", now),
-        lambda hand, send, now: hand.answer(send, Refusal("not_ready", retry=True), now),
-        lambda hand, send, now: hand.answer(send, Answer(b"box") if isinstance(send.message, Ask) else Done(), now),
+        lambda driver, send, now: driver.fail(send, "unreachable", now),
+        lambda driver, send, now: driver.answer(send, Refusal("not_ready", retry=True), now),
+        lambda driver, send, now: driver.answer(send, Answer(b"box") if isinstance(send.message, Ask) else Done(), now),
     ],
 )
 def test_a_result_of_the_label_request_has_the_same_effect_on_all_tries_as_that_of_a_probe(result):
@@ -114,22 +114,22 @@ def test_a_result_of_the_label_request_has_the_same_effect_on_all_tries_as_that_
 
 
 def test_a_second_answer_is_ignored():
-    hand = committed(members=MANY)
-    hand.run(DEADLINES.exchange - 0.5)
-    first, second, *_ = hand.sent(Ask)
-    hand.answer(second, Answer(b"box"), DEADLINES.exchange - 0.4)
-    hand.answer(first, Answer(b"another"), DEADLINES.exchange - 0.3)
-    assert [event.box for event in hand.persisted(Held)] == [b"box"]
+    driver = committed_peer(members=MANY)
+    driver.run(DEADLINES.exchange - 0.5)
+    first, second, *_ = driver.sent(Ask)
+    driver.answer(second, Answer(b"box"), DEADLINES.exchange - 0.4)
+    driver.answer(first, Answer(b"another"), DEADLINES.exchange - 0.3)
+    assert [event.box for event in driver.persisted(Held)] == [b"box"]
 
 
 def test_the_answer_is_stored_only_when_no_call_is_open():
-    hand = committed(members=MANY)
-    hand.silent = [address(FIVE[0])]
-    hand.run(DEADLINES.join + 6.0)
-    hand.answer(hand.sent(Ask)[0], Answer(b"box"), DEADLINES.join + 6.0)
-    assert not hand.persisted(Held)
-    hand.answer(next(send for send in hand.sent(Probe) if send.to in hand.silent), Done(), DEADLINES.join + 6.1)
-    assert [event.at for event in hand.persisted(Held)] == [DEADLINES.join + 6.1]
+    driver = committed_peer(members=MANY)
+    driver.silent = [address(FIVE[0])]
+    driver.run(DEADLINES.join + 6.0)
+    driver.answer(driver.sent(Ask)[0], Answer(b"box"), DEADLINES.join + 6.0)
+    assert not driver.persisted(Held)
+    driver.answer(next(send for send in driver.sent(Probe) if send.to in driver.silent), Done(), DEADLINES.join + 6.1)
+    assert [event.at for event in driver.persisted(Held)] == [DEADLINES.join + 6.1]
 
 
 def test_a_deployed_peer_draws_the_same_members_for_the_same_roster_only():
@@ -140,17 +140,17 @@ def test_a_deployed_peer_draws_the_same_members_for_the_same_roster_only():
 
 
 def test_a_probe_without_a_reply_is_sent_again_to_the_same_member():
-    hand = committed(members=MANY)
-    hand.silent = [address(member) for member in MANY]
-    while not hand.sent(Probe):
-        now = hand.machine.wake_at()
-        hand.run(now)
-    first = hand.sent(Probe)
-    hand.fail(first[0], "timeout", now)
-    hand.answer(first[1], Refusal("not_ready", retry=True), now)
-    hand.answer(first[2], Refusal("too_late"), now)
-    hand.run(DEADLINES.exchange)
-    later = [send.to for send in hand.sent(Probe)[5:]]
+    driver = committed_peer(members=MANY)
+    driver.silent = [address(member) for member in MANY]
+    while not driver.sent(Probe):
+        now = driver.machine.wake_at()
+        driver.run(now)
+    first = driver.sent(Probe)
+    driver.fail(first[0], "timeout", now)
+    driver.answer(first[1], Refusal("not_ready", retry=True), now)
+    driver.answer(first[2], Refusal("too_late"), now)
+    driver.run(DEADLINES.exchange)
+    later = [send.to for send in driver.sent(Probe)[5:]]
     assert {first[0].to, first[1].to} <= set(later)
     assert first[2].to not in later  # it refused for good
     assert len(later) <= 4 * BEATS / 2
@@ -160,13 +160,20 @@ def test_a_probe_without_a_reply_is_sent_again_to_the_same_member():
 @pytest.mark.parametrize("digest", [open_roster().digest, bytes(32)])
 @pytest.mark.parametrize("round_id", [OPENED.round_id, bytes(32)])
 @pytest.mark.parametrize(
-    ("hand", "now"),
-    [(gathered, NOW), (committed, NOW), (committed, DEADLINES.exchange - 0.1), (committed, DEADLINES.exchange + 0.1)],
+    ("driver", "now"),
+    [
+        (peer_awaiting_roster, NOW),
+        (committed_peer, NOW),
+        (committed_peer, DEADLINES.exchange - 0.1),
+        (committed_peer, DEADLINES.exchange + 0.1),
+    ],
 )
-def test_a_member_replies_to_a_probe_exactly_when_it_would_answer_a_label_request(hand, now, round_id, digest, sender):
+def test_a_member_replies_to_a_probe_exactly_when_it_would_answer_a_label_request(
+    driver, now, round_id, digest, sender
+):
     request = msgspec.structs.replace(ask(sender), round_id=round_id, roster=digest)
-    asked = hand().receive(request, keys(sender).peer_id, now)
-    replied = hand().receive(Probe(round_id, digest), keys(sender).peer_id, now)
+    asked = driver().receive(request, keys(sender).peer_id, now)
+    replied = driver().receive(Probe(round_id, digest), keys(sender).peer_id, now)
     assert replied == (Done() if isinstance(asked, Answer) else asked)
 
 
@@ -174,7 +181,7 @@ PROBE = Probe(OPENED.round_id, open_roster().digest)
 
 
 def test_a_member_stores_as_much_for_a_probe_as_for_a_label_request_but_logs_no_answer():
-    probed_member, asked_member = committed(), committed()
+    probed_member, asked_member = committed_peer(), committed_peer()
     assert probed_member.receive(PROBE, keys(2).peer_id, NOW) == Done()
     asked_member.receive(ask(2), keys(2).peer_id, NOW)
     assert len(probed_member.persisted(object)) == len(asked_member.persisted(object))
@@ -184,23 +191,23 @@ def test_a_member_stores_as_much_for_a_probe_as_for_a_label_request_but_logs_no_
 
 @pytest.mark.parametrize("restart", [False, True])
 def test_a_member_answers_an_older_peer_that_sends_it_both_a_probe_and_its_label_request(restart):
-    hand = committed()
-    hand.receive(PROBE, keys(2).peer_id, NOW)
-    (sealed,) = hand.persisted(SealedFor)
-    hand = back(hand, NOW) if restart else hand
-    assert hand.receive(ask(2), keys(2).peer_id, NOW) == Answer(sealed.box)
-    assert hand.receive(PROBE, keys(2).peer_id, NOW) == Done()
+    driver = committed_peer()
+    driver.receive(PROBE, keys(2).peer_id, NOW)
+    (sealed,) = driver.persisted(SealedFor)
+    driver = restarted_peer(driver, NOW) if restart else driver
+    assert driver.receive(ask(2), keys(2).peer_id, NOW) == Answer(sealed.box)
+    assert driver.receive(PROBE, keys(2).peer_id, NOW) == Done()
     other = msgspec.structs.replace(ask(2), ask_id=b"x" * 16)
-    assert hand.receive(other, keys(2).peer_id, NOW) == Refusal("second_ask")
-    assert [event.asker for event in hand.persisted(Answered)] == [2]
+    assert driver.receive(other, keys(2).peer_id, NOW) == Refusal("second_ask")
+    assert [event.asker for event in driver.persisted(Answered)] == [2]
 
 
 def test_the_log_of_a_refused_call_names_neither_its_kind_nor_its_sender():
-    hand = committed()
-    hand.run(DEADLINES.exchange)
+    driver = committed_peer()
+    driver.run(DEADLINES.exchange)
     for sender, call in ((2, PROBE), (3, ask(3))):
-        hand.receive(call, keys(sender).peer_id, DEADLINES.exchange)
-    assert [event.about for event in hand.facts(Rejected)] == ["label request or probe: too_late"] * 2
+        driver.receive(call, keys(sender).peer_id, DEADLINES.exchange)
+    assert [event.about for event in driver.facts(Rejected)] == ["label request or probe: too_late"] * 2
 
 
 @pytest.mark.parametrize(("silent", "ready"), [(0, True), (1, True), (2, False), (5, False)])
@@ -218,18 +225,18 @@ def ready(number):
     return keys(number).sign(KIND, msgspec.msgpack.encode(ReadyRecord(OPENED.round_id, ROSTER.digest, True)))
 
 
-def told(hand, members):
+def told(driver, members):
     """The peer learns that these members are ready and hold an answer."""
     push = Push(OPENED.round_id, Topic.CLOSING, tuple(map(ready, members)))
-    hand.receive(push, keys(2).peer_id, DEADLINES.exchange + 1.0)
-    return hand
+    driver.receive(push, keys(2).peer_id, DEADLINES.exchange + 1.0)
+    return driver
 
 
 def test_a_peer_does_not_report_if_a_silent_member_is_ready_after_all():
     for silent, expected in (([], []), (FIVE[:1], [(Outcome.ABSTAINED, Reason.NOT_READY)])):
-        hand = told(exchanging(silent), MANY[1:])
-        hand.run(DEADLINES.closing)
-        assert [(ended.outcome, ended.reason) for ended in hand.persisted(Ended)] == expected
+        driver = told(exchanging(silent), MANY[1:])
+        driver.run(DEADLINES.closing)
+        assert [(ended.outcome, ended.reason) for ended in driver.persisted(Ended)] == expected
 
 
 @pytest.mark.parametrize("restart", [False, True])
@@ -238,58 +245,58 @@ def test_probed_members_that_reply_but_are_not_ready_count_like_silent_ones(late
     """Three of twelve members may be missing. As in a large cluster, a peer tolerates fewer among its probes."""
     monkeypatch.setattr(probes, "tolerated_silence", lambda *_: 2)
     opened = open_round(tolerated_loss=0.25)
-    hand = committed(members=MANY, opened=opened)
-    hand.run(DEADLINES.join + 6.0)
-    hand.answer(hand.sent(Ask)[0], Answer(b"box"), DEADLINES.join + 6.0)
-    hand.run(DEADLINES.exchange)
-    not_ready = [number for number in MANY if address(number) in probed(hand)][:late]
-    hand = back(hand, DEADLINES.exchange + 0.5, opened=opened) if restart else hand
-    record = msgspec.msgpack.encode(ReadyRecord(opened.round_id, hand.machine.my.roster.digest, True))
+    driver = committed_peer(members=MANY, opened=opened)
+    driver.run(DEADLINES.join + 6.0)
+    driver.answer(driver.sent(Ask)[0], Answer(b"box"), DEADLINES.join + 6.0)
+    driver.run(DEADLINES.exchange)
+    not_ready = [number for number in MANY if address(number) in probed(driver)][:late]
+    driver = restarted_peer(driver, DEADLINES.exchange + 0.5, opened=opened) if restart else driver
+    record = msgspec.msgpack.encode(ReadyRecord(opened.round_id, driver.machine.my.roster.digest, True))
     records = tuple(keys(number).sign(KIND, record) for number in MANY[1:] if number not in not_ready)
-    hand.receive(Push(opened.round_id, Topic.CLOSING, records), keys(2).peer_id, DEADLINES.exchange + 1.0)
-    hand.run(DEADLINES.closing)
-    assert [ended.reason for ended in hand.persisted(Ended)] == ([] if reports else [Reason.NOT_READY])
+    driver.receive(Push(opened.round_id, Topic.CLOSING, records), keys(2).peer_id, DEADLINES.exchange + 1.0)
+    driver.run(DEADLINES.closing)
+    assert [ended.reason for ended in driver.persisted(Ended)] == ([] if reports else [Reason.NOT_READY])
 
 
 def test_a_restarted_peer_calls_the_same_members_again_also_if_it_holds_an_answer():
-    hand = committed(members=MANY)
-    hand.run(DEADLINES.join + 6.0)
-    hand.answer(hand.sent(Ask)[0], Answer(b"box"), DEADLINES.join + 6.0)
-    again = back(hand, DEADLINES.join + 4.5)
+    driver = committed_peer(members=MANY)
+    driver.run(DEADLINES.join + 6.0)
+    driver.answer(driver.sent(Ask)[0], Answer(b"box"), DEADLINES.join + 6.0)
+    again = restarted_peer(driver, DEADLINES.join + 4.5)
     again.silent = [address(member) for member in FIVE[:2]]
     again.run(DEADLINES.exchange)
-    assert probed(again) == probed(hand)
-    assert {send.to for send in again.sent(Ask)} == {hand.sent(Ask)[0].to}
+    assert probed(again) == probed(driver)
+    assert {send.to for send in again.sent(Ask)} == {driver.sent(Ask)[0].to}
     assert not again.persisted(Ready)
 
 
 def test_a_peer_that_restarts_in_the_closing_phase_still_knows_which_member_was_silent():
-    hand = exchanging(FIVE[:1])
-    assert [event.silent for event in hand.persisted(ReadyWith)] == [ids(FIVE[:1])]
-    again = told(back(hand, DEADLINES.exchange + 0.5), MANY[1:])
+    driver = exchanging(FIVE[:1])
+    assert [event.silent for event in driver.persisted(ReadyWith)] == [peer_ids(FIVE[:1])]
+    again = told(restarted_peer(driver, DEADLINES.exchange + 0.5), MANY[1:])
     again.run(DEADLINES.closing)
     assert again.end == (Outcome.ABSTAINED, Reason.NOT_READY)
 
 
 def test_a_ready_peer_of_a_version_without_probes_opens_its_state_and_does_not_report():
-    hand = exchanging()
-    for place, effect in enumerate(hand.effects):
+    driver = exchanging()
+    for place, effect in enumerate(driver.effects):
         if isinstance(getattr(effect, "fact", None), ReadyWith):
             stored = Ready(peer=effect.fact.peer, at=effect.fact.at, holding=True)
-            hand.effects[place] = msgspec.structs.replace(effect, fact=stored)
-    assert back(hand, DEADLINES.exchange + 0.5).end == (Outcome.ABSTAINED, Reason.CRASHED)
+            driver.effects[place] = msgspec.structs.replace(effect, fact=stored)
+    assert restarted_peer(driver, DEADLINES.exchange + 0.5).end == (Outcome.ABSTAINED, Reason.CRASHED)
 
 
 def test_ready_records_go_to_members_of_the_roster_only():
-    hand = exchanging()
+    driver = exchanging()
     question = Digest(OPENED.round_id, Topic.CLOSING, 0, b"", ())
     now = DEADLINES.exchange + 1.0
-    assert isinstance(hand.receive(question, keys(2).peer_id, now), Offer)
-    for stranger in (hand.machine.learner.peer_id, keys(99).peer_id):
-        assert hand.receive(question, stranger, now) == Refusal("not_in_roster")
+    assert isinstance(driver.receive(question, keys(2).peer_id, now), Offer)
+    for stranger in (driver.machine.learner.peer_id, keys(99).peer_id):
+        assert driver.receive(question, stranger, now) == Refusal("not_in_roster")
 
 
 def test_a_roster_that_arrives_at_the_last_moment_leaves_no_time_for_probes():
-    hand = given(roster(MANY), hand=gathered(members=MANY), now=DEADLINES.exchange - 0.01)
-    hand.run(DEADLINES.exchange)
-    assert not hand.persisted(Ready)
+    driver = peer_given_roster(roster(MANY), driver=peer_awaiting_roster(members=MANY), now=DEADLINES.exchange - 0.01)
+    driver.run(DEADLINES.exchange)
+    assert not driver.persisted(Ready)

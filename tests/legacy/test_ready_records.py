@@ -11,9 +11,9 @@ from support.rounds.hand_driven_round import (
     DEADLINES,
     MEMBERS,
     OPENED,
-    Hand,
+    Driver,
     address,
-    committed,
+    committed_peer,
     keys,
     open_roster,
     open_round,
@@ -152,17 +152,17 @@ def closing_peer(*, holds=True):
     """Returns peer 1 of five members in the closing phase, and the number of its selected member, which is another
     one."""
     for seed in range(50):
-        hand = committed(opened=TOLERANT, seed=seed)
-        hand.run(DEADLINES.join + 6.0)
-        if not hand.sent(Ask):  # it selected itself
+        driver = committed_peer(opened=TOLERANT, seed=seed)
+        driver.run(DEADLINES.join + 6.0)
+        if not driver.sent(Ask):  # it selected itself
             continue
-        send = hand.sent(Ask)[0]
+        send = driver.sent(Ask)[0]
         member = next(i for i in MEMBERS if address(i) == send.to)
         if holds:
-            hand.answer(send, Answer(b"box"), DEADLINES.join + 6.0)
-        hand.run(DEADLINES.exchange)
-        assert hand.machine.state is PeerState.CLOSING
-        return hand, member
+            driver.answer(send, Answer(b"box"), DEADLINES.join + 6.0)
+        driver.run(DEADLINES.exchange)
+        assert driver.machine.state is PeerState.CLOSING
+        return driver, member
     raise AssertionError("no seed draws another")
 
 
@@ -170,23 +170,23 @@ def others(mate):
     return [i for i in MEMBERS if i not in (1, mate)]
 
 
-def push(hand, *records, now=DEADLINES.exchange + 1.0):
-    hand.receive(Push(TOLERANT.round_id, Topic.CLOSING, records), keys(2).peer_id, now)
+def push(driver, *records, now=DEADLINES.exchange + 1.0):
+    driver.receive(Push(TOLERANT.round_id, Topic.CLOSING, records), keys(2).peer_id, now)
 
 
 @pytest.mark.parametrize("holds", [True, False])
 def test_a_peer_signs_one_ready_record_at_the_exchange_deadline(holds):
-    hand, _ = closing_peer(holds=holds)
-    assert [(f.at, f.holding) for f in hand.persisted(Ready)] == [(DEADLINES.exchange, holds)]
-    hand.run(DEADLINES.closing - 0.1)
-    assert len(hand.persisted(Ready)) == 1
+    driver, _ = closing_peer(holds=holds)
+    assert [(f.at, f.holding) for f in driver.persisted(Ready)] == [(DEADLINES.exchange, holds)]
+    driver.run(DEADLINES.closing - 0.1)
+    assert len(driver.persisted(Ready)) == 1
 
 
 def test_a_peer_reports_when_enough_members_hold_an_answer():
-    hand, member = closing_peer()
-    push(hand, ready(member), ready(others(member)[0]))
-    hand.run(DEADLINES.closing)
-    assert hand.machine.state is PeerState.REPORTING
+    driver, member = closing_peer()
+    push(driver, ready(member), ready(others(member)[0]))
+    driver.run(DEADLINES.closing)
+    assert driver.machine.state is PeerState.REPORTING
 
 
 @pytest.mark.parametrize(
@@ -198,66 +198,66 @@ def test_a_peer_reports_when_enough_members_hold_an_answer():
     ],
 )
 def test_a_peer_abstains_when_too_few_members_hold_an_answer(who, expected):
-    hand, mate = closing_peer()
-    push(hand, *(ready(i) for i in who(mate)))
-    hand.run(DEADLINES.report + 10)
-    assert hand.end == (Outcome.ABSTAINED, expected)
-    assert not hand.facts(Reported)
+    driver, mate = closing_peer()
+    push(driver, *(ready(i) for i in who(mate)))
+    driver.run(DEADLINES.report + 10)
+    assert driver.end == (Outcome.ABSTAINED, expected)
+    assert not driver.facts(Reported)
 
 
 def test_a_peer_without_an_answer_abstains_even_if_all_others_have_one():
-    hand, _ = closing_peer(holds=False)
-    push(hand, *(ready(i) for i in MEMBERS[1:]))
-    hand.run(DEADLINES.report + 10)
-    assert hand.end == (Outcome.ABSTAINED, Reason.MATE_TIMEOUT)
+    driver, _ = closing_peer(holds=False)
+    push(driver, *(ready(i) for i in MEMBERS[1:]))
+    driver.run(DEADLINES.report + 10)
+    assert driver.end == (Outcome.ABSTAINED, Reason.MATE_TIMEOUT)
 
 
 def test_an_invalid_ready_record_is_logged_without_an_exception():
-    hand, member = closing_peer()
-    before = len(hand.facts(Rejected))
-    push(hand, *REFUSED.values(), ready(member))
-    assert len(hand.facts(Rejected)) == before + len(REFUSED) + 1  # and the push that held them
-    assert keys(member).peer_id in hand.machine.my.closing.records
+    driver, member = closing_peer()
+    before = len(driver.facts(Rejected))
+    push(driver, *REFUSED.values(), ready(member))
+    assert len(driver.facts(Rejected)) == before + len(REFUSED) + 1  # and the push that held them
+    assert keys(member).peer_id in driver.machine.my.closing.records
 
 
 def test_a_contradiction_of_a_process_with_the_same_key_ends_as_not_ready_without_an_exception():
-    hand = committed(opened=TOLERANT)
-    push(hand, ready(1, holding=True), now=DEADLINES.join + 5)  # this peer will hold nothing
-    hand.run(DEADLINES.closing)
-    assert hand.end == (Outcome.ABSTAINED, Reason.NOT_READY)
+    driver = committed_peer(opened=TOLERANT)
+    push(driver, ready(1, holding=True), now=DEADLINES.join + 5)  # this peer will hold nothing
+    driver.run(DEADLINES.closing)
+    assert driver.end == (Outcome.ABSTAINED, Reason.NOT_READY)
 
 
 def test_ready_records_are_sent_and_requested_by_gossip():
-    hand, member = closing_peer()
+    driver, member = closing_peer()
     digest = Digest(TOLERANT.round_id, Topic.CLOSING, 0, b"", (ready(member),))
-    reply = hand.receive(digest, keys(member).peer_id, DEADLINES.exchange + 1.0)
+    reply = driver.receive(digest, keys(member).peer_id, DEADLINES.exchange + 1.0)
     assert isinstance(reply, Offer)
     assert set(reply.records) == {ready(1), ready(member)}
     other_cluster = Digest(TOLERANT.round_id, Topic.CLOSING, 1, b"", ())
-    assert hand.receive(other_cluster, keys(member).peer_id, DEADLINES.exchange + 1.0) == Refusal(
+    assert driver.receive(other_cluster, keys(member).peer_id, DEADLINES.exchange + 1.0) == Refusal(
         "not_closing", retry=True
     )
 
 
 def test_a_peer_without_a_roster_tells_others_to_ask_again():
-    hand = Hand(peer(opened=TOLERANT))
-    hand.start()
+    driver = Driver(peer(opened=TOLERANT))
+    driver.start()
     digest = Digest(TOLERANT.round_id, Topic.CLOSING, 0, b"", ())
-    assert hand.receive(digest, keys(2).peer_id, 1.0) == Refusal("not_closing", retry=True)
+    assert driver.receive(digest, keys(2).peer_id, 1.0) == Refusal("not_closing", retry=True)
 
 
 def test_a_peer_gossips_until_it_has_all_ready_records():
-    hand, member = closing_peer()
-    push(hand, ready(member), now=DEADLINES.exchange)
-    before = len(hand.sent(Digest))
-    hand.run(DEADLINES.exchange + 5.0)
-    asked = hand.sent(Digest)[before:]
+    driver, member = closing_peer()
+    push(driver, ready(member), now=DEADLINES.exchange)
+    before = len(driver.sent(Digest))
+    driver.run(DEADLINES.exchange + 5.0)
+    asked = driver.sent(Digest)[before:]
     assert len(asked) >= 3  # about one a second
     assert {d.message.topic for d in asked} == {Topic.CLOSING}
-    push(hand, *(ready(i) for i in MEMBERS[1:]), now=DEADLINES.exchange + 5.0)
-    before = len(hand.sent(Digest))
-    hand.run(DEADLINES.closing - 0.1)
-    assert len(hand.sent(Digest)) == before
+    push(driver, *(ready(i) for i in MEMBERS[1:]), now=DEADLINES.exchange + 5.0)
+    before = len(driver.sent(Digest))
+    driver.run(DEADLINES.closing - 0.1)
+    assert len(driver.sent(Digest)) == before
 
 
 def asked_in_closing(*, hub=3, says=lambda asked: None, visits=4):
@@ -265,16 +265,16 @@ def asked_in_closing(*, hub=3, says=lambda asked: None, visits=4):
 
     ``says`` gets the members asked so far and returns the last one's reply, or None.
     """
-    hand, _ = closing_peer()
-    hand.machine._earlier_rule.gossip._point = keys(hub).peer_id
+    driver, _ = closing_peer()
+    driver.machine._earlier_rule.gossip._point = keys(hub).peer_id
     asked = []
     while len(asked) < visits:
-        now = hand.machine.wake_at()
-        hand.machine.wake(now)
-        for send in hand.settle():
+        now = driver.machine.wake_at()
+        driver.machine.wake(now)
+        for send in driver.settle():
             asked.append(next(i for i in MEMBERS if address(i) == send.to))
             reply = says(asked)
-            hand.fail(send, "timeout", now) if reply is None else hand.answer(send, reply, now)
+            driver.fail(send, "timeout", now) if reply is None else driver.answer(send, reply, now)
     return asked
 
 
@@ -300,16 +300,16 @@ def test_a_hub_asks_random_members():
 
 
 def test_messages_of_another_round_are_refused():
-    hand, member = closing_peer()
+    driver, member = closing_peer()
     for message in (
         Digest(OPENED.round_id, Topic.CLOSING, 0, b"", ()),
         Digest(OPENED.round_id, Topic.DIRECTORY, 0, b"", ()),
         Push(OPENED.round_id, Topic.CLOSING, (ready(member),)),
         Push(OPENED.round_id, Topic.DIRECTORY, (record(8, opened=TOLERANT),)),
     ):
-        assert hand.receive(message, keys(member).peer_id, DEADLINES.exchange + 1.0) == Refusal("another_round")
-    assert keys(member).peer_id not in hand.machine.my.closing.records
-    assert keys(8).peer_id not in hand.machine.directory.mates
+        assert driver.receive(message, keys(member).peer_id, DEADLINES.exchange + 1.0) == Refusal("another_round")
+    assert keys(member).peer_id not in driver.machine.my.closing.records
+    assert keys(8).peer_id not in driver.machine.directory.mates
 
 
 # -- the distribution that the roster's guarantee assumes -------------------------------------------------------------

@@ -5,7 +5,7 @@ import collections
 import msgspec
 import pytest
 from support.rounds.faulty_peers import Scene
-from support.rounds.hand_driven_round import DEADLINES, OPENED, committed, keys, open_round
+from support.rounds.hand_driven_round import DEADLINES, OPENED, committed_peer, keys, open_round
 from support.rounds.hand_driven_round import roster as signed
 from support.rounds.peer_stages import STAGES
 
@@ -70,32 +70,32 @@ def test_if_no_peer_requests_the_other_roster_reports_are_sent(local_run, monkey
 
 
 def test_a_proof_ends_the_round_of_its_recipient_and_is_passed_on():
-    hand = committed()
-    assert hand.receive(Contradiction(FIRST, SECOND), keys(2).peer_id, NOW) == Done()
-    assert hand.end == MISMATCH
-    told = hand.sent(Contradiction)
+    driver = committed_peer()
+    assert driver.receive(Contradiction(FIRST, SECOND), keys(2).peer_id, NOW) == Done()
+    assert driver.end == MISMATCH
+    told = driver.sent(Contradiction)
     assert told
     assert len({send.to for send in told}) == len(told) <= 4
-    hand.receive(Contradiction(FIRST, SECOND), keys(3).peer_id, NOW + 1)
-    assert hand.sent(Contradiction) == told
+    driver.receive(Contradiction(FIRST, SECOND), keys(3).peer_id, NOW + 1)
+    assert driver.sent(Contradiction) == told
 
 
 @pytest.mark.parametrize("state", [state for state in STAGES if state is not PeerState.REPORTING])
 def test_a_proof_ends_the_round_of_a_peer_in_any_state(state):
     make, now = STAGES[state]
-    hand = make()
-    assert hand.machine.state is state
-    assert hand.receive(Contradiction(FIRST, SECOND), keys(2).peer_id, now) == Done()
-    assert hand.end == MISMATCH
-    assert [event.about for event in hand.facts(Rejected)] == ["the learner signed two rosters for one cluster"]
+    driver = make()
+    assert driver.machine.state is state
+    assert driver.receive(Contradiction(FIRST, SECOND), keys(2).peer_id, now) == Done()
+    assert driver.end == MISMATCH
+    assert [event.about for event in driver.facts(Rejected)] == ["the learner signed two rosters for one cluster"]
 
 
 def test_a_proof_after_the_report_is_passed_on_and_the_receipt_still_counts():
     make, now = STAGES[PeerState.REPORTING]
-    hand = make()
-    hand.receive(Contradiction(FIRST, SECOND), keys(2).peer_id, now)
-    assert hand.machine.state is PeerState.REPORTING
-    assert hand.sent(Contradiction)
+    driver = make()
+    driver.receive(Contradiction(FIRST, SECOND), keys(2).peer_id, now)
+    assert driver.machine.state is PeerState.REPORTING
+    assert driver.sent(Contradiction)
 
 
 @pytest.mark.parametrize(
@@ -111,15 +111,15 @@ def test_a_proof_after_the_report_is_passed_on_and_the_receipt_still_counts():
     ids=["the same twice", "by another key", "of another round", "of another cluster", "damaged", "empty"],
 )
 def test_an_invalid_proof_changes_nothing(first, second):
-    hand = committed()
+    driver = committed_peer()
     for proof in (Contradiction(first, second), Contradiction(second, first)):
-        assert hand.receive(proof, keys(2).peer_id, NOW) == Done()
-    assert not hand.machine.over
-    assert hand.sent(Contradiction) == []
+        assert driver.receive(proof, keys(2).peer_id, NOW) == Done()
+    assert not driver.machine.over
+    assert driver.sent(Contradiction) == []
 
 
 def test_a_member_sends_its_roster_only_for_its_round_and_cluster():
-    hand = committed()
-    assert hand.receive(GetRoster(OPENED.round_id, 0), keys(2).peer_id, NOW) == RosterReply(FIRST)
-    assert hand.receive(GetRoster(OPENED.round_id, 1), keys(2).peer_id, NOW) == Refusal("no_roster", retry=True)
-    assert hand.receive(GetRoster(bytes(32), 0), keys(2).peer_id, NOW) == Refusal("another_round")
+    driver = committed_peer()
+    assert driver.receive(GetRoster(OPENED.round_id, 0), keys(2).peer_id, NOW) == RosterReply(FIRST)
+    assert driver.receive(GetRoster(OPENED.round_id, 1), keys(2).peer_id, NOW) == Refusal("no_roster", retry=True)
+    assert driver.receive(GetRoster(bytes(32), 0), keys(2).peer_id, NOW) == Refusal("another_round")

@@ -3,7 +3,16 @@
 from dataclasses import replace
 
 import pytest
-from support.rounds.hand_driven_round import CLASSES, LEARNER_ADDRESS, OPENED, Hand, committed, example, keys, peer
+from support.rounds.hand_driven_round import (
+    CLASSES,
+    LEARNER_ADDRESS,
+    OPENED,
+    Driver,
+    committed_peer,
+    example,
+    keys,
+    peer,
+)
 
 from p2p_labeldp import randomness
 from p2p_labeldp.data.labels import LabelSpace
@@ -18,15 +27,15 @@ REPORT = ReportedAs(peer=1, at=33.0, sealed=b"sealed")
 
 
 def joined():
-    hand = Hand(peer())
-    hand.start()
-    return hand
+    driver = Driver(peer())
+    driver.start()
+    return driver
 
 
-def party(hand=None, *more):
+def party(driver=None, *more):
     """Returns the setup of a restarted peer with these stored events, and ``more``."""
     disk = MemoryStore()
-    for event in (*(() if hand is None else hand.persisted(object)), *more):
+    for event in (*(() if driver is None else driver.persisted(object)), *more):
         disk(event)
     return PeerSetup(
         keys=keys(1),
@@ -53,12 +62,14 @@ def gives_up(one, end):
 
 def told_by_a_restart(one):
     """Restarts the peer once more when its learner is back, and returns the published events."""
-    again = Hand(one.peer(OPENED))
+    again = Driver(one.peer(OPENED))
     again.start(5.0)
     return [(event.outcome, event.reason) for event in again.facts(Ended)]
 
 
-@pytest.mark.parametrize(("left", "end"), [(joined, UNREACHABLE), (committed, UNREACHABLE), (committed, NOT_READY)])
+@pytest.mark.parametrize(
+    ("left", "end"), [(joined, UNREACHABLE), (committed_peer, UNREACHABLE), (committed_peer, NOT_READY)]
+)
 def test_a_peer_that_gives_up_an_unfinished_round_has_the_same_outcome_after_a_restart(left, end):
     one = party(left())
     assert gives_up(one, end) == end
@@ -79,12 +90,12 @@ def test_without_a_stored_outcome_the_peer_resumes_the_round():
 
 
 def test_a_peer_that_had_sent_its_report_ends_without_a_receipt():
-    one = party(committed(), REPORT)
+    one = party(committed_peer(), REPORT)
     assert gives_up(one, UNREACHABLE) == (Outcome.FAILED, Reason.NO_RECEIPT)
 
 
 def test_the_label_is_spent_exactly_if_the_peer_had_a_roster():
-    assert [type(event) for event in party(committed()).gives_up(*UNREACHABLE)] == [Flipped, EndedIn]
+    assert [type(event) for event in party(committed_peer()).gives_up(*UNREACHABLE)] == [Flipped, EndedIn]
     assert [type(event) for event in party(joined()).gives_up(*UNREACHABLE)] == [EndedIn]
 
 
@@ -98,7 +109,7 @@ def test_a_peer_without_an_unfinished_round_has_nothing_to_store():
 
 
 def test_another_example_in_an_unfinished_round_is_refused_before_the_label_is_spent():
-    one = replace(party(committed()), example=example(9))
+    one = replace(party(committed_peer()), example=example(9))
     for asks in (
         lambda: one.gives_up(*UNREACHABLE),
         lambda: one.left_behind(1e9),

@@ -7,7 +7,7 @@ from functools import partial
 import pytest
 from support.inputs.damaged_bytes import altered
 from support.rounds.faulty_peers import ADVERSARIES, Scene
-from support.rounds.hand_driven_round import LEARNER, Hand, keys, manifest, open_round, peer
+from support.rounds.hand_driven_round import LEARNER, Driver, keys, manifest, open_round, peer
 
 from p2p_labeldp.engines.virtual import transparent_keys
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
@@ -70,9 +70,9 @@ def test_a_manifest_has_an_enrolment_key_exactly_if_it_has_an_allowlist(wrong):
 def starting(*, round_key=None, pinned=None, enrolment=b"", label=0):
     listed = {} if round_key is None else {"admission": Admission.ALLOWLIST, "enrolment_key": round_key.peer_id}
     policy = Policy(enrolment_key=None if pinned is None else pinned.peer_id)
-    hand = Hand(peer(opened=open_round(**listed), policy=policy, enrolment=enrolment, label=label))
-    hand.start()
-    return hand
+    driver = Driver(peer(opened=open_round(**listed), policy=policy, enrolment=enrolment, label=label))
+    driver.start()
+    return driver
 
 
 @pytest.mark.parametrize(

@@ -458,7 +458,7 @@ def test_a_learner_that_accepts_a_report_before_the_certificate_is_found(monkeyp
 
 
 def test_a_snapshot_includes_nested_state():
-    one, two = little.committed().machine, little.committed().machine
+    one, two = little.committed_peer().machine, little.committed_peer().machine
     assert snapshot(one) == snapshot(two)
     for change in (
         lambda m: m.part.exchange.requests._given.update({b"a": (b"b", b"c")}),
@@ -468,6 +468,6 @@ def test_a_snapshot_includes_nested_state():
         lambda m: m._joining.gossip._other_clusters._asked.add(b"x"),
         lambda m: m.ledger._releases.update({"x": []}),
     ):
-        two = little.committed().machine
+        two = little.committed_peer().machine
         change(two)
         assert snapshot(one) != snapshot(two)

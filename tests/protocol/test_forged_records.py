@@ -10,7 +10,7 @@ from functools import partial
 import msgspec
 import pytest
 from support.rounds.faulty_peers import ADVERSARIES, Scene
-from support.rounds.hand_driven_round import gathered, keys, record
+from support.rounds.hand_driven_round import keys, peer_awaiting_roster, record
 
 from p2p_labeldp.crypto import envelope as envelopes
 from p2p_labeldp.engines import virtual
@@ -270,16 +270,16 @@ def readdressed():
 
 
 def test_an_id_cannot_be_claimed_without_its_key():
-    hand = gathered(records=[record(i) for i in (3, 4, 5)])
-    hand.tell(readdressed())
-    assert keys(2).peer_id not in hand.machine.directory.mates
-    assert "signature does not verify" in hand.facts(Rejected)[-1].about
+    driver = peer_awaiting_roster(records=[record(i) for i in (3, 4, 5)])
+    driver.push_records(readdressed())
+    assert keys(2).peer_id not in driver.machine.directory.mates
+    assert "signature does not verify" in driver.facts(Rejected)[-1].about
 
 
 def test_without_the_check_of_signatures_an_id_can_be_claimed(monkeypatch):
     monkeypatch.setattr(envelopes, "_verified", OrderedDict())  # keeps forgeries out of the shared cache
     monkeypatch.setattr(directory, "open_entry", open_entry.__wrapped__)
     monkeypatch.setattr(envelopes, "verify", lambda *_: None)
-    hand = gathered(records=[record(i) for i in (3, 4, 5)])
-    hand.tell(readdressed())
-    assert hand.machine.directory.find(keys(2).peer_id).content.host == "peer-3"
+    driver = peer_awaiting_roster(records=[record(i) for i in (3, 4, 5)])
+    driver.push_records(readdressed())
+    assert driver.machine.directory.find(keys(2).peer_id).content.host == "peer-3"

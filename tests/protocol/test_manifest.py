@@ -11,8 +11,8 @@ from support.rounds.hand_driven_round import (
     DEADLINES,
     LEARNER,
     OPENED,
-    Hand,
-    committed,
+    Driver,
+    committed_peer,
     example,
     keys,
     manifest,
@@ -118,10 +118,10 @@ def test_without_the_check_of_the_round_key_an_invalid_key_stops_a_peer_during_t
     """Control."""
     monkeypatch.setattr(manifests, "check_public", lambda _: None)
     useless = open_round(round_key=bytes(32))
-    hand = committed(opened=useless)
-    question = Ask(useless.round_id, hand.machine.my.roster.digest, bytes(16))
+    driver = committed_peer(opened=useless)
+    question = Ask(useless.round_id, driver.machine.my.roster.digest, bytes(16))
     with pytest.raises(MalformedMessage):  # from a machine that any input should leave legal or as it was
-        hand.machine.receive(question, keys(2).peer_id, DEADLINES.join + 4.0)
+        driver.machine.receive(question, keys(2).peer_id, DEADLINES.join + 4.0)
 
 
 @pytest.mark.parametrize("ends", [(0, 1, 2, 3), (1, 1, 2, 3), (4, 3, 2, 1), (1, 2, 3, math.inf), (1, math.nan, 3, 4)])
@@ -134,16 +134,16 @@ def test_deadlines_increase(ends):
 @pytest.mark.parametrize(("why", "terms", "own"), DISAGREEMENTS)
 def test_a_peer_that_refuses_the_manifest_sends_nothing(why, terms, own):
     opened = open_round(**terms)
-    hand = Hand(peer(opened=opened, **own))
-    hand.start()
-    assert hand.end == (Outcome.REFUSED, Reason.POLICY)
-    assert [event.about for event in hand.facts(Rejected)] == [f"policy: {why}"]
-    assert hand.machine.wake_at() is None
+    driver = Driver(peer(opened=opened, **own))
+    driver.start()
+    assert driver.end == (Outcome.REFUSED, Reason.POLICY)
+    assert [event.about for event in driver.facts(Rejected)] == [f"policy: {why}"]
+    assert driver.machine.wake_at() is None
     for message in (Digest(opened.round_id, Topic.DIRECTORY, 0, b"", ()), Ask(opened.round_id, bytes(32), bytes(16))):
-        assert hand.receive(message, keys(2).peer_id, 1.0) == Refusal("takes_no_part")
-    assert not hand.sent(object)
-    assert hand.label_is_untouched
-    control = Hand(peer())
+        assert driver.receive(message, keys(2).peer_id, 1.0) == Refusal("takes_no_part")
+    assert not driver.sent(object)
+    assert driver.label_is_untouched
+    control = Driver(peer())
     control.start()
     assert not control.machine.over
     assert isinstance(
@@ -159,9 +159,9 @@ def test_a_label_outside_the_peers_own_label_space_is_a_configuration_error(labe
 
 
 def test_a_manifest_without_a_class_does_not_reveal_which_peers_have_it():
-    hands = [Hand(peer(opened=open_round(classes=("no", "other")), label=label)) for label in (0, 1)]
-    for hand in hands:
-        hand.start()
+    hands = [Driver(peer(opened=open_round(classes=("no", "other")), label=label)) for label in (0, 1)]
+    for driver in hands:
+        driver.start()
     zero, one = hands
     assert zero.effects == one.effects
     assert zero.end == (Outcome.REFUSED, Reason.POLICY)

@@ -15,12 +15,12 @@ from support.rounds import hand_driven_round
 from support.rounds.hand_driven_round import (
     DEADLINES,
     MEMBERS,
-    Hand,
-    committed,
-    gathered,
-    given,
+    Driver,
+    committed_peer,
     keys,
     open_round,
+    peer_awaiting_roster,
+    peer_given_roster,
     record,
 )
 from support.rounds.hand_driven_round import peer as party
@@ -52,9 +52,9 @@ def joins(label, *, opened=None, **own):
     """A peer at the start of a round."""
     if "example" in own:
         own["example"] = Example(features=own["example"].features, label=label)
-    hand = Hand(party(opened=opened or open_round(), **{"label": label, **own}))
-    hand.start()
-    return hand
+    driver = Driver(party(opened=opened or open_round(), **{"label": label, **own}))
+    driver.start()
+    return driver
 
 
 def enrolled(label, enrolment):
@@ -62,15 +62,15 @@ def enrolled(label, enrolment):
 
 
 def lacks_a_record(label):
-    hand = given(signed(), label=label, records=[record(i) for i in (2, 3, 4)])
-    hand.run(DEADLINES.exchange)
-    return hand
+    driver = peer_given_roster(signed(), label=label, records=[record(i) for i in (2, 3, 4)])
+    driver.run(DEADLINES.exchange)
+    return driver
 
 
 def two_rosters(label):
-    hand = committed(label=label)
-    hand.receive(Contradiction(signed(), signed(holding_minimum=4)), keys(2).peer_id, DEADLINES.join + 5.0)
-    return hand
+    driver = committed_peer(label=label)
+    driver.receive(Contradiction(signed(), signed(holding_minimum=4)), keys(2).peer_id, DEADLINES.join + 5.0)
+    return driver
 
 
 def again(label):
@@ -87,14 +87,16 @@ def after_a_sum(label):
     """The flip alone is within the limit on the local epsilon, but not together with an earlier masked sum."""
     parameters = {"epsilon": 1.0, "local_epsilon": 9.0, "label_space": MASKED.label_space.digest, "num_classes": 2}
     entry = Summed(peer=1, label_id=party().example.label_id, round_id=MASKED.round_id.hex(), roster="aa", **parameters)
-    return given(signed(), label=label, ledger=Ledger([entry], budget=100.0), policy=Policy(local_epsilon=10.0))
+    return peer_given_roster(
+        signed(), label=label, ledger=Ledger([entry], budget=100.0), policy=Policy(local_epsilon=10.0)
+    )
 
 
 def spent_in_this_roster(label):
     """The ledger has the release, but the log that would resume the roster is gone."""
     envelope = signed(adversary="malicious")
     flip = hand_driven_round.open_roster(envelope).roster.flip_probability
-    return given(
+    return peer_given_roster(
         envelope, label=label, ledger=Ledger([earlier_releases.release(envelope=envelope, flip_probability=flip)])
     )
 
@@ -103,9 +105,11 @@ def distrusting(label):
     """A deployed peer with a limit gets a roster against a curious learner."""
     opened = open_round(study=False)
     records = [record(i, opened=opened, ordinal=0) for i in MEMBERS[1:]]
-    hand = gathered(opened=opened, records=records, label=label, study=False, ordinal=0, policy=Policy(epsilon=1.0))
+    driver = peer_awaiting_roster(
+        opened=opened, records=records, label=label, study=False, ordinal=0, policy=Policy(epsilon=1.0)
+    )
     members = sorted(MEMBERS, key=lambda number: keys(number).peer_id)
-    return given(signed(members, opened=opened, adversary="curious"), hand=hand)
+    return peer_given_roster(signed(members, opened=opened, adversary="curious"), driver=driver)
 
 
 def summed(label, opened):
@@ -118,12 +122,14 @@ def summed(label, opened):
 
 def with_mail(label, *, adversary="malicious", now=DEADLINES.join + 3.2, own=()):
     """A peer gets the roster of a round with mail, in which member 2 has no port."""
-    hand = joins(label, opened=MAIL)
-    hand.answer(hand.sent(Push)[0], Done(), 0.1)
-    hand.run(DEADLINES.join + 3.2)
+    driver = joins(label, opened=MAIL)
+    driver.answer(driver.sent(Push)[0], Done(), 0.1)
+    driver.run(DEADLINES.join + 3.2)
     records = *own, record(2, opened=MAIL, host=NOWHERE[0]), *(record(i, opened=MAIL) for i in MEMBERS[2:])
-    hand.answer(hand.sent(GetRoster)[0], RosterReply(signed(opened=MAIL, adversary=adversary), records=records), now)
-    return hand
+    driver.answer(
+        driver.sent(GetRoster)[0], RosterReply(signed(opened=MAIL, adversary=adversary), records=records), now
+    )
+    return driver
 
 
 def too_many_for_letters(label):
@@ -142,7 +148,7 @@ REFUSED = {
     "a short exchange phase": lambda label: joins(label, opened=HURRIED, study=False),
     "a limit for all releases": after_a_sum,
     "another mechanism": lambda label: joins(label, policy=Policy(mechanism="masked_counts")),
-    "a limit on delta": lambda label: given(signed(), label=label, policy=Policy(delta=1e-6)),
+    "a limit on delta": lambda label: peer_given_roster(signed(), label=label, policy=Policy(delta=1e-6)),
     "open admission": lambda label: joins(label, policy=PINNED),
     "another enrolment key": lambda label: joins(
         label, opened=open_round(**{**LISTED, "enrolment_key": OTHER.peer_id}), policy=PINNED
@@ -168,19 +174,19 @@ REFUSED = {
         f"limit: {view}": lambda label, limits=limits: peer_limits.wanting(limits, label=label)
         for view, (limits, _, _) in peer_limits.LIMITS.items()
     },
-    "a cluster below the peer's own minimum": lambda label: given(
+    "a cluster below the peer's own minimum": lambda label: peer_given_roster(
         signed((1, 2), opened=open_round(minimum_size=3)),
-        hand=gathered(members=(1, 2), label=label, policy=Policy(minimum_size=3)),
+        driver=peer_awaiting_roster(members=(1, 2), label=label, policy=Policy(minimum_size=3)),
     ),
     **{
-        f"roster: {why}": lambda label, make=make: given(make(), hand=gathered(label=label))
+        f"roster: {why}": lambda label, make=make: peer_given_roster(make(), driver=peer_awaiting_roster(label=label))
         for why, (make, _) in refused_rosters.REFUSED.items()
     },
-    "a flip that is not the manifest's": lambda label: given(
-        signed(opened=FIXED, flip_probability=0.19), hand=gathered(opened=FIXED, label=label)
+    "a flip that is not the manifest's": lambda label: peer_given_roster(
+        signed(opened=FIXED, flip_probability=0.19), driver=peer_awaiting_roster(opened=FIXED, label=label)
     ),
-    "a holding minimum that is not its size's": lambda label: given(
-        signed(opened=FIXED, holding_minimum=4), hand=gathered(opened=FIXED, label=label)
+    "a holding minimum that is not its size's": lambda label: peer_given_roster(
+        signed(opened=FIXED, holding_minimum=4), driver=peer_awaiting_roster(opened=FIXED, label=label)
     ),
     "no port in a round without mail": lambda label: joins(label, address=Address(keys(1).peer_id, *NOWHERE)),
     "mail with a curious learner": lambda label: with_mail(label, adversary="curious"),
@@ -204,9 +210,9 @@ def test_a_refusal_does_not_depend_on_the_label(why):
     assert zero.machine.over
     assert zero.facts(Rejected)
     assert zero.end == one.end
-    for hand in (zero, one):
-        hand.run(DEADLINES.report + 10)
-        assert hand.label_is_untouched
+    for driver in (zero, one):
+        driver.run(DEADLINES.report + 10)
+        assert driver.label_is_untouched
     assert zero.effects == one.effects
 
 

@@ -147,11 +147,11 @@ def test_a_report_contains_the_sealed_label_unchanged():
 
 
 def test_a_receipt_ends_the_round_as_reported_and_everything_is_erased():
-    hand, send = reporting()
-    part = hand.machine.my
+    driver, send = reporting()
+    part = driver.machine.my
     receipt = reports.sign_receipt(send.message, keys(1).peer_id, keys=LEARNER)
-    hand.answer(send, Receipt(receipt), DEADLINES.report)
-    assert hand.end == (Outcome.REPORTED, None)
+    driver.answer(send, Receipt(receipt), DEADLINES.report)
+    assert driver.end == (Outcome.REPORTED, None)
     assert (part.report, part.exchange.box, part.exchange.mate, part.exchange.requests._given) == (None, None, None, {})
 
 
@@ -166,33 +166,33 @@ def test_a_receipt_ends_the_round_as_reported_and_everything_is_erased():
     ],
 )
 def test_the_reply_of_the_learner_determines_the_outcome(reply, expected):
-    hand, send = reporting()
-    hand.answer(send, reply, DEADLINES.report)
-    assert hand.end == expected
+    driver, send = reporting()
+    driver.answer(send, reply, DEADLINES.report)
+    assert driver.end == expected
 
 
 @pytest.mark.parametrize("reply", [None, Refusal("not_yet", retry=True)])
 def test_the_same_report_is_sent_again_until_there_is_a_receipt(reply):
-    hand, send = reporting()
+    driver, send = reporting()
     if reply is None:
-        hand.fail(send, "timeout", DEADLINES.report)
+        driver.fail(send, "timeout", DEADLINES.report)
     else:
-        hand.answer(send, reply, DEADLINES.report)
-    before = len(hand.sent(Report))
-    hand.run(DEADLINES.report + 1.0)
-    assert [one.message for one in hand.sent(Report)[before:]] == [send.message]
-    assert len(hand.persisted(Reported)) == 1
+        driver.answer(send, reply, DEADLINES.report)
+    before = len(driver.sent(Report))
+    driver.run(DEADLINES.report + 1.0)
+    assert [one.message for one in driver.sent(Report)[before:]] == [send.message]
+    assert len(driver.persisted(Reported)) == 1
 
 
 def test_the_round_also_ends_without_a_receipt():
-    hand, send = reporting()
-    hand.fail(send, "timeout", DEADLINES.report)
-    hand.run(DEADLINES.report + GRACE_SECONDS)
-    assert hand.end == (Outcome.FAILED, Reason.NO_RECEIPT)
+    driver, send = reporting()
+    driver.fail(send, "timeout", DEADLINES.report)
+    driver.run(DEADLINES.report + GRACE_SECONDS)
+    assert driver.end == (Outcome.FAILED, Reason.NO_RECEIPT)
 
 
 def test_a_peer_that_is_closed_after_sending_its_report_does_not_end_as_abstained():
-    hand, _ = reporting()
-    hand.machine.close(DEADLINES.report)
-    hand.settle()
-    assert hand.end == (Outcome.FAILED, Reason.NO_RECEIPT)
+    driver, _ = reporting()
+    driver.machine.close(DEADLINES.report)
+    driver.settle()
+    assert driver.end == (Outcome.FAILED, Reason.NO_RECEIPT)

@@ -10,16 +10,16 @@ from support.rounds.hand_driven_round import (
     LEARNER,
     MEMBERS,
     OPENED,
-    Hand,
+    Driver,
     address,
-    committed,
-    gathered,
-    given,
-    ids,
+    committed_peer,
     keys,
     open_roster,
     open_round,
     peer,
+    peer_awaiting_roster,
+    peer_given_roster,
+    peer_ids,
     record,
     roster,
 )
@@ -52,156 +52,156 @@ SAID = {
 @pytest.mark.parametrize("why", REFUSED)
 def test_a_peer_refuses_a_roster(why):
     make, expected = REFUSED[why]
-    hand = given(make())
-    assert hand.end == expected
-    (event,) = hand.facts(Rejected)  # a refusal says why
+    driver = peer_given_roster(make())
+    assert driver.end == expected
+    (event,) = driver.facts(Rejected)  # a refusal says why
     assert event.about.startswith(SAID.get(why, ""))
-    hand.run(DEADLINES.report + 10)
-    assert hand.label_is_untouched
-    assert not hand.facts(Committed)
-    assert len(hand.facts(Ended)) == 1
+    driver.run(DEADLINES.report + 10)
+    assert driver.label_is_untouched
+    assert not driver.facts(Committed)
+    assert len(driver.facts(Ended)) == 1
 
 
 def test_a_peer_accepts_a_valid_roster():
-    hand = given(roster())
-    assert hand.machine.state is PeerState.EXCHANGING
-    assert [event.size for event in hand.facts(Committed)] == [5]
-    hand.run(DEADLINES.exchange - 1)
-    assert len({send.to for send in hand.sent(Ask)}) == 1
+    driver = peer_given_roster(roster())
+    assert driver.machine.state is PeerState.EXCHANGING
+    assert [event.size for event in driver.facts(Committed)] == [5]
+    driver.run(DEADLINES.exchange - 1)
+    assert len({send.to for send in driver.sent(Ask)}) == 1
 
 
 def test_a_larger_flip_than_needed_is_accepted():
-    assert given(roster(flip_probability=0.3)).machine.state is PeerState.EXCHANGING
+    assert peer_given_roster(roster(flip_probability=0.3)).machine.state is PeerState.EXCHANGING
 
 
 def test_a_roster_must_have_the_fixed_flip_probability_of_the_manifest():
     opened = open_round(target_epsilon=None, flip_probability=0.2)
-    assert given(roster(opened=opened), opened=opened).machine.state is PeerState.EXCHANGING
+    assert peer_given_roster(roster(opened=opened), opened=opened).machine.state is PeerState.EXCHANGING
     for other in (0.19, 0.21):
-        assert given(roster(opened=opened, flip_probability=other), opened=opened).end == POLICY
+        assert peer_given_roster(roster(opened=opened, flip_probability=other), opened=opened).end == POLICY
 
 
 @pytest.mark.parametrize(("minimum", "expected"), [(5, None), (6, TOO_SMALL)])
 def test_a_cluster_below_the_minimum_abstains(minimum, expected):
     opened = open_round(minimum_size=minimum)
-    hand = given(roster(opened=opened), opened=opened)
+    driver = peer_given_roster(roster(opened=opened), opened=opened)
     if expected is None:
-        assert hand.machine.state is PeerState.EXCHANGING
+        assert driver.machine.state is PeerState.EXCHANGING
     else:
-        assert hand.end == expected
-        assert hand.label_is_untouched
+        assert driver.end == expected
+        assert driver.label_is_untouched
 
 
 def test_a_cluster_of_two_is_too_small_for_a_minimum_of_three():
-    hand = given(roster((1, 2)), members=(1, 2))
-    assert hand.end == TOO_SMALL
-    assert hand.label_is_untouched
+    driver = peer_given_roster(roster((1, 2)), members=(1, 2))
+    assert driver.end == TOO_SMALL
+    assert driver.label_is_untouched
 
 
 def test_a_roster_can_omit_a_member_whose_record_arrived_after_the_snapshot():
-    hand = gathered()
-    hand.tell(record(6), now=DEADLINES.join - 0.1)  # the snapshot is half a period before the deadline
-    assert given(roster(), hand=hand).machine.state is PeerState.EXCHANGING
+    driver = peer_awaiting_roster()
+    driver.push_records(record(6), now=DEADLINES.join - 0.1)  # the snapshot is half a period before the deadline
+    assert peer_given_roster(roster(), driver=driver).machine.state is PeerState.EXCHANGING
 
 
 def test_the_members_known_at_the_snapshot_are_stored():
-    assert [event.records for event in gathered().facts(Gathered)] == [5]
+    assert [event.records for event in peer_awaiting_roster().facts(Gathered)] == [5]
 
 
 def test_a_peer_requests_the_missing_record_of_a_member_before_it_accepts_the_roster():
-    hand = gathered(records=[record(i) for i in (2, 3, 4)])
-    before = len(hand.effects)
-    given(roster(), hand=hand)
-    assert hand.machine.state is PeerState.COMMITTING
-    hand.run(DEADLINES.join + 4.0)
-    asked = [e.to for e in hand.effects[before:] if isinstance(e, Send)]
+    driver = peer_awaiting_roster(records=[record(i) for i in (2, 3, 4)])
+    before = len(driver.effects)
+    peer_given_roster(roster(), driver=driver)
+    assert driver.machine.state is PeerState.COMMITTING
+    driver.run(DEADLINES.join + 4.0)
+    asked = [e.to for e in driver.effects[before:] if isinstance(e, Send)]
     assert asked
     assert set(asked) <= {address(i) for i in (2, 3, 4)}
-    hand.tell(record(5), now=DEADLINES.join + 4.0)
-    assert hand.machine.state is PeerState.EXCHANGING
+    driver.push_records(record(5), now=DEADLINES.join + 4.0)
+    assert driver.machine.state is PeerState.EXCHANGING
 
 
 def test_a_peer_refuses_the_roster_if_a_members_record_never_arrives():
-    hand = given(roster(), records=[record(i) for i in (2, 3, 4)])
-    hand.run(DEADLINES.exchange)
-    assert hand.end == MISMATCH
-    assert [event.about for event in hand.facts(Rejected)] == ["roster: the peer record of a member never arrived"]
-    assert hand.label_is_untouched
+    driver = peer_given_roster(roster(), records=[record(i) for i in (2, 3, 4)])
+    driver.run(DEADLINES.exchange)
+    assert driver.end == MISMATCH
+    assert [event.about for event in driver.facts(Rejected)] == ["roster: the peer record of a member never arrived"]
+    assert driver.label_is_untouched
 
 
 def test_a_roster_can_omit_a_member_with_contradictory_records():
-    hand = gathered()
-    hand.tell(record(5, port=7001), now=DEADLINES.join + 1)
-    assert given(roster((1, 2, 3, 4)), hand=hand).machine.state is PeerState.EXCHANGING
+    driver = peer_awaiting_roster()
+    driver.push_records(record(5, port=7001), now=DEADLINES.join + 1)
+    assert peer_given_roster(roster((1, 2, 3, 4)), driver=driver).machine.state is PeerState.EXCHANGING
 
 
 def test_a_roster_must_not_list_a_member_with_contradictory_records():
-    hand = gathered()
-    hand.tell(record(5, port=7001), now=DEADLINES.join + 1)
-    given(roster(), hand=hand)
-    hand.run(DEADLINES.exchange)
-    assert hand.end == MISMATCH
-    assert hand.label_is_untouched
+    driver = peer_awaiting_roster()
+    driver.push_records(record(5, port=7001), now=DEADLINES.join + 1)
+    peer_given_roster(roster(), driver=driver)
+    driver.run(DEADLINES.exchange)
+    assert driver.end == MISMATCH
+    assert driver.label_is_untouched
 
 
 def test_a_peer_that_is_excluded_because_its_key_is_used_twice_refuses_the_roster():
-    hand = gathered()
-    hand.tell(record(1, port=7001), now=3.0)
-    given(roster((2, 3, 4, 5)), hand=hand)
-    assert hand.end == MISMATCH
-    assert hand.label_is_untouched
+    driver = peer_awaiting_roster()
+    driver.push_records(record(1, port=7001), now=3.0)
+    peer_given_roster(roster((2, 3, 4, 5)), driver=driver)
+    assert driver.end == MISMATCH
+    assert driver.label_is_untouched
 
 
 @pytest.mark.parametrize(
     "reply", [None, Refusal("not_yet", retry=True), Refusal("no_roster"), Refusal("odd"), RosterReply]
 )
 def test_the_roster_is_requested_until_the_reply_is_final_or_the_exchange_ends(reply):
-    hand = gathered()
+    driver = peer_awaiting_roster()
     if reply is None:
-        hand.fail(hand.sent(GetRoster)[0], "timeout", DEADLINES.join + 3.4)
+        driver.fail(driver.sent(GetRoster)[0], "timeout", DEADLINES.join + 3.4)
     elif reply is RosterReply:
-        hand.answer(hand.sent(GetRoster)[0], RosterReply(roster()), DEADLINES.join + 3.4)
+        driver.answer(driver.sent(GetRoster)[0], RosterReply(roster()), DEADLINES.join + 3.4)
     else:
-        hand.answer(hand.sent(GetRoster)[0], reply, DEADLINES.join + 3.4)
-    hand.run(DEADLINES.join + 4.5)
-    assert len(hand.sent(GetRoster)) == (2 if reply in (None, Refusal("not_yet", retry=True)) else 1)
+        driver.answer(driver.sent(GetRoster)[0], reply, DEADLINES.join + 3.4)
+    driver.run(DEADLINES.join + 4.5)
+    assert len(driver.sent(GetRoster)) == (2 if reply in (None, Refusal("not_yet", retry=True)) else 1)
     if reply is not RosterReply:
-        hand.run(DEADLINES.exchange)
-        assert hand.end == (Outcome.UNREACHABLE, None)
-        assert hand.label_is_untouched
+        driver.run(DEADLINES.exchange)
+        assert driver.end == (Outcome.UNREACHABLE, None)
+        assert driver.label_is_untouched
 
 
 def test_the_only_member_of_a_cluster_abstains_for_its_size():
-    hand = gathered(members=(1,))
-    hand.answer(hand.sent(GetRoster)[0], Refusal("no_roster"), DEADLINES.join + 3.4)
-    assert hand.end == TOO_SMALL
+    driver = peer_awaiting_roster(members=(1,))
+    driver.answer(driver.sent(GetRoster)[0], Refusal("no_roster"), DEADLINES.join + 3.4)
+    assert driver.end == TOO_SMALL
 
 
 def test_a_peer_that_starts_in_the_last_two_periods_sends_nothing_and_is_late():
     """A late record could reach some members but not the learner. These members would have to refuse the roster."""
-    hand = Hand(peer())
-    hand.start(DEADLINES.join - 1.9)
-    assert hand.end == (Outcome.LATE, None)
-    assert not hand.sent(Digest)
-    assert hand.label_is_untouched
+    driver = Driver(peer())
+    driver.start(DEADLINES.join - 1.9)
+    assert driver.end == (Outcome.LATE, None)
+    assert not driver.sent(Digest)
+    assert driver.label_is_untouched
 
 
 def test_a_peer_that_starts_just_before_the_last_two_periods_joins():
-    hand = Hand(peer())
-    hand.start(DEADLINES.join - 2.1)
-    hand.tell(*(record(i) for i in (2, 3, 4, 5)), now=DEADLINES.join - 0.1)
-    hand.run(DEADLINES.join + 3.2)
-    hand.answer(hand.sent(GetRoster)[0], RosterReply(roster()), DEADLINES.join + 3.2)
-    assert hand.machine.state is PeerState.EXCHANGING
+    driver = Driver(peer())
+    driver.start(DEADLINES.join - 2.1)
+    driver.push_records(*(record(i) for i in (2, 3, 4, 5)), now=DEADLINES.join - 0.1)
+    driver.run(DEADLINES.join + 3.2)
+    driver.answer(driver.sent(GetRoster)[0], RosterReply(roster()), DEADLINES.join + 3.2)
+    assert driver.machine.state is PeerState.EXCHANGING
 
 
 @pytest.mark.parametrize("start", [DEADLINES.exchange, DEADLINES.closing, DEADLINES.report + 100])
 def test_a_peer_that_starts_after_the_exchange_is_late(start):
-    hand = Hand(peer())
-    hand.start(start)
-    hand.run(start + 1)
-    assert hand.end == (Outcome.LATE, None)
-    assert hand.label_is_untouched
+    driver = Driver(peer())
+    driver.start(start)
+    driver.run(start + 1)
+    assert driver.end == (Outcome.LATE, None)
+    assert driver.label_is_untouched
 
 
 # -- the functions below the peer -----------------------------------------------------------------------------------
@@ -209,7 +209,7 @@ def test_a_peer_that_starts_after_the_exchange_is_late(start):
 
 def test_a_roster_opens_to_its_members_in_order():
     opened = open_roster()
-    assert opened.members == ids(MEMBERS)
+    assert opened.members == peer_ids(MEMBERS)
     assert opened.digest != open_roster(roster((1, 2, 3))).digest
 
 
@@ -233,14 +233,14 @@ def test_a_member_list_with_an_incomplete_id_is_malformed():
     half = msgspec.structs.replace(whole, members=whole.members[:-1])
     with pytest.raises(MalformedMessage):
         open_roster(LEARNER.sign(rosters.KIND, msgspec.msgpack.encode(half)))
-    assert open_roster(LEARNER.sign(rosters.KIND, msgspec.msgpack.encode(whole))).members == ids(MEMBERS)
+    assert open_roster(LEARNER.sign(rosters.KIND, msgspec.msgpack.encode(whole))).members == peer_ids(MEMBERS)
 
 
 @pytest.mark.parametrize("size", [3, 5, 10, 20])
 @pytest.mark.parametrize("loss", [0.0, 0.05, 0.3])
 def test_the_rosters_of_an_honest_learner_pass_the_peers_check(size, loss):
     opened = open_round(tolerated_loss=loss)
-    envelope, plan = rosters.make(opened, cluster=0, members=list(ids(range(1, size + 1))), keys=LEARNER)
+    envelope, plan = rosters.make(opened, cluster=0, members=list(peer_ids(range(1, size + 1))), keys=LEARNER)
     made = open_roster(envelope, opened=opened)
     assert made.roster.delta == 1 / size**2 == plan.delta
     rosters.check_guarantee(made.roster, size, opened)
@@ -251,16 +251,16 @@ def test_the_rosters_of_an_honest_learner_pass_the_peers_check(size, loss):
 
 
 def test_a_peer_that_has_accepted_a_roster_ignores_another_one():
-    hand = committed()
-    assert hand.machine.state is PeerState.EXCHANGING
-    assert len(hand.sent(GetRoster)) == 1
-    assert hand.machine.opened is OPENED
+    driver = committed_peer()
+    assert driver.machine.state is PeerState.EXCHANGING
+    assert len(driver.sent(GetRoster)) == 1
+    assert driver.machine.opened is OPENED
 
 
 @pytest.mark.parametrize(("num_classes", "size"), [(3, 5), (10, 5), (3, 30)])
 def test_a_roster_of_more_classes_is_made_and_checked_by_their_bound(num_classes, size):
     opened = open_round(classes=tuple(map(str, range(num_classes))))
-    envelope, plan = rosters.make(opened, cluster=0, members=list(ids(range(1, size + 1))), keys=LEARNER)
+    envelope, plan = rosters.make(opened, cluster=0, members=list(peer_ids(range(1, size + 1))), keys=LEARNER)
     made = open_roster(envelope, opened=opened).roster
     assert plan.num_classes == num_classes
     rosters.check_guarantee(made, size, opened)
@@ -286,14 +286,16 @@ THREE = ("no", "yes", "perhaps")
 
 def given_for_three(flip, **parameters):
     opened = open_round(classes=THREE, **parameters)
-    return given(roster(opened=opened, flip_probability=flip), opened=opened, label_space=LabelSpace(classes=THREE))
+    return peer_given_roster(
+        roster(opened=opened, flip_probability=flip), opened=opened, label_space=LabelSpace(classes=THREE)
+    )
 
 
 def test_a_peer_refuses_for_three_classes_a_flip_that_is_enough_only_for_two(monkeypatch):
-    hand = given_for_three(FLIP)
-    assert hand.end == POLICY
-    assert "too small for the target" in hand.facts(Rejected)[-1].about
-    assert hand.label_is_untouched
+    driver = given_for_three(FLIP)
+    assert driver.end == POLICY
+    assert "too small for the target" in driver.facts(Rejected)[-1].about
+    assert driver.label_is_untouched
     fits = rosters.fits
     monkeypatch.setattr(rosters, "fits", lambda *asked: fits(*asked[:4], 2))  # the control: classes not counted
     assert given_for_three(FLIP).machine.state is PeerState.EXCHANGING
@@ -310,6 +312,6 @@ def test_a_peer_accepts_the_planned_or_a_fixed_flip_for_three_classes():
 
 @pytest.mark.parametrize("flip", [0.0, 5e-324, 1e-310, 1e-300, math.nan, 0.67])
 def test_no_flip_of_a_hostile_roster_of_three_classes_raises_in_a_peer(flip):
-    hand = given_for_three(flip)
-    assert hand.end in (POLICY, MISMATCH)
-    assert hand.label_is_untouched
+    driver = given_for_three(flip)
+    assert driver.end in (POLICY, MISMATCH)
+    assert driver.label_is_untouched

@@ -4,7 +4,7 @@ import asyncio
 from collections import Counter
 
 import pytest
-from support.rounds.hand_driven_round import Hand, address
+from support.rounds.hand_driven_round import Driver, address
 from support.soak import retry_storms
 
 from p2p_labeldp.errors import DeadlineExceeded, PeerUnreachable
@@ -21,7 +21,7 @@ class Caller(StateMachine):
     name, over, start, receive, close = "caller", False, None, None, None
 
 
-class Requests(Hand):
+class Requests(Driver):
     """Requests to ``count`` members that begin at the time 0, with a beat of 1 s."""
 
     def __init__(self, count, **settings):
@@ -51,59 +51,59 @@ def test_a_silent_request_is_repeated_after_a_long_pause_and_on_the_last_beat():
 
 @pytest.mark.parametrize(("reply_at", "moments"), [(0.1, [1, 2, 3, 4, 5, 6]), (1.9, [3, 6])])
 def test_an_overtaken_request_is_repeated_at_the_speed_of_the_replies(reply_at, moments):
-    hand = Requests(2)
-    hand.answer(hand.tries(1)[0], Done(), reply_at)
-    assert hand.moments(0, since=int(reply_at) + 1, until=6) == moments
+    driver = Requests(2)
+    driver.answer(driver.tries(1)[0], Done(), reply_at)
+    assert driver.moments(0, since=int(reply_at) + 1, until=6) == moments
 
 
 def test_a_reply_to_an_earlier_try_overtakes_nothing():
-    hand = Requests(1)
-    hand.answer(hand.tries(0)[0], Refusal("not_yet", retry=True), 0.1)
-    assert hand.moments(0, until=12) == [1, 11]
+    driver = Requests(1)
+    driver.answer(driver.tries(0)[0], Refusal("not_yet", retry=True), 0.1)
+    assert driver.moments(0, until=12) == [1, 11]
 
 
 def test_nothing_is_repeated_while_a_queue_is_worked_off():
-    hand = Requests(120)
+    driver = Requests(120)
     for number in range(120):
-        hand.answer(hand.tries(number)[0], Done(), 0.1 * (number + 1))
-    assert len(hand.sent(Done)) == 120
-    assert hand.machine.wake_at() is None
+        driver.answer(driver.tries(number)[0], Done(), 0.1 * (number + 1))
+    assert len(driver.sent(Done)) == 120
+    assert driver.machine.wake_at() is None
 
 
 def test_a_member_that_is_gone_gets_few_tries_and_holds_few_connections():
-    hand = Requests(2)
-    hand.answer(hand.tries(1)[0], Done(), 0.1)
-    moments = [0, *hand.moments(0, until=60)]
+    driver = Requests(2)
+    driver.answer(driver.tries(1)[0], Done(), 0.1)
+    moments = [0, *driver.moments(0, until=60)]
     assert moments == [*range(13), 22, 32, 42, 52]
-    ends = [(at, at + send.timeout) for at, send in zip(moments, hand.tries(0), strict=True)]
+    ends = [(at, at + send.timeout) for at, send in zip(moments, driver.tries(0), strict=True)]
     assert max(sum(at <= now < end for at, end in ends) for now in range(60)) <= 4
 
 
 def test_the_first_final_reply_counts_even_if_it_belongs_to_an_earlier_try():
-    hand = Requests(1)
-    hand.run(10.0)
-    first, second = hand.tries(0)
-    hand.answer(first, Done(), 11.0)
-    hand.answer(second, Refusal("too_late"), 11.5)
-    assert (hand.results, hand.machine.wake_at()) == ([Done()], None)
+    driver = Requests(1)
+    driver.run(10.0)
+    first, second = driver.tries(0)
+    driver.answer(first, Done(), 11.0)
+    driver.answer(second, Refusal("too_late"), 11.5)
+    assert (driver.results, driver.machine.wake_at()) == ([Done()], None)
 
 
 def test_silent_members_do_not_keep_waiting_requests_from_their_turn():
-    hand = Requests(6, at_once=2)
-    assert len(hand.sent(Done)) == 2
-    hand.run(20.0)
-    assert Counter(send.to for send in hand.sent(Done)) == {address(number): 1 for number in range(6)}
+    driver = Requests(6, at_once=2)
+    assert len(driver.sent(Done)) == 2
+    driver.run(20.0)
+    assert Counter(send.to for send in driver.sent(Done)) == {address(number): 1 for number in range(6)}
 
 
 def test_a_member_that_shows_itself_gets_one_try_at_once_but_not_one_for_every_sign():
     """Two members whose replies are lost would otherwise call each other as fast as the network carries calls."""
-    hand = Requests(1, kinds=2)
-    hand.moments(0, until=300)
-    before, added = len(hand.tries(0)), []
+    driver = Requests(1, kinds=2)
+    driver.moments(0, until=300)
+    before, added = len(driver.tries(0)), []
     for now in (300.1, 300.2, 300.3, 359.0, 360.2, 360.3):
-        hand.hurry[0](now)
-        hand.settle()
-        added.append(len(hand.tries(0)) - before)
+        driver.hurry[0](now)
+        driver.settle()
+        added.append(len(driver.tries(0)) - before)
     assert added == [1, 1, 1, 1, 2, 2]
 
 

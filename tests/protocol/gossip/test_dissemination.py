@@ -1,7 +1,7 @@
 """With which peers a peer gossips while it joins. The tests drive peer 1 by hand."""
 
 import pytest
-from support.rounds.hand_driven_round import Hand, address, keys, open_round, peer, record
+from support.rounds.hand_driven_round import Driver, address, keys, open_round, peer, record
 
 from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.gossip.dissemination import OVERDUE_PERIODS
@@ -36,22 +36,22 @@ def naming(*numbers, cluster=1):
 
 def asked(*, knows=(), contacts=(), seed=1, reply=nothing, until=OVERDUE_PERIODS - 1.0, opened=LONG, **own):
     """Returns the peers that peer 1 asks, in order. ``reply`` returns the reply of each one, or None."""
-    hand = Hand(peer(1, contacts=tuple(address(i) for i in contacts), seed=seed, opened=opened, **own))
-    hand.start()
+    driver = Driver(peer(1, contacts=tuple(address(i) for i in contacts), seed=seed, opened=opened, **own))
+    driver.start()
     if opened.manifest.patience:
-        hand.answer(hand.sent(Push)[0], Done(), 0.0)  # the learner registers its record
+        driver.answer(driver.sent(Push)[0], Done(), 0.0)  # the learner registers its record
     if knows:
-        hand.machine._joining.gossip.exchanges.absorb(tuple(record(i, opened=opened) for i in knows), None, 0.0)
+        driver.machine._joining.gossip.exchanges.absorb(tuple(record(i, opened=opened) for i in knows), None, 0.0)
     asked, now = [], 0.0
     while now <= until:
-        for send in hand.sent(Digest)[len(asked) :]:
+        for send in driver.sent(Digest)[len(asked) :]:
             asked.append(int(send.to.host.removeprefix("peer-")))
             offer = reply(asked[-1])
-            hand.fail(send, "timeout", now) if offer is None else hand.answer(send, offer, now)
-        if len(hand.sent(Digest)) == len(asked):
-            now = hand.machine.wake_at()
-            hand.machine.wake(now)
-            hand.settle()
+            driver.fail(send, "timeout", now) if offer is None else driver.answer(send, offer, now)
+        if len(driver.sent(Digest)) == len(asked):
+            now = driver.machine.wake_at()
+            driver.machine.wake(now)
+            driver.settle()
     return asked
 
 
@@ -129,12 +129,12 @@ def test_in_the_fallback_of_a_large_cluster_only_some_members_ask_other_clusters
 
 
 def test_a_peer_has_at_most_two_open_requests():
-    hand = Hand(peer(1, contacts=tuple(map(address, range(20, 30)))))
-    hand.start()
-    while (now := hand.machine.wake_at()) < 15.0:
-        hand.machine.wake(now)
-        hand.settle()
-    assert len(hand.sent(Digest)) == 2
+    driver = Driver(peer(1, contacts=tuple(map(address, range(20, 30)))))
+    driver.start()
+    while (now := driver.machine.wake_at()) < 15.0:
+        driver.machine.wake(now)
+        driver.settle()
+    assert len(driver.sent(Digest)) == 2
 
 
 def test_a_root_whose_search_has_stalled_asks_members_which_may_know_another_root():

@@ -3,7 +3,7 @@
 import math
 
 import pytest
-from support.rounds.hand_driven_round import OPENED, ids
+from support.rounds.hand_driven_round import OPENED, peer_ids
 
 from p2p_labeldp.protocol.gossip.rendezvous import MEMBERS_A_HUB, distance, hubs, meeting_point
 
@@ -20,7 +20,7 @@ def test_distance_is_the_exclusive_or_of_the_first_64_bits():
 
 @pytest.mark.parametrize("size", [1, 2, MEMBERS_A_HUB, MEMBERS_A_HUB + 1, 300])
 def test_there_is_one_hub_for_each_64_members_and_hubs_are_nearest(size):
-    members, point = ids(range(1, size + 1)), meeting_point(OPENED.round_id, 0)
+    members, point = peer_ids(range(1, size + 1)), meeting_point(OPENED.round_id, 0)
     found = hubs(members, point)
     assert len(found) == math.ceil(size / MEMBERS_A_HUB)
     assert found == sorted(members, key=lambda one: distance(one, point))[: len(found)]

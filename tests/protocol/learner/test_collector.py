@@ -11,15 +11,15 @@ from support.rounds.hand_driven_round import (
     MEMBERS,
     OPENED,
     ROUND,
-    Hand,
+    Driver,
     collector,
-    feed,
-    ids,
     keys,
+    learner_with_roster,
+    offer_records,
     open_roster,
     open_round,
+    peer_ids,
     record,
-    rostered,
 )
 
 from p2p_labeldp.events import Accepted, Rejected
@@ -46,14 +46,14 @@ from p2p_labeldp.protocol.stored_events import exported
 
 
 def accepting(**changes):
-    hand = rostered(**changes)
-    hand.run(DEADLINES.closing)
-    assert hand.machine.state is CollectorState.ACCEPTING
-    return hand
+    driver = learner_with_roster(**changes)
+    driver.run(DEADLINES.closing)
+    assert driver.machine.state is CollectorState.ACCEPTING
+    return driver
 
 
-def report(hand, reporter=1, *, label=1, features=(0.1, 0.2), box=None, cluster=0):
-    signed = open_roster(hand.machine.rosters[cluster].envelope, opened=hand.machine.opened)
+def report(driver, reporter=1, *, label=1, features=(0.1, 0.2), box=None, cluster=0):
+    signed = open_roster(driver.machine.rosters[cluster].envelope, opened=driver.machine.opened)
     info = answer_info(signed.roster.round_id, signed.digest, keys(reporter).peer_id)
     box = keys(2).seal(ROUND.sealing_public, bytes([label]), info=info) if box is None else box
     return reports.make(features, box, roster=signed, keys=keys(reporter), round_key=ROUND.sealing_public)
@@ -66,13 +66,13 @@ NOW = DEADLINES.closing + 1.0
 
 
 def test_any_peer_gets_the_manifest_and_the_age_of_the_round():
-    hand = Hand(collector(envelope=b"the manifest"))
-    hand.start()
-    assert hand.receive(GetManifest("h", 1), keys(1).peer_id, 3.25) == ManifestReply(b"the manifest", 3.25)
+    driver = Driver(collector(envelope=b"the manifest"))
+    driver.start()
+    assert driver.receive(GetManifest("h", 1), keys(1).peer_id, 3.25) == ManifestReply(b"the manifest", 3.25)
 
 
 def test_the_learner_serves_no_peer_records():
-    hand = rostered()
+    driver = learner_with_roster()
     for message in (
         Digest(OPENED.round_id, Topic.DIRECTORY, 0, b"", ()),
         Digest(OPENED.round_id, Topic.CLOSING, 0, b"", ()),
@@ -80,58 +80,58 @@ def test_the_learner_serves_no_peer_records():
         Answer(b""),
         Done(),
     ):
-        assert hand.receive(message, keys(1).peer_id, NOW) == Refusal("not_for_a_learner")
+        assert driver.receive(message, keys(1).peer_id, NOW) == Refusal("not_for_a_learner")
 
 
 # -- rosters --------------------------------------------------------------------------------------------------------
 
 
 def test_each_cluster_has_one_roster_in_order_of_ordinal():
-    hand = rostered(*(record(i, cluster=1) for i in (12, 11, 10)))
-    assert hand.machine.rosters[0].members == ids(MEMBERS)
-    assert hand.machine.rosters[1].members == ids((10, 11, 12))
-    opened = open_roster(hand.machine.rosters[0].envelope)
-    assert opened.digest == hand.machine.rosters[0].digest
-    assert hand.machine.rosters[0].plan.holding_minimum == 5
+    driver = learner_with_roster(*(record(i, cluster=1) for i in (12, 11, 10)))
+    assert driver.machine.rosters[0].members == peer_ids(MEMBERS)
+    assert driver.machine.rosters[1].members == peer_ids((10, 11, 12))
+    opened = open_roster(driver.machine.rosters[0].envelope)
+    assert opened.digest == driver.machine.rosters[0].digest
+    assert driver.machine.rosters[0].plan.holding_minimum == 5
 
 
 def test_members_with_equal_ordinals_are_sorted_by_id():
     numbers = (1, 2, 3, 4)
-    hand = Hand(collector())
-    hand.start()
-    feed(hand, *(record(i, ordinal=0) for i in numbers))
-    hand.run(DEADLINES.join)
-    assert hand.machine.rosters[0].members == tuple(sorted(ids(numbers)))
+    driver = Driver(collector())
+    driver.start()
+    offer_records(driver, *(record(i, ordinal=0) for i in numbers))
+    driver.run(DEADLINES.join)
+    assert driver.machine.rosters[0].members == tuple(sorted(peer_ids(numbers)))
 
 
 def test_a_cluster_of_one_gets_no_roster():
-    hand = rostered(record(10, cluster=1))
-    assert set(hand.machine.rosters) == {0}
-    assert hand.receive(GetRoster(OPENED.round_id, 1), keys(10).peer_id, 17.0) == Refusal("no_roster")
-    assert isinstance(hand.receive(GetRoster(OPENED.round_id, 0), keys(10).peer_id, 17.0), RosterReply)
+    driver = learner_with_roster(record(10, cluster=1))
+    assert set(driver.machine.rosters) == {0}
+    assert driver.receive(GetRoster(OPENED.round_id, 1), keys(10).peer_id, 17.0) == Refusal("no_roster")
+    assert isinstance(driver.receive(GetRoster(OPENED.round_id, 0), keys(10).peer_id, 17.0), RosterReply)
 
 
 def test_rosters_are_sent_only_after_the_join_deadline():
-    hand = Hand(collector())
-    hand.start()
-    feed(hand, *(record(i) for i in MEMBERS))
+    driver = Driver(collector())
+    driver.start()
+    offer_records(driver, *(record(i) for i in MEMBERS))
     request = GetRoster(OPENED.round_id, 0)
-    assert hand.receive(request, keys(1).peer_id, DEADLINES.join - 0.1) == Refusal("not_yet", retry=True)
-    first = hand.receive(request, keys(1).peer_id, DEADLINES.join)  # before its own timer rang
+    assert driver.receive(request, keys(1).peer_id, DEADLINES.join - 0.1) == Refusal("not_yet", retry=True)
+    first = driver.receive(request, keys(1).peer_id, DEADLINES.join)  # before its own timer rang
     assert isinstance(first, RosterReply)
-    assert hand.receive(request, keys(2).peer_id, DEADLINES.closing + 1) == first
-    assert hand.receive(GetRoster(bytes(32), 0), keys(1).peer_id, 20.0) == Refusal("another_round")
+    assert driver.receive(request, keys(2).peer_id, DEADLINES.closing + 1) == first
+    assert driver.receive(GetRoster(bytes(32), 0), keys(1).peer_id, 20.0) == Refusal("another_round")
 
 
 def test_a_record_after_the_deadline_changes_nothing():
-    hand = Hand(collector())
-    hand.start()
-    feed(hand, *(record(i) for i in MEMBERS))
-    hand.run(DEADLINES.join - 0.1)
-    late = hand.sent(Digest)[-1]
-    hand.run(DEADLINES.join)
-    hand.answer(late, Offer((record(6),), b""), DEADLINES.join + 0.1)
-    assert hand.machine.rosters[0].members == ids(MEMBERS)
+    driver = Driver(collector())
+    driver.start()
+    offer_records(driver, *(record(i) for i in MEMBERS))
+    driver.run(DEADLINES.join - 0.1)
+    late = driver.sent(Digest)[-1]
+    driver.run(DEADLINES.join)
+    driver.answer(late, Offer((record(6),), b""), DEADLINES.join + 0.1)
+    assert driver.machine.rosters[0].members == peer_ids(MEMBERS)
 
 
 # -- reports --------------------------------------------------------------------------------------------------------
@@ -139,109 +139,109 @@ def test_a_record_after_the_deadline_changes_nothing():
 
 @pytest.mark.parametrize("label", [0, 1])
 def test_a_report_is_accepted_once_and_gets_a_receipt_for_exactly_this_report(label):
-    hand = accepting()
-    sent = report(hand, label=label)
-    reply = hand.receive(sent, keys(1).peer_id, NOW)
+    driver = accepting()
+    sent = report(driver, label=label)
+    reply = driver.receive(sent, keys(1).peer_id, NOW)
     assert isinstance(reply, Receipt)
     reports.check_receipt(reply.receipt, sent, keys=keys(1), learner=LEARNER.peer_id)
-    (accepted,) = hand.persisted(Accepted)
+    (accepted,) = driver.persisted(Accepted)
     assert exported(accepted) == Accepted(peer=1, at=NOW, cluster=0, label=label)
-    kept = hand.machine.reports[keys(1).peer_id]
+    kept = driver.machine.reports[keys(1).peer_id]
     assert (kept.features, kept.label, kept.cluster, kept.ordinal) == ((0.1, 0.2), label, 0, 1)
 
 
 def test_an_accepted_report_is_stored_before_the_receipt_is_sent():
-    hand = accepting()
-    hand.machine.receive(report(hand), keys(1).peer_id, NOW)
-    (effect,) = hand.machine.effects()
+    driver = accepting()
+    driver.machine.receive(report(driver), keys(1).peer_id, NOW)
+    (effect,) = driver.machine.effects()
     assert type(effect).__name__ == "Persist"
     assert isinstance(effect.fact, Accepted)
 
 
 def test_a_repeated_report_gets_the_same_receipt():
-    hand = accepting()
-    sent = report(hand)
-    first = hand.receive(sent, keys(1).peer_id, NOW)
-    hand.run(DEADLINES.report + 10)
-    assert hand.machine.state is CollectorState.ENDED
-    assert hand.receive(sent, keys(1).peer_id, DEADLINES.report + 10) == first
-    assert len(hand.persisted(Accepted)) == 1
+    driver = accepting()
+    sent = report(driver)
+    first = driver.receive(sent, keys(1).peer_id, NOW)
+    driver.run(DEADLINES.report + 10)
+    assert driver.machine.state is CollectorState.ENDED
+    assert driver.receive(sent, keys(1).peer_id, DEADLINES.report + 10) == first
+    assert len(driver.persisted(Accepted)) == 1
 
 
 def test_a_different_second_report_is_refused():
-    hand = accepting()
-    hand.receive(report(hand, label=0), keys(1).peer_id, NOW)
-    assert hand.receive(report(hand, label=1), keys(1).peer_id, NOW) == Refusal("second_report")
-    assert hand.machine.reports[keys(1).peer_id].label == 0
-    assert len(hand.persisted(Accepted)) == 1
-    assert isinstance(hand.receive(report(hand, 2), keys(2).peer_id, NOW), Receipt)
+    driver = accepting()
+    driver.receive(report(driver, label=0), keys(1).peer_id, NOW)
+    assert driver.receive(report(driver, label=1), keys(1).peer_id, NOW) == Refusal("second_report")
+    assert driver.machine.reports[keys(1).peer_id].label == 0
+    assert len(driver.persisted(Accepted)) == 1
+    assert isinstance(driver.receive(report(driver, 2), keys(2).peer_id, NOW), Receipt)
 
 
 def test_after_an_invalid_report_a_valid_one_is_accepted():
-    hand = accepting()
+    driver = accepting()
     others_sealed_label = keys(2).seal(
         ROUND.sealing_public,
         b"\1",
-        info=answer_info(OPENED.round_id, hand.machine.rosters[0].digest, keys(3).peer_id),
+        info=answer_info(OPENED.round_id, driver.machine.rosters[0].digest, keys(3).peer_id),
     )
     for bad in (
-        report(hand, box=b"garbage"),
-        report(hand, box=others_sealed_label),
-        report(hand, label=len(CLASSES)),
-        report(hand, features=(1.0,)),
-        report(hand, features=(1.0, float("nan"))),
-        report(hand, features=(1.0, 1e300)),
-        report(hand, 3),
-        msgspec.structs.replace(report(hand), sealed=b""),
+        report(driver, box=b"garbage"),
+        report(driver, box=others_sealed_label),
+        report(driver, label=len(CLASSES)),
+        report(driver, features=(1.0,)),
+        report(driver, features=(1.0, float("nan"))),
+        report(driver, features=(1.0, 1e300)),
+        report(driver, 3),
+        msgspec.structs.replace(report(driver), sealed=b""),
     ):
-        assert hand.receive(bad, keys(1).peer_id, NOW) == Refusal("bad_box")
-    assert hand.machine.reports == {}
-    assert hand.persisted(Accepted) == []
-    assert isinstance(hand.receive(report(hand), keys(1).peer_id, NOW), Receipt)
+        assert driver.receive(bad, keys(1).peer_id, NOW) == Refusal("bad_box")
+    assert driver.machine.reports == {}
+    assert driver.persisted(Accepted) == []
+    assert isinstance(driver.receive(report(driver), keys(1).peer_id, NOW), Receipt)
 
 
 def test_a_report_before_the_closing_deadline_is_refused_with_retry():
-    hand = rostered()
-    sent = report(hand)
-    assert hand.receive(sent, keys(1).peer_id, DEADLINES.closing - 0.1) == Refusal("not_yet", retry=True)
-    assert isinstance(hand.receive(sent, keys(1).peer_id, DEADLINES.closing), Receipt)
+    driver = learner_with_roster()
+    sent = report(driver)
+    assert driver.receive(sent, keys(1).peer_id, DEADLINES.closing - 0.1) == Refusal("not_yet", retry=True)
+    assert isinstance(driver.receive(sent, keys(1).peer_id, DEADLINES.closing), Receipt)
 
 
 def test_a_report_after_the_round_is_too_late():
-    hand = accepting()
-    sent = report(hand)
-    hand.run(DEADLINES.report + 10)
-    assert hand.receive(sent, keys(1).peer_id, DEADLINES.report + 10) == Refusal("too_late")
-    assert hand.persisted(Accepted) == []
+    driver = accepting()
+    sent = report(driver)
+    driver.run(DEADLINES.report + 10)
+    assert driver.receive(sent, keys(1).peer_id, DEADLINES.report + 10) == Refusal("too_late")
+    assert driver.persisted(Accepted) == []
 
 
 def test_a_report_of_a_peer_without_a_roster_is_refused():
-    hand = accepting()
-    assert hand.receive(report(hand, 9), keys(9).peer_id, NOW) == Refusal("not_in_roster")
+    driver = accepting()
+    assert driver.receive(report(driver, 9), keys(9).peer_id, NOW) == Refusal("not_in_roster")
 
 
 def test_a_report_with_another_roster_or_round_is_refused():
-    hand = accepting()
-    sent = report(hand)
+    driver = accepting()
+    sent = report(driver)
     for change, reason in (({"roster": bytes(32)}, "roster_mismatch"), ({"round_id": bytes(32)}, "another_round")):
-        assert hand.receive(msgspec.structs.replace(sent, **change), keys(1).peer_id, NOW) == Refusal(reason)
-    assert isinstance(hand.receive(sent, keys(1).peer_id, NOW), Receipt)
+        assert driver.receive(msgspec.structs.replace(sent, **change), keys(1).peer_id, NOW) == Refusal(reason)
+    assert isinstance(driver.receive(sent, keys(1).peer_id, NOW), Receipt)
 
 
 def test_a_report_under_another_clusters_roster_is_refused():
-    hand = accepting()
-    feed_second = rostered(*(record(i, cluster=1) for i in (10, 11, 12)))
+    driver = accepting()
+    feed_second = learner_with_roster(*(record(i, cluster=1) for i in (10, 11, 12)))
     feed_second.run(DEADLINES.closing)
     signed = feed_second.machine.rosters
     wrong = msgspec.structs.replace(report(feed_second), roster=signed[1].digest)
     assert feed_second.receive(wrong, keys(1).peer_id, NOW) == Refusal("roster_mismatch")
-    assert isinstance(hand.receive(report(hand), keys(1).peer_id, NOW), Receipt)
+    assert isinstance(driver.receive(report(driver), keys(1).peer_id, NOW), Receipt)
 
 
 def test_refused_reports_are_logged():
-    hand = accepting()
-    hand.receive(report(hand, 9), keys(9).peer_id, NOW)
-    (event,) = hand.facts(Rejected)
+    driver = accepting()
+    driver.receive(report(driver, 9), keys(9).peer_id, NOW)
+    (event,) = driver.facts(Rejected)
     assert "not_in_roster" in event.about
     assert keys(9).peer_id.hex()[:16] in event.about
 
@@ -257,46 +257,46 @@ def test_refused_reports_are_logged():
     ],
 )
 def test_a_final_refusal_is_logged_with_its_reason(message, now, reason):
-    hand = accepting()
-    before = len(hand.facts(Rejected))
-    assert hand.receive(message, keys(1).peer_id, now) == Refusal(reason)
-    (event,) = hand.facts(Rejected)[before:]
+    driver = accepting()
+    before = len(driver.facts(Rejected))
+    assert driver.receive(message, keys(1).peer_id, now) == Refusal(reason)
+    (event,) = driver.facts(Rejected)[before:]
     assert event.about == f"{type(message).__name__} of {keys(1).peer_id.hex()[:16]}: {reason}"
 
 
 def test_a_refusal_with_retry_is_not_logged():
-    hand = Hand(collector())
-    hand.start()
-    assert hand.receive(GetRoster(OPENED.round_id, 0), keys(1).peer_id, 1.0) == Refusal("not_yet", retry=True)
-    assert not hand.facts(Rejected)
+    driver = Driver(collector())
+    driver.start()
+    assert driver.receive(GetRoster(OPENED.round_id, 0), keys(1).peer_id, 1.0) == Refusal("not_yet", retry=True)
+    assert not driver.facts(Rejected)
 
 
 def test_it_is_complete_when_every_member_has_reported():
-    hand = accepting()
+    driver = accepting()
     for i in MEMBERS:
-        assert not hand.machine.complete
-        hand.receive(report(hand, i), keys(i).peer_id, NOW)
-    assert hand.machine.complete
+        assert not driver.machine.complete
+        driver.receive(report(driver, i), keys(i).peer_id, NOW)
+    assert driver.machine.complete
 
 
 def test_closing_the_learner_keeps_accepted_reports():
-    hand = accepting()
-    sent = report(hand)
-    first = hand.receive(sent, keys(1).peer_id, NOW)
-    hand.machine.close(NOW)
-    assert hand.machine.over
-    assert hand.machine.wake_at() is None
-    assert len(hand.machine.reports) == 1
-    assert hand.receive(sent, keys(1).peer_id, NOW) == first
-    assert hand.receive(report(hand, 2), keys(2).peer_id, NOW) == Refusal("too_late")
+    driver = accepting()
+    sent = report(driver)
+    first = driver.receive(sent, keys(1).peer_id, NOW)
+    driver.machine.close(NOW)
+    assert driver.machine.over
+    assert driver.machine.wake_at() is None
+    assert len(driver.machine.reports) == 1
+    assert driver.receive(sent, keys(1).peer_id, NOW) == first
+    assert driver.receive(report(driver, 2), keys(2).peer_id, NOW) == Refusal("too_late")
 
 
 def test_a_learner_that_restarts_after_the_closing_deadline_without_rosters_ends_its_round():
-    hand = Hand(collector())
-    hand.start()
-    hand.receive(GetManifest("h", 1), keys(1).peer_id, 3.0)
+    driver = Driver(collector())
+    driver.start()
+    driver.receive(GetManifest("h", 1), keys(1).peer_id, 3.0)
     brought = {"envelope": b"manifest", "opened": OPENED, "keys": LEARNER, "round_keys": ROUND, "rng": random.Random(1)}
-    again = Hand(Collector.restore(hand.persisted(object), **brought))
+    again = Driver(Collector.restore(driver.persisted(object), **brought))
     again.start(NOW)
     again.run(NOW + 10.0)
     assert again.machine.state is CollectorState.ROSTERED
@@ -306,9 +306,9 @@ def test_a_learner_that_restarts_after_the_closing_deadline_without_rosters_ends
 
 def test_a_deployed_peer_is_named_by_its_id():
     opened = open_round(study=False)
-    hand = accepting(opened=opened)
-    hand.receive(report(hand), keys(1).peer_id, NOW)
-    assert hand.persisted(Accepted)[0].peer == keys(1).peer_id.hex()
+    driver = accepting(opened=opened)
+    driver.receive(report(driver), keys(1).peer_id, NOW)
+    assert driver.persisted(Accepted)[0].peer == keys(1).peer_id.hex()
 
 
 def keys_within(machine):
@@ -318,15 +318,15 @@ def keys_within(machine):
 
 @pytest.mark.parametrize("how", ["at its end", "early"])
 def test_the_learner_erases_the_round_key_at_the_end_of_the_round(how):
-    hand = accepting()
-    kept = report(hand)
-    assert isinstance(hand.receive(kept, keys(1).peer_id, DEADLINES.closing), Receipt)
-    assert keys_within(hand.machine)
+    driver = accepting()
+    kept = report(driver)
+    assert isinstance(driver.receive(kept, keys(1).peer_id, DEADLINES.closing), Receipt)
+    assert keys_within(driver.machine)
     if how == "early":
-        hand.machine.close(DEADLINES.closing)
+        driver.machine.close(DEADLINES.closing)
     else:
-        hand.run(DEADLINES.report + 100)
-    assert hand.machine.over
-    assert not keys_within(hand.machine)
-    assert isinstance(hand.receive(kept, keys(1).peer_id, DEADLINES.report), Receipt)  # repeats take no key
-    assert hand.receive(report(hand, 2), keys(2).peer_id, DEADLINES.report) == Refusal("too_late")
+        driver.run(DEADLINES.report + 100)
+    assert driver.machine.over
+    assert not keys_within(driver.machine)
+    assert isinstance(driver.receive(kept, keys(1).peer_id, DEADLINES.report), Receipt)  # repeats take no key
+    assert driver.receive(report(driver, 2), keys(2).peer_id, DEADLINES.report) == Refusal("too_late")

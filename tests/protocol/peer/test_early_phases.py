@@ -7,12 +7,12 @@ from support.rounds.hand_driven_round import (
     DEADLINES,
     LEARNER,
     MEMBERS,
-    Hand,
-    back,
+    Driver,
     keys,
     open_round,
     peer,
     record,
+    restarted_peer,
     roster,
 )
 
@@ -44,18 +44,18 @@ NOT_YET = Refusal("not_yet", retry=True)
 
 def joined(*, told_by=2, members=MEMBERS, opened=OPENED):
     """Peer 1, which knows the members. It got a roster too early, and then so many of them told it whom they know."""
-    hand = Hand(peer(1, opened=opened))
-    hand.start()
-    hand.tell(*(record(i, opened=opened) for i in members if i != 1))
-    earlier = len(hand.sent(Digest))
-    say(hand, RosterReply(roster(opened=opened)), now=1.0)
-    for asked in hand.sent(Digest)[earlier:][:told_by]:
-        hand.answer(asked, Offer((), b""), 1.0)
-    return hand
+    driver = Driver(peer(1, opened=opened))
+    driver.start()
+    driver.push_records(*(record(i, opened=opened) for i in members if i != 1))
+    earlier = len(driver.sent(Digest))
+    say(driver, RosterReply(roster(opened=opened)), now=1.0)
+    for asked in driver.sent(Digest)[earlier:][:told_by]:
+        driver.answer(asked, Offer((), b""), 1.0)
+    return driver
 
 
-def say(hand, message, now=NOW, sender=LEARNER):
-    return hand.receive(message, sender.peer_id, now)
+def say(driver, message, now=NOW, sender=LEARNER):
+    return driver.receive(message, sender.peer_id, now)
 
 
 def signed(ends=ENDS, *, opened=OPENED, signer=LEARNER):
@@ -64,39 +64,39 @@ def signed(ends=ENDS, *, opened=OPENED, signer=LEARNER):
 
 
 def with_roster(**changes):
-    hand = joined(**changes)
-    assert say(hand, RosterReply(roster(opened=OPENED))) == Done()
-    assert hand.machine.state is PeerState.EXCHANGING
-    return hand
+    driver = joined(**changes)
+    assert say(driver, RosterReply(roster(opened=OPENED))) == Done()
+    assert driver.machine.state is PeerState.EXCHANGING
+    return driver
 
 
 def test_a_peer_takes_an_early_roster_when_two_others_have_told_it_whom_they_know():
-    hand = joined(told_by=1)
-    assert say(hand, RosterReply(roster(opened=OPENED))) == NOT_YET
-    assert hand.machine.state is PeerState.JOINING
+    driver = joined(told_by=1)
+    assert say(driver, RosterReply(roster(opened=OPENED))) == NOT_YET
+    assert driver.machine.state is PeerState.JOINING
     with_roster()
 
 
 def test_a_peer_takes_the_records_of_unknown_members_from_an_early_roster():
-    hand = joined(members=MEMBERS[:-1])
+    driver = joined(members=MEMBERS[:-1])
     records = tuple(record(i, opened=OPENED) for i in MEMBERS)
-    assert say(hand, RosterReply(roster(opened=OPENED), records=records)) == Done()
+    assert say(driver, RosterReply(roster(opened=OPENED), records=records)) == Done()
 
 
 def test_a_peer_confirms_an_early_roster_when_it_has_the_record_of_every_member():
-    hand = joined(members=MEMBERS[:-1])
-    assert say(hand, RosterReply(roster(opened=OPENED))) == NOT_YET
-    hand.tell(record(MEMBERS[-1], opened=OPENED), now=NOW)
-    assert say(hand, RosterReply(roster(opened=OPENED))) == Done()
+    driver = joined(members=MEMBERS[:-1])
+    assert say(driver, RosterReply(roster(opened=OPENED))) == NOT_YET
+    driver.push_records(record(MEMBERS[-1], opened=OPENED), now=NOW)
+    assert say(driver, RosterReply(roster(opened=OPENED))) == Done()
 
 
 def test_a_roster_must_list_whom_the_peer_knew_half_a_period_before_it_arrived():
     for since, end in (NOW - 0.6, (Outcome.REFUSED, Reason.ROSTER_MISMATCH)), (NOW - 0.4, None):
-        hand = joined()
-        hand.tell(record(6, opened=OPENED), now=since)
-        reply = say(hand, RosterReply(roster(opened=OPENED)))
-        assert (reply, hand.machine.over) == ((Refusal("refused"), True) if end else (Done(), False))
-        assert end is None or hand.end == end
+        driver = joined()
+        driver.push_records(record(6, opened=OPENED), now=since)
+        reply = say(driver, RosterReply(roster(opened=OPENED)))
+        assert (reply, driver.machine.over) == ((Refusal("refused"), True) if end else (Done(), False))
+        assert end is None or driver.end == end
 
 
 def test_with_one_cluster_an_early_roster_has_as_many_members_as_the_quorum():
@@ -114,15 +114,15 @@ def test_only_the_learner_sends_rosters_and_timetables_and_only_in_a_round_with_
 
 
 def test_a_peer_follows_the_timetable_and_its_ready_record_names_it():
-    hand, begin = with_roster(), signed()
-    assert say(hand, begin) == say(hand, begin) == Done()
-    assert [event.timetable for event in hand.persisted(TimedBy)] == [begin.timetable]
-    hand.run(ENDS.exchange)
-    assert len(hand.sent(Ask)) >= 1
-    assert [event.at for event in hand.persisted(Ready)] == [ENDS.exchange]
-    (own,) = hand.machine.my.closing.records
-    assert own.content.roster == timetable.followed(hand.machine.my.roster.digest, begin.timetable)
-    assert own.content.roster != hand.machine.my.roster.digest
+    driver, begin = with_roster(), signed()
+    assert say(driver, begin) == say(driver, begin) == Done()
+    assert [event.timetable for event in driver.persisted(TimedBy)] == [begin.timetable]
+    driver.run(ENDS.exchange)
+    assert len(driver.sent(Ask)) >= 1
+    assert [event.at for event in driver.persisted(Ready)] == [ENDS.exchange]
+    (own,) = driver.machine.my.closing.records
+    assert own.content.roster == timetable.followed(driver.machine.my.roster.digest, begin.timetable)
+    assert own.content.roster != driver.machine.my.roster.digest
 
 
 @pytest.mark.parametrize(
@@ -138,35 +138,35 @@ def test_a_peer_follows_the_timetable_and_its_ready_record_names_it():
     ],
 )
 def test_a_peer_refuses_an_invalid_or_late_timetable_and_follows_the_manifest(begin, now, reply):
-    hand = with_roster()
-    hand.run(now)
-    assert say(hand, begin, now) == Refusal(reply)
-    assert hand.machine.deadlines == DEADLINES
+    driver = with_roster()
+    driver.run(now)
+    assert say(driver, begin, now) == Refusal(reply)
+    assert driver.machine.deadlines == DEADLINES
 
 
 def test_a_peer_refuses_a_timetable_before_its_roster_and_after_it_has_selected_a_member():
     assert say(joined(), signed()) == Refusal("not_ready", retry=True)
-    hand = with_roster()
-    while not hand.sent(Ask):
-        hand.run(now := hand.machine.wake_at())
+    driver = with_roster()
+    while not driver.sent(Ask):
+        driver.run(now := driver.machine.wake_at())
     late = signed(Deadlines(join=now, exchange=now + 1.5, closing=now + 3, report=now + 4))
-    assert say(hand, late, now) == Refusal("too_late")
-    assert not hand.persisted(TimedBy)
+    assert say(driver, late, now) == Refusal("too_late")
+    assert not driver.persisted(TimedBy)
 
 
 def test_a_second_timetable_is_a_proof_against_the_learner():
-    hand = with_roster()
-    say(hand, signed())
+    driver = with_roster()
+    say(driver, signed())
     other = signed(msgspec.structs.replace(ENDS, report=ENDS.report + 1))
-    assert say(hand, other) == Refusal("second_timetable")
-    assert hand.end == (Outcome.REFUSED, Reason.ROSTER_MISMATCH)
+    assert say(driver, other) == Refusal("second_timetable")
+    assert driver.end == (Outcome.REFUSED, Reason.ROSTER_MISMATCH)
 
 
 def test_a_peer_without_a_timetable_asks_members_for_it_whether_or_not_it_was_asked_for_its_label():
     quiet, asked = with_roster(), with_roster()
     say(asked, ask(2, asked.machine.my.roster), sender=keys(2))
-    for hand in quiet, asked:
-        hand.run(NOW + 7.5)
+    for driver in quiet, asked:
+        driver.run(NOW + 7.5)
     assert [send.to for send in quiet.sent(GetRoster)] == [send.to for send in asked.sent(GetRoster)]
     assert len(quiet.sent(GetRoster)) == 3  # after 1, 3 and 7 seconds
     begin = signed(Deadlines(join=NOW, exchange=NOW + 7, closing=NOW + 10, report=NOW + 11))
@@ -176,51 +176,51 @@ def test_a_peer_without_a_timetable_asks_members_for_it_whether_or_not_it_was_as
 
 
 def test_a_restarted_peer_follows_the_same_timetable():
-    hand, begin = with_roster(), signed()
-    say(hand, begin)
-    again = back(hand, NOW + 0.1, opened=OPENED)
+    driver, begin = with_roster(), signed()
+    say(driver, begin)
+    again = restarted_peer(driver, NOW + 0.1, opened=OPENED)
     assert (again.machine.timetable, again.machine.deadlines) == (begin.timetable, ENDS)
     before = with_roster()  # killed before the timetable was on disk: it is confirmed only after that
-    again = back(before, NOW + 0.1, opened=OPENED)
+    again = restarted_peer(before, NOW + 0.1, opened=OPENED)
     assert again.machine.deadlines == DEADLINES
     assert say(again, begin, NOW + 0.2) == Done()
 
 
 def test_a_peer_with_its_outcome_is_needed_until_the_closing_deadline_or_until_the_learner_has_all_reports():
-    hand = with_roster()
-    assert hand.machine.needed_until == 0.0
-    say(hand, signed())
-    assert hand.machine.needed_until == ENDS.closing
-    assert say(hand, Done()) == Done()
-    assert hand.machine.needed_until == 0.0
+    driver = with_roster()
+    assert driver.machine.needed_until == 0.0
+    say(driver, signed())
+    assert driver.machine.needed_until == ENDS.closing
+    assert say(driver, Done()) == Done()
+    assert driver.machine.needed_until == 0.0
 
 
 def test_ready_records_of_another_timetable_do_not_count():
-    hand = with_roster()
-    say(hand, signed())
-    hand.run(ENDS.exchange)
-    record_of = ReadyRecord(OPENED.round_id, hand.machine.my.roster.digest, True)
+    driver = with_roster()
+    say(driver, signed())
+    driver.run(ENDS.exchange)
+    record_of = ReadyRecord(OPENED.round_id, driver.machine.my.roster.digest, True)
     envelope = keys(2).sign(KIND, msgspec.msgpack.encode(record_of))
-    say(hand, Push(OPENED.round_id, Topic.CLOSING, (envelope,)), ENDS.exchange, sender=keys(2))
-    assert len(hand.machine.my.closing.records) == 1
-    assert hand.sent(Probe)
+    say(driver, Push(OPENED.round_id, Topic.CLOSING, (envelope,)), ENDS.exchange, sender=keys(2))
+    assert len(driver.machine.my.closing.records) == 1
+    assert driver.sent(Probe)
 
 
 def test_a_peer_does_not_repeat_its_record_to_a_silent_learner():
-    hand = Hand(peer(1, opened=OPENED))
-    hand.start()
-    hand.run(OPENED.manifest.deadlines.join)
-    assert len(hand.sent(Push)) == 1
+    driver = Driver(peer(1, opened=OPENED))
+    driver.start()
+    driver.run(OPENED.manifest.deadlines.join)
+    assert len(driver.sent(Push)) == 1
 
 
 def test_a_peer_repeats_its_record_until_it_reaches_the_learner():
-    hand = Hand(peer(1, opened=OPENED))
-    hand.start()
-    (first,) = hand.sent(Push)
-    hand.machine.failed(first.send_id, "unreachable", 1.0)
-    hand.run(2.5)
-    _, second = hand.sent(Push)
+    driver = Driver(peer(1, opened=OPENED))
+    driver.start()
+    (first,) = driver.sent(Push)
+    driver.machine.failed(first.send_id, "unreachable", 1.0)
+    driver.run(2.5)
+    _, second = driver.sent(Push)
     assert (second.to, second.message) == (first.to, first.message)
-    hand.answer(second, Done(), 2.5)
-    hand.run(NOW)
-    assert len(hand.sent(Push)) == 2
+    driver.answer(second, Done(), 2.5)
+    driver.run(NOW)
+    assert len(driver.sent(Push)) == 2

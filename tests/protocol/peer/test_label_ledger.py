@@ -12,13 +12,13 @@ from support.rounds.hand_driven_round import (
     LEARNER,
     OPENED,
     ROUND,
-    Hand,
-    gathered,
-    given,
+    Driver,
     keys,
     manifest,
     open_roster,
     peer,
+    peer_awaiting_roster,
+    peer_given_roster,
     roster,
 )
 
@@ -39,19 +39,19 @@ NOW = DEADLINES.join + 3.5
 SPENT = (Outcome.REFUSED, Reason.LABEL_SPENT)
 
 
-def asked(hand, asker=2, *, opened=OPENED, envelope=None):
+def asked(driver, asker=2, *, opened=OPENED, envelope=None):
     """Sends a member's label request, and returns the flipped label in the answer."""
     digest = open_roster(envelope or roster(opened=opened), opened=opened).digest
-    reply = hand.receive(Ask(opened.round_id, digest, bytes(16)), keys(asker).peer_id, NOW)
+    reply = driver.receive(Ask(opened.round_id, digest, bytes(16)), keys(asker).peer_id, NOW)
     assert isinstance(reply, Answer)
     (label,) = ROUND.open(reply.box, info=answer_info(opened.round_id, digest, keys(asker).peer_id))
     return label
 
 
 def start(**changes):
-    hand = Hand(peer(**changes))
-    hand.start()
-    return hand
+    driver = Driver(peer(**changes))
+    driver.start()
+    return driver
 
 
 # -- a peer with an earlier release -----------------------------------------------------------------------------------
@@ -60,41 +60,43 @@ def start(**changes):
 @pytest.mark.parametrize("label", [0, 1])
 @pytest.mark.parametrize("flipped", [0, 1])
 def test_after_a_restart_the_same_round_gets_the_same_flipped_value(label, flipped):
-    hand = given(roster(), hand=gathered(label=label, ledger=Ledger([release(flipped=flipped)])))
-    assert {asked(hand, asker) for asker in (1, 2, 3, 4, 5)} == {flipped}  # the stored value, whatever the randomness
-    assert not hand.facts(Flipped)
-    assert len(hand.persisted(Answered)) == 5
+    driver = peer_given_roster(
+        roster(), driver=peer_awaiting_roster(label=label, ledger=Ledger([release(flipped=flipped)]))
+    )
+    assert {asked(driver, asker) for asker in (1, 2, 3, 4, 5)} == {flipped}  # the stored value, whatever the randomness
+    assert not driver.facts(Flipped)
+    assert len(driver.persisted(Answered)) == 5
 
 
 def test_the_label_is_spent_once_and_before_the_first_answer():
     ledger = Ledger()
-    hand = given(roster(), hand=gathered(ledger=ledger))
+    driver = peer_given_roster(roster(), driver=peer_awaiting_roster(ledger=ledger))
     assert ledger.flipped("1") is None
-    told = {asked(hand, asker) for asker in (2, 3)}
+    told = {asked(driver, asker) for asker in (2, 3)}
     assert {ledger.flipped("1")} == told
-    persisted = [effect.fact for effect in hand.effects if isinstance(effect, Persist)]
+    persisted = [effect.fact for effect in driver.effects if isinstance(effect, Persist)]
     kinds = [type(event) for event in persisted if isinstance(event, Flipped | Answered)]
     assert kinds == [Flipped, AnsweredWith, AnsweredWith]
 
 
 def test_a_label_without_requests_is_spent_when_the_exchange_ends():
     ledger = Ledger()
-    hand = given(roster(), hand=gathered(ledger=ledger))
-    hand.run(DEADLINES.exchange - 0.1)
+    driver = peer_given_roster(roster(), driver=peer_awaiting_roster(ledger=ledger))
+    driver.run(DEADLINES.exchange - 0.1)
     assert ledger.flipped("1") is None
-    hand.run(DEADLINES.exchange)
-    assert len(hand.persisted(Flipped)) == 1
+    driver.run(DEADLINES.exchange)
+    assert len(driver.persisted(Flipped)) == 1
     assert ledger.flipped("1") is not None
 
 
 def test_a_refused_label_request_does_not_spend_the_label():
     ledger = Ledger()
-    hand = given(roster(), hand=gathered(ledger=ledger))
+    driver = peer_given_roster(roster(), driver=peer_awaiting_roster(ledger=ledger))
     for asker, digest in ((2, bytes(32)), (9, ROSTER.digest)):
-        reply = hand.receive(Ask(OPENED.round_id, digest, bytes(16)), keys(asker).peer_id, NOW)
+        reply = driver.receive(Ask(OPENED.round_id, digest, bytes(16)), keys(asker).peer_id, NOW)
         assert isinstance(reply, Refusal)
     assert ledger.flipped("1") is None
-    asked(hand)
+    asked(driver)
     assert ledger.flipped("1") is not None
 
 
@@ -115,9 +117,9 @@ def test_a_peer_with_a_spent_label_refuses_another_round():
 def test_a_label_that_was_released_in_another_label_space_is_refused(classes, another_roster):
     released = release(label_space=LabelSpace(classes=classes).digest)
     ledger = Ledger([released], another_roster=another_roster)
-    hand = start(ledger=ledger)
-    assert hand.end == SPENT
-    assert [event.about for event in hand.facts(Rejected)] == ["label spent: '1' was released in another label space"]
+    driver = start(ledger=ledger)
+    assert driver.end == SPENT
+    assert [event.about for event in driver.facts(Rejected)] == ["label spent: '1' was released in another label space"]
     with pytest.raises(LabelAlreadyReleased, match="label space"):
         ledger.enter(release())
     for control in (Ledger([release()]), Ledger([release(label_space=released.label_space, label_id="another")])):
@@ -128,8 +130,8 @@ def test_without_the_check_of_the_label_space_the_same_label_is_released_again(m
     """Control."""
     monkeypatch.setattr(Ledger, "_against_label_space", lambda *_: None)
     ledger = Ledger([release(label_space=LabelSpace(classes=("yes", "no")).digest)])
-    hand = given(roster(), hand=gathered(ledger=ledger))
-    assert asked(hand) == 1  # the index of "no" there, and of "yes" here
+    driver = peer_given_roster(roster(), driver=peer_awaiting_roster(ledger=ledger))
+    assert asked(driver) == 1  # the index of "no" there, and of "yes" here
 
 
 def test_another_learner_is_another_round():
@@ -165,17 +167,17 @@ def test_another_flip_probability_is_always_refused(another_roster):
 def test_another_allowed_roster_gets_the_same_flipped_label_and_is_recorded():
     for flipped in (0, 1):
         ledger = Ledger([release(flipped=flipped, flip_probability=SIX_FLIP)], another_roster=True)
-        hand = six(ledger=ledger)
-        assert asked(hand, envelope=OTHER_ROSTER) == flipped
-        assert [event.flipped_label for event in hand.persisted(Flipped)] == [flipped]
+        driver = six(ledger=ledger)
+        assert asked(driver, envelope=OTHER_ROSTER) == flipped
+        assert [event.flipped_label for event in driver.persisted(Flipped)] == [flipped]
         assert ledger.holds("1", round_id=OPENED.round_id, roster=open_roster(OTHER_ROSTER).digest)
 
 
 def test_after_another_roster_limits_are_compared_with_the_local_epsilon():
     ledger = Ledger([release(flip_probability=SIX_FLIP)], another_roster=True)
-    hand = six(ledger=ledger, policy=Policy(epsilon=1.0))
-    assert hand.end == (Outcome.REFUSED, Reason.POLICY)
-    assert "because the label was released in another roster" in hand.facts(Rejected)[-1].about
+    driver = six(ledger=ledger, policy=Policy(epsilon=1.0))
+    assert driver.end == (Outcome.REFUSED, Reason.POLICY)
+    assert "because the label was released in another roster" in driver.facts(Rejected)[-1].about
     assert six(ledger=Ledger(), policy=Policy(epsilon=1.0)).machine.state is PeerState.EXCHANGING
 
 
@@ -188,13 +190,13 @@ def secret(number):
 
 def life(number, *, envelope=None, opened=OPENED, label=0):
     """Runs a round of a deployed peer with an empty ledger. Returns its flipped label and its selected member."""
-    hand = given(
+    driver = peer_given_roster(
         envelope or roster(opened=opened),
-        hand=gathered(opened=opened, randomness=secret(number), label=label),
+        driver=peer_awaiting_roster(opened=opened, randomness=secret(number), label=label),
     )
-    told = asked(hand, opened=opened, envelope=envelope)
-    hand.run(DEADLINES.exchange - 0.5)
-    (drawn,) = hand.persisted(Asked)
+    told = asked(driver, opened=opened, envelope=envelope)
+    driver.run(DEADLINES.exchange - 0.5)
+    (drawn,) = driver.persisted(Asked)
     return told, drawn.mate
 
 

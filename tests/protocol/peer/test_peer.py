@@ -12,11 +12,11 @@ from support.rounds.faulty_peers import ADVERSARIES, RULES, Scene
 from support.rounds.hand_driven_round import (
     DEADLINES,
     MEMBERS,
-    committed,
-    gathered,
-    given,
+    committed_peer,
     keys,
     open_round,
+    peer_awaiting_roster,
+    peer_given_roster,
     record,
     roster,
 )
@@ -178,64 +178,64 @@ def test_messages_do_not_depend_on_a_peers_label(round_of, victim_and_its_member
 @pytest.mark.parametrize("state", STAGES)
 def test_closing_a_peer_ends_its_round_once(state):
     make, now = STAGES[state]
-    hand = make()
-    assert hand.machine.state is state
+    driver = make()
+    assert driver.machine.state is state
     for _ in range(2):
-        hand.machine.close(now)
-        hand.settle()
+        driver.machine.close(now)
+        driver.settle()
     sent = state is PeerState.REPORTING
-    assert hand.end == ((Outcome.FAILED, Reason.NO_RECEIPT) if sent else (Outcome.ABSTAINED, Reason.NOT_READY))
-    assert hand.machine.wake_at() is None
-    hand.machine.wake(1000.0)
-    assert hand.settle() == []
+    assert driver.end == ((Outcome.FAILED, Reason.NO_RECEIPT) if sent else (Outcome.ABSTAINED, Reason.NOT_READY))
+    assert driver.machine.wake_at() is None
+    driver.machine.wake(1000.0)
+    assert driver.settle() == []
 
 
 @pytest.mark.parametrize("state", STAGES)
 def test_a_peer_without_any_further_message_ends_by_itself(state):
     make, _ = STAGES[state]
-    hand = make()
-    hand.run(DEADLINES.report + GRACE_SECONDS)
-    assert len(hand.persisted(Ended)) == 1
-    assert hand.machine.over
+    driver = make()
+    driver.run(DEADLINES.report + GRACE_SECONDS)
+    assert len(driver.persisted(Ended)) == 1
+    assert driver.machine.over
 
 
 @pytest.mark.parametrize("adversary", ADVERSARIES)
 def test_a_peer_that_gets_no_pool_ends_by_itself(adversary):
-    hand = committed(adversary=adversary)
-    hand.run(DEADLINES.report + GRACE_SECONDS)
-    assert hand.end == (Outcome.ABSTAINED, Reason.NO_POOL)
-    assert hand.machine.wake_at() is None
+    driver = committed_peer(adversary=adversary)
+    driver.run(DEADLINES.report + GRACE_SECONDS)
+    assert driver.end == (Outcome.ABSTAINED, Reason.NO_POOL)
+    assert driver.machine.wake_at() is None
 
 
 @pytest.mark.parametrize("now", [DEADLINES.join, DEADLINES.exchange, DEADLINES.closing, DEADLINES.report + 100])
 def test_after_a_delay_all_due_timers_are_handled_in_order(now):
-    hand = joining()
-    hand.tell(*(record(i) for i in MEMBERS[1:]))
-    hand.machine.wake(now)
-    hand.settle()
-    assert [event.records for event in hand.facts(Gathered)] == [5]
-    assert len(hand.persisted(Ended)) == (now >= DEADLINES.exchange)
+    driver = joining()
+    driver.push_records(*(record(i) for i in MEMBERS[1:]))
+    driver.machine.wake(now)
+    driver.settle()
+    assert [event.records for event in driver.facts(Gathered)] == [5]
+    assert len(driver.persisted(Ended)) == (now >= DEADLINES.exchange)
 
 
 def test_an_ended_peer_still_gossips_but_answers_no_label_request():
-    hand = given(roster(flip_probability=0.0))
-    assert hand.end == (Outcome.REFUSED, Reason.POLICY)
-    hand.tell(record(8), now=20.0)
-    assert keys(8).peer_id in hand.machine.directory.mates
-    ask = Ask(hand.machine.opened.round_id, bytes(32), bytes(16))
-    assert hand.receive(ask, keys(2).peer_id, 20.0) == Refusal("too_late")
+    driver = peer_given_roster(roster(flip_probability=0.0))
+    assert driver.end == (Outcome.REFUSED, Reason.POLICY)
+    driver.push_records(record(8), now=20.0)
+    assert keys(8).peer_id in driver.machine.directory.mates
+    ask = Ask(driver.machine.opened.round_id, bytes(32), bytes(16))
+    assert driver.receive(ask, keys(2).peer_id, 20.0) == Refusal("too_late")
 
 
 @pytest.mark.parametrize("message", [GetManifest("h", 1), RosterReply(b""), Done(), Refusal("why")])
 def test_messages_for_a_learner_are_refused_and_logged(message):
-    hand = joining()
-    assert hand.receive(message, keys(2).peer_id, 1.0) == Refusal("not_for_a_peer")
-    assert len(hand.facts(Rejected)) == 1
+    driver = joining()
+    assert driver.receive(message, keys(2).peer_id, 1.0) == Refusal("not_for_a_peer")
+    assert len(driver.facts(Rejected)) == 1
 
 
 def test_a_deployed_peer_is_named_by_its_id():
-    hand = gathered(opened=open_round(study=False), study=False)
-    assert {event.peer for event in hand.facts(Gathered)} == {keys(1).peer_id.hex()}
+    driver = peer_awaiting_roster(opened=open_round(study=False), study=False)
+    assert {event.peer for event in driver.facts(Gathered)} == {keys(1).peer_id.hex()}
 
 
 @pytest.mark.parametrize("retry", [True, False])

@@ -7,7 +7,7 @@ from functools import partial
 import pytest
 from support.inputs.peer_limits import FLIP, LIMITS, LOCAL, wanting
 from support.rounds.faulty_peers import RULES
-from support.rounds.hand_driven_round import DEADLINES, gathered, given, open_round, roster
+from support.rounds.hand_driven_round import DEADLINES, open_round, peer_awaiting_roster, peer_given_roster, roster
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.engines import virtual
@@ -26,18 +26,18 @@ REFUSED = (Outcome.REFUSED, Reason.POLICY)
 @pytest.mark.parametrize("view", LIMITS)
 def test_a_peer_refuses_a_roster_that_exceeds_a_limit_and_says_why(view):
     strict, lax, text = LIMITS[view]
-    hand = wanting(strict)
-    assert hand.end == REFUSED
-    assert [event.about for event in hand.facts(Rejected)] == [text]
-    hand.run(DEADLINES.report + 10)
-    assert hand.label_is_untouched
-    assert not hand.facts(Committed)
+    driver = wanting(strict)
+    assert driver.end == REFUSED
+    assert [event.about for event in driver.facts(Rejected)] == [text]
+    driver.run(DEADLINES.report + 10)
+    assert driver.label_is_untouched
+    assert not driver.facts(Committed)
     for control in (lax, {}):
-        hand = wanting(control)
-        assert hand.machine.state is PeerState.EXCHANGING
-        hand.run(DEADLINES.exchange - 1)
-        assert len({send.to for send in hand.sent(Ask)}) == 1
-        assert not hand.facts(Rejected)
+        driver = wanting(control)
+        assert driver.machine.state is PeerState.EXCHANGING
+        driver.run(DEADLINES.exchange - 1)
+        assert len({send.to for send in driver.sent(Ask)}) == 1
+        assert not driver.facts(Rejected)
 
 
 def test_without_the_check_the_same_roster_is_accepted(monkeypatch):
@@ -48,11 +48,13 @@ def test_without_the_check_the_same_roster_is_accepted(monkeypatch):
 
 def test_a_larger_flip_probability_than_planned_can_satisfy_a_stricter_limit():
     for flip, expected in ((FLIP, None), (0.3, PeerState.EXCHANGING)):
-        hand = given(roster(flip_probability=flip), hand=gathered(policy=Policy(local_epsilon=1.0)))
+        driver = peer_given_roster(
+            roster(flip_probability=flip), driver=peer_awaiting_roster(policy=Policy(local_epsilon=1.0))
+        )
         if expected is None:
-            assert hand.end == REFUSED
+            assert driver.end == REFUSED
         else:
-            assert hand.machine.state is expected
+            assert driver.machine.state is expected
 
 
 def test_a_limit_takes_the_tolerated_losses_into_account():

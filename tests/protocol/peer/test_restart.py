@@ -10,7 +10,17 @@ import functools
 
 import pytest
 from support.rounds.faulty_peers import RULES
-from support.rounds.hand_driven_round import DEADLINES, Hand, back, committed, example, keys, open_round, peer, roster
+from support.rounds.hand_driven_round import (
+    DEADLINES,
+    Driver,
+    committed_peer,
+    example,
+    keys,
+    open_round,
+    peer,
+    restarted_peer,
+    roster,
+)
 from support.rounds.restarting_peers import LEARNER, RestartingRound
 from support.suites.any_input import snapshot
 
@@ -207,17 +217,17 @@ def test_a_peer_that_restarts_at_another_address_with_its_clock_set_back_still_g
 # -- one peer by hand -----------------------------------------------------------------------------------------------
 
 
-def ask_of(hand, asker):
-    part = hand.machine.my
+def ask_of(driver, asker):
+    part = driver.machine.my
     digest = part.roster.digest
-    return Ask(hand.machine.opened.round_id, digest, bytes([asker]) * 16)
+    return Ask(driver.machine.opened.round_id, digest, bytes([asker]) * 16)
 
 
 def test_a_request_that_is_repeated_after_a_restart_gets_the_same_bytes():
-    hand = committed()
-    question, now = ask_of(hand, 2), DEADLINES.join + 4.0
-    given = hand.receive(question, keys(2).peer_id, now)
-    again = back(hand, now + 0.5)
+    driver = committed_peer()
+    question, now = ask_of(driver, 2), DEADLINES.join + 4.0
+    given = driver.receive(question, keys(2).peer_id, now)
+    again = restarted_peer(driver, now + 0.5)
     assert again.receive(question, keys(2).peer_id, now + 1.0) == given
     other = Ask(question.round_id, question.roster, bytes(16))
     assert again.receive(other, keys(2).peer_id, now + 1.0) == Refusal("second_ask")
@@ -225,10 +235,10 @@ def test_a_request_that_is_repeated_after_a_restart_gets_the_same_bytes():
 
 def test_after_the_round_a_restarted_peer_has_erased_all_labels():
     """Everywhere in its state machine: selected member, sealed labels and answers."""
-    hand = committed()
+    driver = committed_peer()
     now = DEADLINES.join + 4.0
-    given = hand.receive(ask_of(hand, 2), keys(2).peer_id, now)
-    again = back(hand, now + 0.5)
+    given = driver.receive(ask_of(driver, 2), keys(2).peer_id, now)
+    again = restarted_peer(driver, now + 0.5)
 
     def held():
         everything = repr(snapshot(again.machine))
@@ -241,36 +251,36 @@ def test_after_the_round_a_restarted_peer_has_erased_all_labels():
 
 
 def test_the_label_of_a_peer_that_missed_the_end_of_the_exchange_is_spent():
-    hand = committed()
-    assert not hand.persisted(Flipped)
-    again = back(hand, DEADLINES.closing - 1.0)
+    driver = committed_peer()
+    assert not driver.persisted(Flipped)
+    again = restarted_peer(driver, DEADLINES.closing - 1.0)
     assert again.end == CRASHED
     assert len(again.persisted(Flipped)) == 1
 
 
 def test_a_peer_in_a_new_round_ends_its_unfinished_one_and_its_label_is_spent():
-    hand = committed()
-    again = back(hand, 0.0, opened=open_round(nonce=b"\1" * 16))
+    driver = committed_peer()
+    again = restarted_peer(driver, 0.0, opened=open_round(nonce=b"\1" * 16))
     (release,), (left,) = again.persisted(Flipped), again.persisted(Abandoned)
-    assert left.round_id == hand.machine.opened.round_id
-    assert (release.round_id, release.roster) == (left.round_id.hex(), hand.machine.my.roster.digest.hex())
+    assert left.round_id == driver.machine.opened.round_id
+    assert (release.round_id, release.roster) == (left.round_id.hex(), driver.machine.my.roster.digest.hex())
     assert again.end == (Outcome.REFUSED, Reason.LABEL_SPENT)
 
 
 def test_a_crash_before_the_roster_does_not_spend_the_label():
-    hand = Hand(peer())
-    hand.start()
-    again = back(hand, 0.0, opened=open_round(nonce=b"\1" * 16))
+    driver = Driver(peer())
+    driver.start()
+    again = restarted_peer(driver, 0.0, opened=open_round(nonce=b"\1" * 16))
     assert not again.persisted(Flipped)
     assert again.persisted(Abandoned)
     assert not again.machine.over
 
 
 def test_a_finished_round_is_not_repeated_after_a_restart():
-    hand = committed()
-    hand.machine.close(19.0)
-    hand.settle()
-    again = back(hand, 20.0)
+    driver = committed_peer()
+    driver.machine.close(19.0)
+    driver.settle()
+    again = restarted_peer(driver, 20.0)
     assert again.machine.over
     assert again.effects
     assert [again.machine.outcome] == again.facts(Ended)
@@ -278,26 +288,26 @@ def test_a_finished_round_is_not_repeated_after_a_restart():
 
 
 def test_a_peer_cannot_restart_with_another_example_in_the_same_round():
-    hand = committed()
+    driver = committed_peer()
     with pytest.raises(ConfigurationError, match="label id: '9' given; the peer is in a round with '1'"):
-        back(hand, 20.0, example=example(9))
+        restarted_peer(driver, 20.0, example=example(9))
 
 
 def test_a_peer_that_restarts_in_the_last_two_periods_without_stored_members_abstains():
-    hand = Hand(peer())
-    hand.start()
-    assert back(hand, DEADLINES.join - 1.9).end == CRASHED
-    assert not back(hand, DEADLINES.join - 2.1).machine.over
+    driver = Driver(peer())
+    driver.start()
+    assert restarted_peer(driver, DEADLINES.join - 1.9).end == CRASHED
+    assert not restarted_peer(driver, DEADLINES.join - 2.1).machine.over
 
 
 def test_a_roster_without_a_member_that_was_known_before_the_restart_is_refused():
-    from support.rounds.hand_driven_round import MEMBERS, gathered, given, record
+    from support.rounds.hand_driven_round import MEMBERS, peer_awaiting_roster, peer_given_roster, record
 
-    hand = gathered()
-    again = back(hand, DEADLINES.join + 3.3)
-    again.tell(*(record(i) for i in MEMBERS if i not in (1, 5)), now=DEADLINES.join + 3.4)
+    driver = peer_awaiting_roster()
+    again = restarted_peer(driver, DEADLINES.join + 3.3)
+    again.push_records(*(record(i) for i in MEMBERS if i not in (1, 5)), now=DEADLINES.join + 3.4)
     again.run(DEADLINES.join + 3.5)
-    short = given(roster((1, 2, 3, 4)), hand=again, now=DEADLINES.join + 3.5)
+    short = peer_given_roster(roster((1, 2, 3, 4)), driver=again, now=DEADLINES.join + 3.5)
     assert short.end == (Outcome.REFUSED, Reason.ROSTER_MISMATCH)
 
 

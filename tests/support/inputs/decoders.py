@@ -30,9 +30,9 @@ from p2p_labeldp.sites import messages as site_messages
 from p2p_labeldp.updates.engines.interface import TrainedModel
 from p2p_labeldp.updates.protocol import manifest as federation
 from support.rounds.hand_driven_round import LEARNER, OPENED, ROUND, keys, open_roster
-from support.rounds.hand_driven_round import content as record_of
 from support.rounds.hand_driven_round import manifest as manifest_of
 from support.rounds.hand_driven_round import roster as signed_roster
+from support.rounds.hand_driven_round import unsigned_record as record_of
 from support.rounds.hand_driven_updates import MANIFEST as FEDERATION
 
 ROUND_ID, ROSTER = OPENED.round_id, open_roster()

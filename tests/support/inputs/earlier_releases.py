@@ -3,10 +3,10 @@
 from p2p_labeldp.events import Flipped
 from support.rounds.hand_driven_round import (
     OPENED,
-    gathered,
-    given,
     open_roster,
     open_round,
+    peer_awaiting_roster,
+    peer_given_roster,
     roster,
 )
 
@@ -33,7 +33,7 @@ def release(*, opened=OPENED, envelope=None, flipped=1, label_id="1", **changes)
 
 def six(**changes):
     """Returns a peer that got the roster of six members instead of that of five."""
-    return given(OTHER_ROSTER, hand=gathered(members=(1, 2, 3, 4, 5, 6), **changes))
+    return peer_given_roster(OTHER_ROSTER, driver=peer_awaiting_roster(members=(1, 2, 3, 4, 5, 6), **changes))
 
 
 SIX_FLIP = open_roster(OTHER_ROSTER).roster.flip_probability

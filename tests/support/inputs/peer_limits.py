@@ -3,7 +3,7 @@
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.peer.policy import Policy
-from support.rounds.hand_driven_round import gathered, given, open_round, roster
+from support.rounds.hand_driven_round import open_round, peer_awaiting_roster, peer_given_roster, roster
 
 FLIP = planning.plan_roster(5, target_epsilon=1.0, tolerated_loss=0.05, rule="0.2.0").flip_probability
 LOCAL = local_epsilon(FLIP)
@@ -31,4 +31,6 @@ LIMITS = {
 def wanting(limits, *, label=0, **parameters):
     """Returns a peer with these limits that got the roster of an honest learner."""
     opened = open_round(**parameters)
-    return given(roster(opened=opened), hand=gathered(opened=opened, label=label, policy=Policy(**limits)))
+    return peer_given_roster(
+        roster(opened=opened), driver=peer_awaiting_roster(opened=opened, label=label, policy=Policy(**limits))
+    )

@@ -80,7 +80,7 @@ def open_round(**changes):
 OPENED = open_round()
 
 
-def content(number, *, opened=OPENED, **changes):
+def unsigned_record(number, *, opened=OPENED, **changes):
     values = {
         "round_id": opened.round_id,
         "cluster": 0,
@@ -96,10 +96,10 @@ def content(number, *, opened=OPENED, **changes):
 
 def record(number, *, opened=OPENED, **changes):
     """Returns the signed record of a peer."""
-    return sign_record(content(number, opened=opened, **changes), keys(number))
+    return sign_record(unsigned_record(number, opened=opened, **changes), keys(number))
 
 
-def ids(numbers):
+def peer_ids(numbers):
     return tuple(keys(number).peer_id for number in numbers)
 
 
@@ -117,7 +117,7 @@ def roster(members=MEMBERS, *, opened=OPENED, signer=LEARNER, adversary=None, **
     values = {
         "round_id": opened.round_id,
         "cluster": 0,
-        "members": b"".join(ids(members)),
+        "members": b"".join(peer_ids(members)),
         "delta": plan.delta,
         "holding_minimum": plan.holding_minimum,
         "flip_probability": plan.flip_probability,
@@ -135,7 +135,7 @@ def example(number=1, label=0):
     return Example(features=(0.1, 0.2), label=label, label_id=str(number))
 
 
-def brought(number=1, *, opened=OPENED, label=0, seed=1, **changes):
+def peer_arguments(number=1, *, opened=OPENED, label=0, seed=1, **changes):
     """Returns the arguments of a peer's constructor."""
     values = {
         "opened": opened,
@@ -154,7 +154,7 @@ def brought(number=1, *, opened=OPENED, label=0, seed=1, **changes):
 
 
 def peer(number=1, **changes):
-    return Peer(**brought(number, **changes))
+    return Peer(**peer_arguments(number, **changes))
 
 
 def collector(*, opened=OPENED, envelope=b"manifest", adversary=None):
@@ -168,7 +168,7 @@ def collector(*, opened=OPENED, envelope=b"manifest", adversary=None):
     )
 
 
-class Hand:
+class Driver:
     """Drives one state machine by hand and keeps everything that it did, in order.
 
     ``silent`` has the members that do not reply to a peer's probes.
@@ -208,7 +208,7 @@ class Hand:
         self._reply_to_probes(self.settle(), now)
         return reply
 
-    def tell(self, *records, now=1.0):
+    def push_records(self, *records, now=1.0):
         """Sends peer records to the peer."""
         return self.receive(Push(self.machine.opened.round_id, Topic.DIRECTORY, records), keys(99).peer_id, now)
 
@@ -241,55 +241,55 @@ class Hand:
         return not (self.sent(Ask) or self.facts(Flipped) or self.facts(Answered))
 
 
-def feed(hand, *records, now=2.0):
+def offer_records(driver, *records, now=2.0):
     """Answers the learner's next request with these records."""
-    before = len(hand.sent(Digest))
-    hand.receive(GetManifest("peer-1", 7000), keys(1).peer_id, now)
-    while len(hand.sent(Digest)) == before:
-        hand.run(hand.machine.wake_at())
-    hand.answer(hand.sent(Digest)[before], Offer(records, b""), now + 2.0)
+    before = len(driver.sent(Digest))
+    driver.receive(GetManifest("peer-1", 7000), keys(1).peer_id, now)
+    while len(driver.sent(Digest)) == before:
+        driver.run(driver.machine.wake_at())
+    driver.answer(driver.sent(Digest)[before], Offer(records, b""), now + 2.0)
 
 
-def rostered(*more, opened=OPENED, members=MEMBERS):
+def learner_with_roster(*more, opened=OPENED, members=MEMBERS):
     """Returns a learner that has signed the roster of these peers."""
-    hand = Hand(collector(opened=opened))
-    hand.start()
-    feed(hand, *(record(i, opened=opened) for i in members), *more)
-    hand.run(DEADLINES.join)
-    assert hand.machine.state is CollectorState.ROSTERED
-    return hand
+    driver = Driver(collector(opened=opened))
+    driver.start()
+    offer_records(driver, *(record(i, opened=opened) for i in members), *more)
+    driver.run(DEADLINES.join)
+    assert driver.machine.state is CollectorState.ROSTERED
+    return driver
 
 
-def gathered(number=1, *, members=MEMBERS, opened=OPENED, records=None, **changes):
+def peer_awaiting_roster(number=1, *, members=MEMBERS, opened=OPENED, records=None, **changes):
     """Returns a peer that knows all members and has requested the roster."""
-    hand = Hand(peer(number, opened=opened, **changes))
-    hand.start()
+    driver = Driver(peer(number, opened=opened, **changes))
+    driver.start()
     if records is None:
         records = [record(i, opened=opened) for i in members if i != number]
-    hand.tell(*records)
-    hand.run(DEADLINES.join + 3.2)
-    assert len(hand.sent(GetRoster)) == 1
-    return hand
+    driver.push_records(*records)
+    driver.run(DEADLINES.join + 3.2)
+    assert len(driver.sent(GetRoster)) == 1
+    return driver
 
 
-def given(envelope, *, hand=None, now=DEADLINES.join + 3.2, **changes):
+def peer_given_roster(envelope, *, driver=None, now=DEADLINES.join + 3.2, **changes):
     """Returns a peer that has got this roster from the learner, at the end of the exchange phase."""
-    hand = hand or gathered(**changes)
-    hand.answer(hand.sent(GetRoster)[0], RosterReply(envelope), now)
-    return hand
+    driver = driver or peer_awaiting_roster(**changes)
+    driver.answer(driver.sent(GetRoster)[0], RosterReply(envelope), now)
+    return driver
 
 
-def committed(number=1, *, adversary=None, **changes):
+def committed_peer(number=1, *, adversary=None, **changes):
     """Returns a peer in the exchange phase that has sent no label request yet."""
-    hand = gathered(number, **changes)
+    driver = peer_awaiting_roster(number, **changes)
     opened = changes.get("opened", OPENED)
-    return given(roster(changes.get("members", MEMBERS), opened=opened, adversary=adversary), hand=hand)
+    return peer_given_roster(roster(changes.get("members", MEMBERS), opened=opened, adversary=adversary), driver=driver)
 
 
-def back(hand, now, *, number=1, **changes):
+def restarted_peer(driver, now, *, number=1, **changes):
     """Restarts the peer from its stored events."""
-    events = hand.persisted(object)
+    events = driver.persisted(object)
     ledger = Ledger(event for event in events if isinstance(event, Flipped))
-    again = Hand(Peer.restore(events, **brought(number, ledger=ledger, **changes)))
+    again = Driver(Peer.restore(events, **peer_arguments(number, ledger=ledger, **changes)))
     again.start(now)
     return again

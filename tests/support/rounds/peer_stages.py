@@ -5,10 +5,10 @@ from p2p_labeldp.protocol.peer.peer import PeerState
 from support.rounds.faulty_peers import Scene
 from support.rounds.hand_driven_round import (
     DEADLINES,
-    Hand,
-    committed,
-    gathered,
+    Driver,
+    committed_peer,
     peer,
+    peer_awaiting_roster,
 )
 from support.rounds.reporting_peer import reporting
 
@@ -28,21 +28,21 @@ def popular(run):
 
 
 def joining():
-    hand = Hand(peer())
-    hand.start()
-    return hand
+    driver = Driver(peer())
+    driver.start()
+    return driver
 
 
 def closing():
-    hand = committed()
-    hand.run(DEADLINES.exchange)
-    return hand
+    driver = committed_peer()
+    driver.run(DEADLINES.exchange)
+    return driver
 
 
 STAGES = {
     PeerState.JOINING: (joining, 1.0),
-    PeerState.COMMITTING: (gathered, DEADLINES.join + 3.2),
-    PeerState.EXCHANGING: (committed, DEADLINES.join + 3.2),
+    PeerState.COMMITTING: (peer_awaiting_roster, DEADLINES.join + 3.2),
+    PeerState.EXCHANGING: (committed_peer, DEADLINES.join + 3.2),
     PeerState.CLOSING: (closing, DEADLINES.exchange),
     PeerState.REPORTING: (lambda: reporting()[0], DEADLINES.report),
 }

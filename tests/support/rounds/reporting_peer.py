@@ -12,7 +12,7 @@ from support.rounds.hand_driven_round import (
     MEMBERS,
     OPENED,
     ROUND,
-    committed,
+    committed_peer,
     keys,
     open_roster,
 )
@@ -28,21 +28,21 @@ def box(reporter=1, plaintext=b"\1", digest=ROSTER.digest, to=ROUND):
 
 def reporting(number=1):
     """A peer that has just sent its report."""
-    hand = committed(number)
-    hand.run(DEADLINES.join + 6.0)
-    for send in hand.sent(Ask)[:1]:  # none if the peer selected itself
-        hand.answer(send, Answer(box(number)), DEADLINES.join + 6.0)
-    hand.run(DEADLINES.exchange)
+    driver = committed_peer(number)
+    driver.run(DEADLINES.join + 6.0)
+    for send in driver.sent(Ask)[:1]:  # none if the peer selected itself
+        driver.answer(send, Answer(box(number)), DEADLINES.join + 6.0)
+    driver.run(DEADLINES.exchange)
     ready = [
         keys(i).sign(KIND, msgspec.msgpack.encode(ReadyRecord(OPENED.round_id, ROSTER.digest, True)))
         for i in MEMBERS
         if i != number
     ]
-    hand.receive(Push(OPENED.round_id, Topic.CLOSING, tuple(ready)), keys(2).peer_id, DEADLINES.exchange + 1.0)
-    hand.run(DEADLINES.closing)
-    assert hand.machine.state is PeerState.REPORTING
-    assert not hand.sent(Report)
-    hand.run(DEADLINES.report)
-    send = hand.sent(Report)[-1]
+    driver.receive(Push(OPENED.round_id, Topic.CLOSING, tuple(ready)), keys(2).peer_id, DEADLINES.exchange + 1.0)
+    driver.run(DEADLINES.closing)
+    assert driver.machine.state is PeerState.REPORTING
+    assert not driver.sent(Report)
+    driver.run(DEADLINES.report)
+    send = driver.sent(Report)[-1]
     assert send.to == LEARNER_ADDRESS
-    return hand, send
+    return driver, send
