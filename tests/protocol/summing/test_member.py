@@ -1,271 +1,362 @@
-"""The four steps of a masked sum with missing members, and against a learner that cheats.
+"""A member of a masked sum does what the proof of masked counts assumes, whatever the learner sends.
 
-Each way of cheating is shown to uncover a vector when its check is switched off.
+Member 0 is the victim. Many tests also switch their defence off, and show that the learner then uncovers its vector.
 """
 
-import itertools
-import random
 from contextlib import suppress
 from dataclasses import replace
 
 import msgspec
 import numpy as np
 import pytest
+from support.rounds.hand_driven_sum import LENGTH, HandDrivenSum
 
 from p2p_labeldp.crypto import pair_masks, secret_sharing
-from p2p_labeldp.crypto.pair_masks import PairKey
+from p2p_labeldp.crypto.pair_masks import TAG_BYTES, PairKey
 from p2p_labeldp.crypto.secret_sharing import SHARE_BYTES
-from p2p_labeldp.engines.virtual import transparent_keys
-from p2p_labeldp.errors import AuthenticationFailed, ProtocolError
-from p2p_labeldp.events import Reason
+from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, RosterMismatch
 from p2p_labeldp.mechanisms.masked_counts import Group
-from p2p_labeldp.protocol.messages import Confirmations, Deal, Dealers, GetDeal, Shares, Summands
+from p2p_labeldp.protocol.messages import DIGEST_BYTES, Confirmations, Deal, Dealers, Shares
 from p2p_labeldp.protocol.summing import lists
-from p2p_labeldp.protocol.summing import member as members
-from p2p_labeldp.protocol.summing.adder import Adder, Step
-from p2p_labeldp.protocol.summing.lists import MaskedVector, SumTerms, piece
-from p2p_labeldp.protocol.summing.member import Member, channel_key, channels
+from p2p_labeldp.protocol.summing import member as member_module
+from p2p_labeldp.protocol.summing.adder import Step
+from p2p_labeldp.protocol.summing.lists import BOX_BYTES, MASK_KEY, SEED, SumTerms, piece
+from p2p_labeldp.protocol.summing.member import Member, box_binding, channel_key, channels
 
-LEARNER, ROUND = transparent_keys(b"learner"), transparent_keys(b"round")
-
-
-class Sum:
-    """Members with known vectors, and what a learner can do with them. By default s = 5, m = 4, c = 1 and q = 4."""
-
-    def __init__(self, size=5, loss=0.2, colluding=0.2):
-        self.secrets = [bytes([place]) * 32 for place in range(size)]
-        self.terms = SumTerms(
-            round_id=b"r" * 32,
-            roster=b"l" * 32,
-            members=tuple(transparent_keys(secret).peer_id for secret in self.secrets),
-            group=Group(size, loss, colluding),
-            length=3,
-            learner=LEARNER.peer_id,
-            round_key=ROUND.sealing_public,
-        )
-        self.publics = [channel_key(secret, self.terms.round_id).public for secret in self.secrets]
-        self.members = [self.new(place) for place in range(size)]
-        self.values = np.random.default_rng(size).integers(-1000, 1000, (size, 3))
-        self.vectors, self.opened, self.lists = {}, {}, {}
-
-    def new(self, place):
-        secret = self.secrets[place]
-        shared = channels(channel_key(secret, self.terms.round_id), self.publics)
-        return Member(self.terms, keys=transparent_keys(secret), secret=secret, channels=shared)
-
-    def reply(self, place, request):
-        member = self.members[place]
-        match request:
-            case GetDeal():
-                return member.deal
-            case Dealers():
-                member.take_dealers(request)
-                report = member.report(self.values[place])
-                content = msgspec.msgpack.decode(self.open("vector", place, report), type=MaskedVector)
-                self.vectors[place], self.lists[place] = np.frombuffer(content.numbers, "<u4"), request.listed
-                return report
-            case Summands():
-                member.take_summands(request)
-                return member.confirm()
-            case Confirmations():
-                reply = member.open(request)
-                self.opened[place] = self.open("opened shares", place, reply)
-                return reply
-
-    def open(self, purpose, place, reply):
-        return ROUND.open(reply.sealed, info=self.terms.info(purpose, self.terms.members[place]))
-
-    def run(self, stops=(), *, until=Step.ENDED, change=lambda place, reply: reply):
-        """Runs an honest learner. A member in ``stops`` is silent from its step on."""
-        adder, stops = Adder(self.terms, keys=LEARNER, round_keys=ROUND), dict(stops)
-        while adder.step < until:
-            for place in sorted(adder.waiting):
-                if place in adder.waiting and adder.step < stops.get(place, Step.ENDED):
-                    reply = change(place, self.reply(place, adder.request(place)))
-                    with suppress(ProtocolError):
-                        adder.take(place, reply)
-            adder.end_step()
-        return adder
-
-    def dealers(self, to, places, mask_keys=None):
-        deals = [self.members[place].deal for place in places]
-        listed = lists.MemberList(self.terms.roster, tuple(places), mask_keys or tuple(one.mask_key for one in deals))
-        encrypted_shares = b"".join(piece(deal.boxes, to, lists.BOX_BYTES) for deal in deals)
-        return Dealers(lists.sign_list(lists.DEALERS, listed, LEARNER), encrypted_shares)
-
-    def summands(self, places):
-        listed = lists.MemberList(lists.digest(self.lists[0]), tuple(places))
-        return Summands(lists.sign_list(lists.SUMMED, listed, LEARNER))
-
-    def secret(self, dealer):
-        return secret_sharing.join({x + 1: piece(held, dealer, SHARE_BYTES) for x, held in self.opened.items()})
-
-    def without_pair_masks(self, place, key):
-        others = {other: member.deal.mask_key for other, member in enumerate(self.members)}
-        dealers = lists.digest(self.lists[place])
-        return self.vectors[place] - self.terms.pair_masks(place, PairKey(key), others, dealers=dealers)
-
-    def is_value(self, place, vector):
-        return pair_masks.signed(vector).tolist() == self.values[place].tolist()
+VICTIM = 0
+EVERYONE = range(5)
+WITHOUT_THE_VICTIMS_VECTOR = {VICTIM: Step.MASKING}
 
 
-def check_missing(one, stops):
-    adder, group = one.run(enumerate(stops)), one.terms.group
-    summed = [place for place, step in enumerate(stops) if step > Step.MASKING]
-    if len(summed) >= group.minimum and stops.count(Step.ENDED) >= group.quorum:
-        assert list(adder.reports) == summed
-        assert adder.total.tolist() == one.values[summed].sum(axis=0).tolist()
-    else:
-        assert adder.total is None
-        assert len(one.opened) < group.quorum
-        assert (adder.failure is Reason.TOO_FEW_DEALT) == (
-            not one.vectors and stops.count(0) > group.size - group.minimum
-        )
-    return adder.failure
+@pytest.fixture
+def group():
+    return HandDrivenSum()
 
 
-@pytest.mark.slow
-def test_any_dropouts_among_four_give_the_sum_of_the_listed_members_or_no_sum():
-    ends = {check_missing(Sum(4, 0.25, 0.25), stops) for stops in itertools.product(Step, repeat=4)}
-    assert ends == {None, Reason.TOO_FEW_DEALT, Reason.TOO_FEW_SUMMED, Reason.NOT_CONFIRMED}
+def no_check(*_arguments):
+    """Replaces a check that a test switches off."""
 
 
-@pytest.mark.slow
-def test_dropouts_in_groups_of_5_to_40_give_the_right_sum_or_no_sum():
-    rng = random.Random(1)
-    ends = [check_missing(Sum(s, 0.2, 0.05), rng.choices(list(Step), [1, 1, 1, 1, 9], k=s)) for s in range(5, 41, 5)]
-    assert None in ends
+def no_mask(*_arguments, **_options):
+    return np.zeros(LENGTH, dtype=np.uint32)
+
+
+# -- step 1: only one roster matters -----------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("field", ["round_id", "roster"])
+def test_a_member_deals_other_secrets_in_another_round_or_roster(group, field):
+    deal = group.members[VICTIM].deal
+    other_deal = group.new_member(VICTIM, **{field: bytes(32)}).deal
+    assert other_deal.seed_digest != deal.seed_digest
+    assert other_deal.mask_key != deal.mask_key
+
+
+def test_the_channel_key_depends_on_the_secret_and_the_round():
+    public_key = channel_key(b"a" * 32, b"round").public
+    assert channel_key(b"b" * 32, b"round").public != public_key
+    assert channel_key(b"a" * 32, b"other round").public != public_key
+
+
+@pytest.mark.parametrize("field", ["round_id", "roster"])
+def test_shares_from_another_round_or_roster_are_refused(group, field):
+    group.members[1] = group.new_member(1, **{field: bytes(32)})
+    with pytest.raises(AuthenticationFailed, match="not authentic"):
+        group.ask(VICTIM, group.dealers_request(EVERYONE))
+
+
+def test_shares_for_another_recipient_are_refused(group):
+    with pytest.raises(AuthenticationFailed, match="not authentic"):
+        group.ask(VICTIM, group.dealers_request(EVERYONE, to=1))
+
+
+def test_a_members_own_shares_cannot_be_reflected_as_those_of_their_recipient(group):
+    """Both directions of a channel have one secret, so only the names of sender and recipient tell them apart."""
+    own_deal = group.members[VICTIM].deal
+    shares_for_member_1 = piece(own_deal.boxes, 1, BOX_BYTES)
+    group.members[1].deal = msgspec.structs.replace(own_deal, boxes=shares_for_member_1)
+    with pytest.raises(AuthenticationFailed, match="not authentic"):
+        group.ask(VICTIM, group.dealers_request(EVERYONE))
+
+
+def test_mask_keys_of_the_learner_are_refused_and_would_uncover_a_vector(monkeypatch):
+    learners_key = PairKey(b"f" * 32)
+
+    def replace_the_others_keys(place, reply):
+        if place != VICTIM and isinstance(reply, Deal):
+            return msgspec.structs.replace(reply, mask_key=learners_key.public)
+        return reply
+
+    def uncovers_the_vector():
+        group = HandDrivenSum()
+        group.run(tamper=replace_the_others_keys)
+        guess = group.masked_vectors[VICTIM] - group.terms.own_mask(group.joined_secret(VICTIM))
+        victims_key = {VICTIM: group.members[VICTIM].deal.mask_key}
+        for other in range(1, 5):
+            guess += group.terms.pair_masks(other, learners_key, victims_key, dealers=group.dealers_digests[VICTIM])
+        return group.is_value_of(VICTIM, guess)
+
+    def binding_without_the_key(info, dealer, holder, _mask_key):
+        return info + dealer + holder
+
+    with pytest.raises(AuthenticationFailed, match="not authentic"):
+        uncovers_the_vector()
+    monkeypatch.setattr(member_module, "box_binding", binding_without_the_key)
+    assert uncovers_the_vector()
+
+
+def test_a_dealer_whose_record_has_an_unusable_key_is_refused(group):
+    own_key = channel_key(b"a" * 32, b"round")
+    assert list(channels(own_key, [own_key.public, bytes(32)])) == [0]
+    del group.channels[VICTIM][4]
+    with pytest.raises(RosterMismatch, match="does not take part"):
+        group.ask(VICTIM, group.dealers_request(EVERYONE))
+
+
+def test_dealers_of_another_roster_are_refused(group):
+    group.terms = replace(group.terms, roster=bytes(32))  # only the learner's
+    with pytest.raises(RosterMismatch, match="another roster"):
+        group.ask(VICTIM, group.dealers_request(EVERYONE))
+
+
+def test_shares_with_a_further_byte_are_refused(group):
+    request = group.dealers_request(EVERYONE)
+    with pytest.raises(MalformedMessage, match="5 pieces"):
+        group.ask(VICTIM, Dealers(request.listed, request.boxes + b"\0"))
+
+
+# -- step 2: shares are opened for only one pair of lists --------------------------------------------------------------
 
 
 def test_a_second_list_is_refused_and_would_uncover_a_vector(monkeypatch):
-    def two_sums():
-        one = Sum()
-        return one.is_value(0, (one.run().total - one.run({0: Step.MASKING}).total).astype(np.uint32))
+    def uncovers_the_vector():
+        group = HandDrivenSum()
+        with_victim = group.run().total
+        without_victim = group.run(silent_from=WITHOUT_THE_VICTIMS_VECTOR).total
+        return group.is_value_of(VICTIM, with_victim - without_victim)
 
-    with pytest.raises(ProtocolError, match="two different lists"):
-        two_sums()
-    monkeypatch.setattr(Member, "_check_first", lambda *_: None)
-    assert two_sums()
-
-
-def test_a_second_list_of_dealers_is_refused():
-    one = Sum()
-    one.reply(0, one.dealers(0, range(5)))
-    with pytest.raises(ProtocolError, match="two different lists"):
-        one.reply(0, one.dealers(0, range(4)))
+    with pytest.raises(RosterMismatch, match="two different lists"):
+        uncovers_the_vector()
+    monkeypatch.setattr(Member, "_check_first", no_check)
+    assert uncovers_the_vector()
 
 
-def split_group(one, *, malicious, sides):
-    """Shows each side its own list, one with member 0 and one without. Malicious members confirm both."""
-    totals = []
-    for side, absent in zip(sides, ({}, {0: Step.MASKING}), strict=True):
-        for place in malicious:
-            one.members[place] = one.new(place)
-        others = {place: Step.CONFIRMING for place in range(5) if place not in (*side, *malicious)}
-        totals.append(one.run(others | absent).total)
-    return all(total is not None for total in totals) and one.is_value(0, (totals[0] - totals[1]).astype(np.uint32))
+def test_a_second_list_of_dealers_is_refused(group):
+    group.ask(VICTIM, group.dealers_request(EVERYONE))
+    with pytest.raises(RosterMismatch, match="two different lists"):
+        group.ask(VICTIM, group.dealers_request(range(4)))
+
+
+def test_a_repeated_list_gets_the_same_reply(group):
+    dealers = group.dealers_request(EVERYONE)
+    report = group.ask(VICTIM, dealers)
+    assert group.ask(VICTIM, dealers) == report
+    summands = group.summands_request(EVERYONE)
+    confirmations = group.ask(VICTIM, summands)
+    assert group.ask(VICTIM, summands) == confirmations
+
+
+def test_summed_members_that_name_other_dealers_are_refused(group):
+    group.ask(VICTIM, group.dealers_request(EVERYONE))
+    group.ask(1, group.dealers_request(range(4), to=1))
+    with pytest.raises(RosterMismatch, match="other dealers"):
+        group.ask(VICTIM, group.summands_request(range(4), to=1))
+
+
+def test_a_summed_member_that_has_not_dealt_is_refused(group):
+    group.ask(VICTIM, group.dealers_request(range(4)))
+    with pytest.raises(RosterMismatch, match="does not take part"):
+        group.ask(VICTIM, group.summands_request(EVERYONE))
+
+
+@pytest.mark.parametrize(
+    ("places", "error", "reason"),
+    [
+        ((1, 2, 3, 4), RosterMismatch, "this peer is not in the list"),
+        ((0, 1, 2, 5), RosterMismatch, "does not take part"),
+        ((-1, 0, 1, 2), RosterMismatch, "does not take part"),
+        ((0, 1, 1, 2), MalformedMessage, "a member twice"),
+        ((1, 0, 2, 3), MalformedMessage, "out of order"),
+    ],
+)
+def test_a_list_without_this_member_or_with_false_members_is_refused(group, places, error, reason):
+    group.run(until=Step.CONFIRMING)
+    with pytest.raises(error, match=reason):
+        group.ask(VICTIM, group.summands_request(places))
+
+
+def equivocation_uncovers_the_vector(group, first_side, second_side):
+    """Shows one side a list with the victim, and the other side one without. Member 4 is malicious and confirms both."""
+    malicious = 4
+
+    def total_confirmed_by(side, dropouts):
+        group.members[malicious] = group.new_member(malicious)
+        not_asked = {place: Step.CONFIRMING for place in range(malicious) if place not in side}
+        return group.run(silent_from=not_asked | dropouts).total
+
+    with_victim = total_confirmed_by(first_side, {})
+    without_victim = total_confirmed_by(second_side, WITHOUT_THE_VICTIMS_VECTOR)
+    if with_victim is None or without_victim is None:
+        return False
+    return group.is_value_of(VICTIM, with_victim - without_victim)
 
 
 def test_two_lists_cannot_both_get_a_quorum_but_could_with_one_member_fewer(monkeypatch):
     for cut in range(5):
-        assert not split_group(Sum(), malicious=[4], sides=(range(cut), range(cut, 4)))
+        assert not equivocation_uncovers_the_vector(HandDrivenSum(), range(cut), range(cut, 4))
     monkeypatch.setattr(Group, "quorum", 3)
-    assert split_group(Sum(), malicious=[4], sides=([0, 1], [2, 3]))
+    assert equivocation_uncovers_the_vector(HandDrivenSum(), [0, 1], [2, 3])
 
 
 def test_more_malicious_members_than_allowed_for_can_uncover_a_vector():
     """Therefore only the local epsilon is stated against so many malicious members."""
-    assert split_group(Sum(colluding=0.0), malicious=[4], sides=([0, 1], [2, 3]))
+    assert equivocation_uncovers_the_vector(HandDrivenSum(colluding_share=0.0), [0, 1], [2, 3])
 
 
-@pytest.mark.parametrize("forged", ["none", "its own", "for another list"])
-def test_shares_are_not_opened_without_confirmations(monkeypatch, forged):
-    one, other = Sum(), Sum()
-    one.run(until=Step.CONFIRMING)
-    own = one.reply(0, one.summands(range(4)))
-    elsewhere = other.run(until=Step.OPENING).request(0).tags[:64]
-    tags = Confirmations({"none": bytes(64), "its own": own.tags, "for another list": elsewhere}[forged])
-    with pytest.raises(ProtocolError, match="4 are needed"):
-        one.reply(0, tags)
-    monkeypatch.setattr(Member, "_check_quorum", lambda *_: None)
-    assert isinstance(one.reply(0, tags), Shares)
+def test_shares_are_opened_with_a_quorum_of_confirmations_and_not_with_one_fewer():
+    group = HandDrivenSum(7, tolerated_loss=0.2, colluding_share=0.2)  # m = 6, c = 2 and q = 5
+    tags = group.run(until=Step.OPENING).request(VICTIM).tags
+
+    def confirmations_of_the_first(count):
+        return Confirmations(tags[: count * TAG_BYTES].ljust(len(tags), b"\0"))
+
+    with pytest.raises(RosterMismatch, match="4 members confirmed the list; 5 are needed"):
+        group.ask(VICTIM, confirmations_of_the_first(4))
+    assert isinstance(group.ask(VICTIM, confirmations_of_the_first(5)), Shares)
 
 
-def test_a_list_below_the_minimum_is_refused_and_would_give_a_sum_with_too_little_noise(monkeypatch):
-    def short():
-        one = Sum(9, 0.0, 0.1)
-        one.terms = replace(one.terms, group=Group(9, 0.4, 0.1))  # the learner's own idea of the minimum
-        return one.run(dict.fromkeys((6, 7, 8), Step.MASKING)).total.tolist() == one.values[:6].sum(axis=0).tolist()
+@pytest.mark.parametrize("forgery", ["none", "its own", "for another list"])
+def test_shares_are_not_opened_without_confirmations(group, monkeypatch, forgery):
+    group.run(until=Step.CONFIRMING)
+    own_tags = group.ask(VICTIM, group.summands_request(range(4))).tags
+    tags_for_all_five = HandDrivenSum().run(until=Step.OPENING).request(VICTIM).tags
+    forged_tags = {
+        "none": bytes(4 * TAG_BYTES),
+        "its own": own_tags,
+        "for another list": tags_for_all_five[: 4 * TAG_BYTES],
+    }
+    request = Confirmations(forged_tags[forgery])
+    with pytest.raises(RosterMismatch, match="4 are needed"):
+        group.ask(VICTIM, request)
+    monkeypatch.setattr(Member, "_check_quorum", no_check)
+    assert isinstance(group.ask(VICTIM, request), Shares)
 
-    with pytest.raises(ProtocolError, match="needs the noise of at least 9"):
-        short()
-    monkeypatch.setattr(Member, "_check_minimum", lambda *_: None)
-    assert short()
+
+def test_no_share_is_opened_before_there_is_a_list_of_summed_members(group):
+    group.ask(VICTIM, group.dealers_request(EVERYONE))
+    with pytest.raises(RosterMismatch, match="0 members confirmed"):
+        group.ask(VICTIM, Confirmations(b""))
+
+
+def test_confirmations_with_a_further_byte_are_refused(group):
+    tags = group.run(until=Step.OPENING).request(VICTIM).tags
+    with pytest.raises(MalformedMessage, match="5 pieces"):
+        group.ask(VICTIM, Confirmations(tags + b"\0"))
+
+
+# -- step 3: the learner never gets both secrets of a deal -------------------------------------------------------------
+
+
+def kinds_of_secret(secret, deal):
+    """Returns which of a deal's two secrets this is, by the digest and the public key that the deal has."""
+    matches = {SEED: lists.digest(secret) == deal.seed_digest, MASK_KEY: PairKey(secret).public == deal.mask_key}
+    return [kind for kind, is_match in matches.items() if is_match]
+
+
+@pytest.mark.parametrize(
+    ("dropouts", "kind"), [({}, SEED), (WITHOUT_THE_VICTIMS_VECTOR, MASK_KEY)], ids=["seed", "key"]
+)
+def test_a_quorum_of_shares_gives_one_secret_and_one_share_fewer_gives_none(dropouts, kind):
+    group = HandDrivenSum(7, tolerated_loss=0.2, colluding_share=0.2)  # m = 6, c = 2 and q = 5
+    group.run(silent_from=dropouts)
+    deal = group.members[VICTIM].deal
+    holders = list(group.opened_shares)
+    assert len(holders) == 5
+    assert kinds_of_secret(group.joined_secret(VICTIM, holders), deal) == [kind]
+    with suppress(MalformedMessage):  # too few shares usually do not even join to 32 bytes
+        assert kinds_of_secret(group.joined_secret(VICTIM, holders[:-1]), deal) == []
+
+
+def test_a_member_opens_only_the_seed_of_a_summed_dealer_and_only_the_key_of_another(group):
+    group.run(silent_from=WITHOUT_THE_VICTIMS_VECTOR)
+    holder = 1
+    opened = group.opened_shares[holder]
+    assert len(opened) == len(EVERYONE) * SHARE_BYTES
+    for dealer, kind in enumerate([MASK_KEY, SEED, SEED, SEED, SEED]):
+        dealt_digest = piece(group.members[dealer].deal.share_digests, kind * len(EVERYONE) + holder, DIGEST_BYTES)
+        assert lists.digest(piece(opened, dealer, SHARE_BYTES)) == dealt_digest
+
+
+def test_each_secret_is_shared_with_a_polynomial_of_its_own(group):
+    """If two differed only in their constant terms, a single holder would know the difference of their secrets."""
+
+    def share(dealer, kind, holder):
+        deal = group.members[dealer].deal
+        ids = group.terms.members
+        binding = box_binding(group.terms.info("shares"), ids[dealer], ids[holder], deal.mask_key)
+        both = pair_masks.decrypt(group.channels[holder][dealer], piece(deal.boxes, holder, BOX_BYTES), info=binding)
+        return np.frombuffer(piece(both, kind, SHARE_BYTES), "<u2").astype(int)
+
+    def slope(dealer, kind):
+        return tuple((share(dealer, kind, holder=4) - share(dealer, kind, holder=3)) % secret_sharing.PRIME)
+
+    assert slope(VICTIM, SEED) != slope(VICTIM, MASK_KEY)
+    assert slope(VICTIM, SEED) != slope(1, SEED)
+
+
+# -- step 4: a vector has both kinds of mask ---------------------------------------------------------------------------
 
 
 def test_a_learner_that_denies_a_vector_cannot_read_it_but_could_without_own_masks(monkeypatch):
-    def denied():
-        one = Sum()
-        one.reply(0, one.dealers(0, range(5)))
-        one.run({0: Step.MASKING})
-        return one.is_value(0, one.without_pair_masks(0, one.secret(0)))
+    def uncovers_the_vector():
+        group = HandDrivenSum()
+        group.ask(VICTIM, group.dealers_request(EVERYONE))
+        group.run(silent_from=WITHOUT_THE_VICTIMS_VECTOR)
+        victims_key = PairKey(group.joined_secret(VICTIM))
+        public_keys = {place: member.deal.mask_key for place, member in enumerate(group.members)}
+        masks = group.terms.pair_masks(VICTIM, victims_key, public_keys, dealers=group.dealers_digests[VICTIM])
+        return group.is_value_of(VICTIM, group.masked_vectors[VICTIM] - masks)
 
-    assert not denied()
-    monkeypatch.setattr(SumTerms, "own_mask", lambda *_: np.zeros(3, dtype=np.uint32))
-    assert denied()
+    assert not uncovers_the_vector()
+    monkeypatch.setattr(SumTerms, "own_mask", no_mask)
+    assert uncovers_the_vector()
 
 
 def test_an_opened_seed_does_not_uncover_a_vector_but_would_without_pair_masks(monkeypatch):
-    def read():
-        one = Sum()
-        one.run()
-        return one.is_value(0, one.vectors[0] - one.terms.own_mask(one.secret(0)))
+    def uncovers_the_vector():
+        group = HandDrivenSum()
+        group.run()
+        own_mask = group.terms.own_mask(group.joined_secret(VICTIM))
+        return group.is_value_of(VICTIM, group.masked_vectors[VICTIM] - own_mask)
 
-    assert not read()
-    monkeypatch.setattr(SumTerms, "pair_masks", lambda *_, **__: np.zeros(3, dtype=np.uint32))
-    assert read()
-
-
-def test_mask_keys_of_the_learner_are_refused_and_would_uncover_a_vector(monkeypatch):
-    def own_keys():
-        one, false = Sum(), PairKey(b"f" * 32)
-        one.run(change=lambda place, reply: changed(reply, Deal, mask_key=false.public) if place else reply)
-        victim, dealers = {0: one.members[0].deal.mask_key}, lists.digest(one.lists[0])
-        masks = sum(one.terms.pair_masks(place, false, victim, dealers=dealers) for place in range(1, 5))
-        return one.is_value(0, one.vectors[0] + masks - one.terms.own_mask(one.secret(0)))
-
-    with pytest.raises(AuthenticationFailed):
-        own_keys()
-    monkeypatch.setattr(members, "box_binding", lambda info, dealer, holder, _key: info + dealer + holder)
-    assert own_keys()
+    assert not uncovers_the_vector()
+    monkeypatch.setattr(SumTerms, "pair_masks", no_mask)
+    assert uncovers_the_vector()
 
 
-@pytest.mark.parametrize("places", [(1, 2, 3, 4), (0, 1, 1, 2), (0, 1, 2, 5), (-1, 0, 1, 2), (1, 0, 2, 3)])
-def test_a_list_without_this_member_or_with_false_members_is_refused(places):
-    one = Sum()
-    one.run(until=Step.CONFIRMING)
-    with pytest.raises(ProtocolError):
-        one.reply(0, one.summands(places))
+# -- step 6: a sum has enough members ----------------------------------------------------------------------------------
 
 
-def changed(reply, kind, **fields):
-    return msgspec.structs.replace(reply, **fields) if isinstance(reply, kind) else reply
+def test_both_lists_need_the_minimum_even_if_they_have_a_quorum():
+    group = HandDrivenSum(colluding_share=0.0)  # m = 4 and q = 3
+    too_short = "has 3 members, but the sum needs the noise of at least 4"
+    with pytest.raises(RosterMismatch, match=too_short):
+        group.ask(VICTIM, group.dealers_request(range(3)))
+    group.ask(VICTIM, group.dealers_request(range(4)))
+    with pytest.raises(RosterMismatch, match=too_short):
+        group.ask(VICTIM, group.summands_request(range(3)))
+    assert isinstance(group.ask(VICTIM, group.summands_request(range(4))), Confirmations)
 
 
-def test_false_shares_are_ignored():
-    one = Sum()
-    info = one.terms.info("opened shares", one.terms.members[0])
-    false = LEARNER.seal(ROUND.sealing_public, bytes(5 * SHARE_BYTES), info=info)
-    adder = one.run(change=lambda place, reply: reply if place else changed(reply, Shares, sealed=false))
-    assert adder.total.tolist() == one.values.sum(axis=0).tolist()
+def test_a_list_below_the_minimum_is_refused_and_would_give_a_sum_with_too_little_noise(monkeypatch):
+    def gets_the_sum_of_six():
+        group = HandDrivenSum(9, tolerated_loss=0.0, colluding_share=0.1)
+        learners_thresholds = Group(9, tolerated_loss=0.4, colluding_share=0.1)
+        group.terms = replace(group.terms, group=learners_thresholds)
+        adder = group.run(silent_from=dict.fromkeys((6, 7, 8), Step.MASKING))
+        return adder.total.tolist() == group.true_sum(range(6))
 
-
-def test_a_member_with_an_unusable_mask_key_is_left_out():
-    one = Sum()
-    adder = one.run(change=lambda place, reply: reply if place else changed(reply, Deal, mask_key=bytes(32)))
-    assert adder.total.tolist() == one.values[1:].sum(axis=0).tolist()
-
-
-def test_shares_of_another_seed_give_no_sum():
-    adder = Sum().run(change=lambda place, reply: reply if place else changed(reply, Deal, seed_digest=bytes(32)))
-    assert (adder.total, adder.failure) == (None, Reason.BAD_SUM)
+    with pytest.raises(RosterMismatch, match="needs the noise of at least 9"):
+        gets_the_sum_of_six()
+    monkeypatch.setattr(Member, "_check_minimum", no_check)
+    assert gets_the_sum_of_six()
