@@ -1,7 +1,6 @@
 """The learner's four steps give the right sum or none, if members drop out or send invalid replies."""
 
 import itertools
-import math
 import random
 
 import msgspec
@@ -99,7 +98,7 @@ def test_a_reply_with_a_wrong_field_is_refused(group, step, field, reason):
 @pytest.mark.parametrize(
     ("content", "reason"),
     [
-        (MaskedVector(features=(math.pi,), numbers=bytes(VECTOR_BYTES)), "feature"),
+        (MaskedVector(features=(1.0,), numbers=bytes(VECTOR_BYTES)), "feature"),
         (MaskedVector(features=(), numbers=bytes(NUMBER_BYTES)), "3 pieces"),
     ],
 )

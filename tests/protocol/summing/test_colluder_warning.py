@@ -45,22 +45,24 @@ def test_a_real_peer_is_warned_before_it_joins(is_shard, tmp_path, monkeypatch, 
     rows = [[0.0], [1.0], [2.0]]
     common = {"classes": [0, 1], "listen": "127.0.0.1:0"}
     settings = {"mechanism.kind": "masked_counts", "clusters.minimum_size": 3}
-    said_before_joining = []
+    output_before_joining = []
 
     async def run(caught):
-        def hear(event):
+        def note_output(event):
             if isinstance(event, Joined):
-                said_before_joining.append(caplog.text + " ".join(str(warning.message) for warning in caught))
+                warning_texts = [str(warning.message) for warning in caught]
+                output_before_joining.append(caplog.text + " ".join(warning_texts))
 
         async with open_round(rows, epsilon=1.0, peers=3, settings=settings, **common) as learner:
-            given = common | {"learner": learner.address, "on_event": hear}
-            await asyncio.gather(*(take_part(row, 0, key=f"{i}.key", **given) for i, row in enumerate(rows)))
+            peer_options = common | {"learner": learner.address, "on_event": note_output}
+            await asyncio.gather(*(take_part(row, 0, key=f"{i}.key", **peer_options) for i, row in enumerate(rows)))
 
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always", UserWarning)
         own_clock.run(run(caught), step=0.05, limit=10**4)
-    assert "you cannot rely on the number of malicious members" in said_before_joining[0]
-    assert ("--max-local-epsilon limits it" if is_shard else " max_local_epsilon limits it") in said_before_joining[0]
+    assert "you cannot rely on the number of malicious members" in output_before_joining[0]
+    remedy = "--max-local-epsilon limits it" if is_shard else " max_local_epsilon limits it"
+    assert remedy in output_before_joining[0]
 
 
 @pytest.mark.parametrize(("options", "is_warned"), [([], True), (["--colluders=1", "--max-colluder-epsilon=1"], False)])

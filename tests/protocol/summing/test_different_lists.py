@@ -7,24 +7,26 @@ can compute. The last member is malicious: it is in every list, confirms every l
 
 from collections import defaultdict
 from contextlib import suppress
+from dataclasses import replace
 from itertools import combinations, product
 from typing import NamedTuple
 
-import msgspec
 import numpy as np
 import pytest
 from support.rounds.deployed_rounds import DeployedRound
+from support.rounds.hand_driven_sum import LENGTH, decode_vector
 
 from p2p_labeldp.crypto import pair_masks, secret_sharing
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.crypto.pair_masks import TAG_BYTES, PairKey
 from p2p_labeldp.crypto.secret_sharing import SHARE_BYTES
 from p2p_labeldp.errors import ConfigurationError, RosterMismatch
+from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.mechanisms.masked_counts import Group
 from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.messages import Confirmations, Dealers, Summands
 from p2p_labeldp.protocol.summing import counts, lists
-from p2p_labeldp.protocol.summing.lists import BOX_BYTES, MASK_KEY, SEED, MaskedVector, MemberList, SumTerms, piece
+from p2p_labeldp.protocol.summing.lists import BOX_BYTES, MASK_KEY, SEED, MemberList, piece
 from p2p_labeldp.protocol.summing.member import Member, box_binding, channel_key, channels
 
 LEARNER = Keys(b"l" * 32)
@@ -43,41 +45,40 @@ def terms_that_peers_accept(size, tolerated_loss):
     opened = DeployedRound(masking=masking, tolerated_loss=tolerated_loss).opened
     members = tuple(Keys(bytes([place]) * 32).peer_id for place in range(size))
     terms = counts.terms_of(opened, roster=b"r" * 32, members=members)
-    return SumTerms(
-        round_id=terms.round_id,
-        roster=terms.roster,
-        members=members,
-        group=terms.group,
-        length=3,  # so that a sum is right by chance with probability 2^-96
-        learner=LEARNER.peer_id,
-        round_key=LEARNER.sealing_public,
-    )
+    return replace(terms, length=LENGTH, learner=LEARNER.peer_id, round_key=LEARNER.sealing_public)
 
 
-def subsets(places, least):
-    return [chosen for size in range(least, len(places) + 1) for chosen in combinations(places, size)]
+def subsets(places, min_size):
+    return [chosen for size in range(min_size, len(places) + 1) for chosen in combinations(places, size)]
 
 
 def strategies(group):
     """Yields the strategies in which the first members give a list its quorum. Without a quorum no share is opened."""
     honest = range(group.size - 1)
-    pairs = [
+    witnesses = honest[: group.quorum - 1]  # the malicious member completes their quorum
+    others = honest[group.quorum - 1 :]
+    pairs_of_lists = [
         Shown(dealers, summed) for dealers in subsets(honest, group.honest) for summed in subsets(dealers, group.honest)
     ]
-    witnesses = honest[: group.quorum - 1]
-    choices = [[None, *(pair for pair in pairs if place in pair.summed)] for place in honest[len(witnesses) :]]
-    for agreed in pairs:
-        if set(witnesses) <= set(agreed.summed):
-            for others in product(*choices):
-                yield dict.fromkeys(witnesses, agreed) | {
-                    place: shown for place, shown in enumerate(others, len(witnesses)) if shown
-                }
+
+    def choices_for(place):
+        """A member gets no lists, or any two that it accepts."""
+        return [None, *(pair for pair in pairs_of_lists if place in pair.summed)]
+
+    for agreed in pairs_of_lists:
+        if not set(witnesses) <= set(agreed.summed):
+            continue
+        for choices in product(*map(choices_for, others)):
+            shown_to_others = {place: shown for place, shown in zip(others, choices, strict=True) if shown is not None}
+            yield dict.fromkeys(witnesses, agreed) | shown_to_others
 
 
-class CheatingLearner:
+class EquivocatingLearner:
+    """Follows strategies against one group. Each strategy meets new members with the same secrets."""
+
     def __init__(self, terms):
         self._terms = terms
-        self._helper = terms.group.size - 1
+        self._malicious = terms.group.size - 1
         self._secrets = [bytes([place]) * 32 for place in range(terms.group.size)]
         self._keys = [Keys(secret) for secret in self._secrets]
         channel_keys = [channel_key(secret, terms.round_id) for secret in self._secrets]
@@ -87,31 +88,33 @@ class CheatingLearner:
 
     def revealed_sums(self, strategy):
         """Returns the sets of honest members whose true sum the learner has computed."""
-        members = {place: self._member_after(place, shown) for place, shown in strategy.items()}
+        members = {place: self._member_with_lists(place, shown) for place, shown in strategy.items()}
         secrets = self._opened_secrets(strategy, members)
-        remaining_masks = {
-            place: self._unmask(place, member, strategy[place], secrets) - self._values[place].astype(np.uint32)
-            for place, member in members.items()
-        }
-        return [
-            places for places in subsets(list(members), 1) if not sum(remaining_masks[place] for place in places).any()
-        ]
+        remaining_masks = {}
+        for place, member in members.items():
+            vector = self._unmask(place, member, strategy[place], secrets)
+            remaining_masks[place] = vector - self._values[place].astype(np.uint32)
+
+        def masks_cancel(places):
+            return not sum(remaining_masks[place] for place in places).any()
+
+        return [places for places in subsets(list(members), min_size=1) if masks_cancel(places)]
 
     def _new_member(self, place):
         return Member(self._terms, keys=self._keys[place], secret=self._secrets[place], channels=self._channels[place])
 
     def _signed_dealers(self, shown):
-        places = (*shown.dealers, self._helper)
+        places = (*shown.dealers, self._malicious)
         mask_keys = tuple(self._deals[place].mask_key for place in places)
         return lists.sign_list(lists.DEALERS, MemberList(self._terms.roster, places, mask_keys), LEARNER)
 
-    def _member_after(self, place, shown):
+    def _member_with_lists(self, place, shown):
         """Returns a new member that has accepted both lists."""
         member = self._new_member(place)
         dealers = self._signed_dealers(shown)
-        boxes = (piece(self._deals[dealer].boxes, place, BOX_BYTES) for dealer in (*shown.dealers, self._helper))
+        boxes = (piece(self._deals[dealer].boxes, place, BOX_BYTES) for dealer in (*shown.dealers, self._malicious))
         member.take_dealers(Dealers(dealers, b"".join(boxes)))
-        summed = MemberList(lists.digest(dealers), (*shown.summed, self._helper))
+        summed = MemberList(lists.digest(dealers), (*shown.summed, self._malicious))
         member.take_summands(Summands(lists.sign_list(lists.SUMMED, summed, LEARNER)))
         return member
 
@@ -121,25 +124,27 @@ class CheatingLearner:
         tags = []
         for sender in shown.summed:
             if sender in strategy and place in strategy[sender].summed:
-                tags.append(piece(members[sender].confirm().tags, strategy[sender].summed.index(place), TAG_BYTES))
+                index = strategy[sender].summed.index(place)
+                tags.append(piece(members[sender].confirm().tags, index, TAG_BYTES))
             else:
                 tags.append(bytes(TAG_BYTES))
-        helpers_tags = self._member_after(self._helper, shown).confirm().tags
-        return Confirmations(b"".join(tags) + piece(helpers_tags, shown.summed.index(place), TAG_BYTES))
+        malicious_tags = self._member_with_lists(self._malicious, shown).confirm().tags
+        return Confirmations(b"".join(tags) + piece(malicious_tags, shown.summed.index(place), TAG_BYTES))
 
     def _opened_secrets(self, strategy, members):
         """Returns the secrets of which the learner has enough shares, by their dealer and their kind."""
         shares = defaultdict(dict)
         ids = self._terms.members
         for dealer, deal in enumerate(self._deals):
-            info = box_binding(self._terms.info("shares"), ids[dealer], ids[self._helper], deal.mask_key)
-            box = piece(deal.boxes, self._helper, BOX_BYTES)
-            both_shares = pair_masks.decrypt(self._channels[self._helper][dealer], box, info=info)
+            info = box_binding(self._terms.info("shares"), ids[dealer], ids[self._malicious], deal.mask_key)
+            box = piece(deal.boxes, self._malicious, BOX_BYTES)
+            both_shares = pair_masks.decrypt(self._channels[self._malicious][dealer], box, info=info)
             for kind in (SEED, MASK_KEY):
-                shares[dealer, kind][self._helper + 1] = piece(both_shares, kind, SHARE_BYTES)
+                shares[dealer, kind][self._malicious + 1] = piece(both_shares, kind, SHARE_BYTES)
         for place, member in members.items():
             with suppress(RosterMismatch):
-                opened = self._unseal("opened shares", place, member.open(self._tags_for(place, strategy, members)))
+                reply = member.open(self._tags_for(place, strategy, members))
+                opened = self._unseal("opened shares", place, reply)
                 for index, dealer in enumerate(strategy[place].dealers):
                     kind = SEED if dealer in strategy[place].summed else MASK_KEY
                     shares[dealer, kind][place + 1] = piece(opened, index, SHARE_BYTES)
@@ -149,13 +154,13 @@ class CheatingLearner:
     def _unmask(self, place, member, shown, secrets):
         """Returns a member's vector without the masks that the learner can compute."""
         content = self._unseal("vector", place, member.report(self._values[place]))
-        vector = np.frombuffer(msgspec.msgpack.decode(content, type=MaskedVector).numbers, "<u4").copy()
+        vector = decode_vector(content).copy()
         if (place, SEED) in secrets:
             vector -= self._terms.own_mask(secrets[place, SEED])
         mask_keys = {dealer: PairKey(secret) for (dealer, kind), secret in secrets.items() if kind == MASK_KEY}
-        mask_keys[self._helper] = self._new_member(self._helper)._mask_key
+        mask_keys[self._malicious] = self._new_member(self._malicious)._mask_key
         dealers = lists.digest(self._signed_dealers(shown))
-        for other in (*shown.dealers, self._helper):
+        for other in (*shown.dealers, self._malicious):
             if place in mask_keys:
                 partner = {other: self._deals[other].mask_key}
                 vector -= self._terms.pair_masks(place, mask_keys[place], partner, dealers=dealers)
@@ -177,7 +182,7 @@ def test_in_no_group_that_peers_accept_do_any_lists_reveal_more_than_one_sum_wit
             accepted.append(terms_that_peers_accept(size, tolerated_loss=(missing + 0.5) / size))
     assert len(accepted) >= 2
     for terms in accepted:
-        learner = CheatingLearner(terms)
+        learner = EquivocatingLearner(terms)
         revealed = [learner.revealed_sums(strategy) for strategy in strategies(terms.group)]
         assert max(map(len, revealed)) == 1
         assert min(len(places) for sums in revealed for places in sums) == terms.group.honest
@@ -193,10 +198,18 @@ def test_a_group_whose_quorum_exceeds_its_minimum_is_refused_and_would_uncover_a
     with pytest.raises(ConfigurationError, match="3 of 6 members would be enough for a sum, but 4 must confirm it"):
         terms_that_peers_accept(6, 0.5)
     monkeypatch.setattr(Group, "for_peers", lambda group: group)
-    assert CheatingLearner(terms_that_peers_accept(6, 0.5)).revealed_sums(ISOLATING) == [(3,)]
+    assert EquivocatingLearner(terms_that_peers_accept(6, 0.5)).revealed_sums(ISOLATING) == [(3,)]
 
 
-def test_a_peer_refuses_such_a_group_and_keeps_its_label(tmp_path):
-    played = DeployedRound(masking=Masking(colluding_share=0.0, one_group=True, colluders=1), tolerated_loss=0.34)
-    assert played.play(tmp_path / "state") == "policy"  # s = 3, m = 2 and q = 3
-    assert DeployedRound().play(tmp_path / "state") == "reported"
+def test_a_member_that_got_other_dealers_than_the_quorum_spoils_the_sum_and_stays_masked():
+    learner = EquivocatingLearner(terms_that_peers_accept(6, 0.4))  # m = q = 4
+    honest_strategy = dict.fromkeys(AGREED.summed, AGREED)
+    assert learner.revealed_sums(honest_strategy) == [AGREED.summed]
+    for dealers in [(2, 3, 4), (0, 1, 2, 3)]:
+        assert learner.revealed_sums(honest_strategy | {3: Shown(dealers, summed=dealers)}) == []
+
+
+def test_a_peer_refuses_a_quorum_above_the_minimum_and_keeps_its_label(tmp_path):
+    deployed = DeployedRound(masking=Masking(colluding_share=0.0, one_group=True, colluders=1), tolerated_loss=0.34)
+    assert deployed.play(tmp_path / "state") == Reason.POLICY  # s = 3, m = 2 and q = 3
+    assert DeployedRound().play(tmp_path / "state") == Outcome.REPORTED

@@ -7,7 +7,7 @@ from support.rounds.hand_driven_sum import HandDrivenSum
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.crypto.pair_masks import PairKey
-from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, RosterMismatch
+from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, RosterMismatch, cause
 from p2p_labeldp.protocol.summing import lists
 from p2p_labeldp.protocol.summing.lists import DEALERS, SUMMED, MemberList
 
@@ -26,8 +26,9 @@ def open_as_member(kind, envelope, *, part_of=ROSTER):
 @pytest.mark.parametrize("kind", VALID)
 def test_a_list_opens_only_if_the_learner_has_signed_it(kind):
     assert open_as_member(kind, lists.sign_list(kind, VALID[kind], LEARNER)) == VALID[kind]
-    with pytest.raises(AuthenticationFailed, match="not signed by the learner"):
+    with pytest.raises(AuthenticationFailed) as refusal:
         open_as_member(kind, lists.sign_list(kind, VALID[kind], MEMBER))
+    assert "not signed by the learner" in cause(refusal.value)
 
 
 def test_a_signature_for_one_kind_of_list_is_not_valid_for_the_other():

@@ -1,16 +1,21 @@
-"""Five real peers or sites, with real keys, against a learner that cheats at random.
+"""Five real peers or sites, with real keys, against a Byzantine learner that acts at random.
 
 The learner blocks links, drops messages, restarts parties, and sends different pools and any endorsements that it has
 seen. It also offers the next attempt of a study to sites that have no proof that the last one is void. It shares no
 code with the product's learner or with the search for faults, so it does not share their blind spots.
+
+Pools and reaches are integers, in which bit i stands for the party with the keys ``KEYS[i]``.
 """
 
 import random
+from collections.abc import Collection
+from itertools import product
+from typing import NamedTuple
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.events import Flipped
+from p2p_labeldp.events import Event, Flipped
 from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.mechanisms.resampling import mate_index
 from p2p_labeldp.network.peer_setup import PeerSetup
@@ -24,6 +29,7 @@ from p2p_labeldp.protocol.messages import (
     Done,
     GetPool,
     GetRoster,
+    Message,
     PoolReply,
     Report,
     RosterReply,
@@ -31,24 +37,32 @@ from p2p_labeldp.protocol.messages import (
     SiteCallReply,
     SiteReports,
 )
+from p2p_labeldp.protocol.peer.peer import Peer
+from p2p_labeldp.protocol.stored_events import EnteredRound, LeftRound, ReportedAs, SentReports, TookPool, Voted
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import Address
-from p2p_labeldp.runtime.effects import Send
+from p2p_labeldp.runtime.effects import Effect, Send
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 from p2p_labeldp.sites.protocol.rosters import SiteRosters
 from p2p_labeldp.sites.protocol.rows import RowSetup
 from p2p_labeldp.sites.protocol.site import SiteMachine
 from support.rounds.one_cluster import public_form
 
-PARTIES, CLASSES, END = 5, ("0", "1", "2"), 30.0
-LEARNER, ROUND = Keys(b"l" * 32), Keys(b"r" * 32)
-AT_LEARNER = Address(LEARNER.peer_id, "", 0)
-KEYS = sorted((Keys(bytes([i]) * 32) for i in range(PARTIES)), key=lambda keys: keys.peer_id)
-PLACE = {keys.peer_id: i for i, keys in enumerate(KEYS)}
-ROWS = {Keys(bytes([100 + i]) * 32): i % PARTIES for i in range(8)}  # the site of each row of a study
+PARTIES = 5
+CLASSES = ("0", "1", "2")
+END = 30.0  # seconds
+LEARNER = Keys(b"l" * 32)
+ROUND_KEYS = Keys(b"r" * 32)
+LEARNER_ADDRESS = Address(LEARNER.peer_id, "", 0)
+KEYS = sorted((Keys(bytes([number]) * 32) for number in range(PARTIES)), key=lambda keys: keys.peer_id)
+PLACE = {keys.peer_id: place for place, keys in enumerate(KEYS)}
+SITE_OF_ROW = {Keys(bytes([100 + number]) * 32): number % PARTIES for number in range(8)}
+STATE_ID = bytes(8)  # that of every ``MemoryStore``
+USUAL_POOLS = [0b11111, 0b11111, 0b01111, 0b11110, 0b00111, 0b11100, 0b00000]
+BLOCKED_FRACTION = 0.04  # of the links between parties
 
 
-def signed_round(number, members):
+def signed_round(number: int, members: Collection[bytes]) -> tuple[manifests.OpenedManifest, rosters.OpenedRoster]:
     """Returns the manifest and the only roster of a round."""
     manifest = manifests.Manifest(
         classes=CLASSES,
@@ -59,80 +73,135 @@ def signed_round(number, members):
         minimum_size=3,
         deadlines=manifests.Deadlines(join=3.0, exchange=6.0, closing=9.0, report=END),
         gossip_period=1.0,
-        round_key=ROUND.sealing_public,
+        round_key=ROUND_KEYS.sealing_public,
         study=False,
         opened=0.0,
         nonce=bytes([number]) * 16,
     )
     opened = manifests.open_manifest(manifests.sign(manifest, LEARNER), keys=LEARNER, learner=LEARNER.peer_id)
     envelope, _ = rosters.make(
-        opened, cluster=0, members=sorted(members), keys=LEARNER, adversary="malicious", states=bytes(8 * len(members))
+        opened, cluster=0, members=sorted(members), keys=LEARNER, adversary="malicious", states=STATE_ID * len(members)
     )
     return opened, rosters.open_roster(envelope, keys=LEARNER, opened=opened, cluster=0)
 
 
-OPENED, ROSTER = signed_round(0, PLACE)
-RECORDS = tuple(sign_record(PeerRecord(OPENED.round_id, 0, "h", 1, one.sealing_public, 0, END, 0), one) for one in KEYS)
-ATTEMPTS = [
-    SiteRosters(
-        opened,
-        {0: roster},
-        site_of={row.peer_id: KEYS[site].peer_id for row, site in ROWS.items()},
-        sealing_keys={keys.peer_id: keys.sealing_public for keys in KEYS},
+def signed_record(keys: Keys, round_id: bytes) -> bytes:
+    record = PeerRecord(
+        round_id=round_id,
+        cluster=0,
+        host="h",
+        port=1,
+        sealing_key=keys.sealing_public,
+        sequence=0,
+        expires=END,
+        ordinal=0,
     )
-    for opened, roster in (signed_round(number, [row.peer_id for row in ROWS]) for number in (1, 2, 3))
-]
-DIGESTS = [attempt.digest for attempt in ATTEMPTS]
+    return sign_record(record, keys)
+
+
+def round_among_sites(number: int) -> SiteRosters:
+    site_of = {row.peer_id: KEYS[site].peer_id for row, site in SITE_OF_ROW.items()}
+    sealing_keys = {keys.peer_id: keys.sealing_public for keys in KEYS}
+    opened, roster = signed_round(number, members=list(site_of))
+    return SiteRosters(opened, {0: roster}, site_of=site_of, sealing_keys=sealing_keys)
+
+
+OPENED, ROSTER = signed_round(0, members=list(PLACE))
+RECORDS = tuple(signed_record(keys, OPENED.round_id) for keys in KEYS)
+ATTEMPTS = [round_among_sites(number) for number in (1, 2, 3)]
+ATTEMPT_BY_DIGEST = {attempt.digest: number for number, attempt in enumerate(ATTEMPTS)}
+
+
+def vote_in(endorsement: bytes) -> pool.Endorsement:
+    """Returns the roster and the pool that a signed endorsement names."""
+    _signer, vote = pool.open_endorsement(endorsement, verify=Keys.verify)
+    return vote
+
+
+def places_in(bitmap: bytes) -> set[int]:
+    parties = int.from_bytes(bitmap, "little")
+    return {place for place in range(PARTIES) if parties >> place & 1}
 
 
 class Choices(Secret):
     """Flips and selections that follow from a secret. The choices that are public anyway are always the same."""
 
-    def gossip(self):
+    def gossip(self) -> random.Random:
         return random.Random(0)
 
-    def probes(self, **_):
+    def probes(self, **_context: bytes) -> random.Random:
         return random.Random(0)
 
 
-class Cheater:
+class TwoPools(NamedTuple):
+    """What the learner proposes in one round: usually the first pool, and the second when it equivocates."""
+
+    first: int
+    second: int
+
+
+class ByzantineLearner:
     """The learner's side of a round. It only replies, and keeps the ``reports`` by their senders."""
 
-    def __init__(self, rng, *, study):
-        self.reports, self._votes, self._rng, self._study = {}, [], rng, study
-        self._pools = [rng.choice([31, 31, 15, 30, 7, 28, 0, rng.randrange(32)]) for _ in range(2 * len(ATTEMPTS))]
-        self._split, self._due = rng.choice([0, 0.2, 0.5]), rng.uniform(1, 8)
+    def __init__(self, rng: random.Random, *, study: bool) -> None:
+        self.reports: dict[bytes, Report | SiteReports] = {}
+        self._endorsements: list[bytes] = []
+        self._rng = rng
+        self._is_study = study
+        self._pools = [TwoPools(self._draw_pool(), self._draw_pool()) for _ in ATTEMPTS]
+        self._equivocation_rate = rng.choice([0, 0.2, 0.5])
+        self._seconds_until_proposal = rng.uniform(1, 8)  # for each attempt
 
-    def receive(self, message, sender, now):
-        if isinstance(message, GetRoster):
-            return RosterReply(ROSTER.envelope, records=RECORDS)
-        if isinstance(message, Report | SiteReports):
-            self.reports[sender] = message
-        return self._reply_to_poll(message, now) if isinstance(message, GetPool) else Done()
+    def _draw_pool(self) -> int:
+        any_pool = self._rng.randrange(1 << PARTIES)
+        return self._rng.choice([*USUAL_POOLS, any_pool])
 
-    def _reply_to_poll(self, poll, now):
-        attempt = DIGESTS.index(poll.roster) if self._study else 0
-        if poll.endorsement and poll.endorsement not in self._votes:
-            self._votes.append(poll.endorsement)
-        offer = pool.bitmap(self._pools[2 * attempt + (self._rng.random() < self._split)], PARTIES)
-        own = content_of(poll.endorsement) if poll.endorsement else None
-        alike = [vote for vote in self._votes if content_of(vote) == own]
-        of_roster = [vote for vote in self._votes if content_of(vote).roster == poll.roster]
-        shown = self._rng.choice([alike, alike, of_roster, of_roster, self._votes, 3 * self._votes[:1]])
-        return PoolReply(0.0, offer if now > self._due * (1 + attempt) else b"", tuple(shown))
+    def receive(self, message: Message, sender: bytes, now: float) -> Message:
+        match message:
+            case GetRoster():
+                return RosterReply(ROSTER.envelope, records=RECORDS)
+            case GetPool():
+                if message.endorsement and message.endorsement not in self._endorsements:
+                    self._endorsements.append(message.endorsement)
+                return PoolReply(0.0, self._draw_proposal(message, now), self._draw_endorsements(message))
+            case Report() | SiteReports():
+                self.reports[sender] = message
+        return Done()
 
-    def start(self, _now):
+    def _draw_proposal(self, poll: GetPool, now: float) -> bytes:
+        attempt = ATTEMPT_BY_DIGEST[poll.roster] if self._is_study else 0
+        pools = self._pools[attempt]
+        equivocates = self._rng.random() < self._equivocation_rate
+        if now <= self._seconds_until_proposal * (1 + attempt):
+            return b""
+        return pool.bitmap(pools.second if equivocates else pools.first, PARTIES)
+
+    def _draw_endorsements(self, poll: GetPool) -> tuple[bytes, ...]:
+        """Returns endorsements that the sender of a poll might take for a certificate."""
+        everything = self._endorsements
+        own_vote = vote_in(poll.endorsement) if poll.endorsement else None
+        same_pool = [signed for signed in everything if vote_in(signed) == own_vote]
+        same_roster = [signed for signed in everything if vote_in(signed).roster == poll.roster]
+        one_repeated = 3 * everything[:1]
+        return tuple(self._rng.choice([same_pool, same_pool, same_roster, same_roster, everything, one_repeated]))
+
+    def start(self, _now: float) -> None:
         """Does nothing, because this learner sends no requests and has no timers."""
 
-    def wake_at(self):
+    def wake_at(self) -> None:
         return None
 
-    def effects(self):
+    def effects(self) -> list[Effect]:
         return []
 
 
-def content_of(endorsement):
-    return pool.open_endorsement(endorsement, verify=Keys.verify)[1]
+class Entries(NamedTuple):
+    """What a cleared peer or site has sent, with the public facts from which the proof predicts it."""
+
+    sealed_reports: dict[bytes, bytes]  # by member; empty for one that abstains
+    roster: rosters.OpenedRoster
+    pool: set[bytes]  # members of the roster
+    can_use_pool: bool
 
 
 class CheatedRound:
@@ -140,38 +209,67 @@ class CheatedRound:
 
     Attributes:
         view: All that the learner and the readers of logs see until the first party is cleared.
+        cleared: Whether some party has been cleared.
         attempts: The attempt of a study in which each site ends, counted from 0.
     """
 
-    def __init__(self, schedule, world, *, study):
-        rng, secrets = random.Random(schedule), random.Random(f"{schedule} {world}")
-        self.view, self.cleared, self.attempts = [], False, [0] * PARTIES
-        self._study, self._flips, self._took = study, {}, {}
-        members = [keys.peer_id for keys in (ROWS if study else KEYS)]
+    def __init__(self, schedule: int, world: int, *, study: bool) -> None:
+        self.view: list[tuple[object, ...]] = []
+        self.cleared = False
+        self.attempts = [0] * PARTIES
+        self._is_study = study
+        self._flipped_labels: dict[bytes, int] = {}
+        self._stored_pools: dict[tuple[bytes, int], TookPool | Voted] = {}  # by party and attempt
+        self._stores = {keys.peer_id.hex(): MemoryStore(another_roster=study) for keys in (*KEYS, *SITE_OF_ROW)}
+
+        secrets = random.Random(f"{schedule} {world}")
+        members = [keys.peer_id for keys in (SITE_OF_ROW if study else KEYS)]
         self._choices = {member: Choices(secrets.randbytes(32)) for member in members}
-        self._examples = {member: Example(features=(0.0,), label=secrets.randrange(3)) for member in members}
-        self._stores = {keys.peer_id.hex(): MemoryStore(another_roster=study) for keys in (*KEYS, *ROWS)}
-        self._learner = Cheater(rng, study=study)
-        self._network = network = VirtualNetwork(rng=random.Random(schedule), watcher=self)
-        loss, blocked = rng.choice([0, 0.1, 0.3]), {(a, b) for a in PLACE for b in PLACE if rng.random() < 0.04}
-        network.taps.append(lambda a, b, message: None if (a, b) in blocked or rng.random() < loss else message)
-        network.begin(self._learner, AT_LEARNER)
-        for party in range(PARTIES):
-            self._start(party)
+        self._examples = {member: Example(features=(0.0,), label=secrets.randrange(len(CLASSES))) for member in members}
+
+        attack = random.Random(schedule)
+        self._learner = ByzantineLearner(attack, study=study)
+        self._network = VirtualNetwork(rng=random.Random(schedule), watcher=self)
+        self._drop_messages(attack)
+        self._network.begin(self._learner, LEARNER_ADDRESS)
+        for place in range(PARTIES):
+            self._start(place)
+        self._schedule_restarts(attack)
+        self._network.run(END + 6.0)
+
+    def _drop_messages(self, rng: random.Random) -> None:
+        loss_rate = rng.choice([0, 0.1, 0.3])
+        blocked_links = {link for link in product(PLACE, repeat=2) if rng.random() < BLOCKED_FRACTION}
+
+        def deliver_or_drop(sender: bytes, recipient: bytes, message: Message) -> Message | None:
+            is_lost = (sender, recipient) in blocked_links or rng.random() < loss_rate
+            return None if is_lost else message
+
+        self._network.taps.append(deliver_or_drop)
+
+    def _schedule_restarts(self, rng: random.Random) -> None:
         for _ in range(rng.randrange(8)):
-            network.at(rng.uniform(0, 15), self._start, rng.randrange(PARTIES), rng.choice([None, None, 0, 1, 2]))
-        network.run(END + 6.0)
+            at = rng.uniform(0, 15)
+            place = rng.randrange(PARTIES)
+            offered_attempt = rng.choice([None, None, 0, 1, 2])
+            self._network.at(at, self._start, place, offered_attempt)
 
-    def _start(self, party, offered=None):
-        """Starts or restarts a party. A site is ``offered`` an attempt, and returns to its own if it refuses."""
-        keys = KEYS[party]
-        machine = self._site(party, offered) if self._study else self._peer(keys)
-        self._network.begin(machine, Address(keys.peer_id, "", 0), store=lambda event: self._stores[event.peer](event))
-        if offered is not None and machine.over:
-            self._network.at(self._network.now + 0.1, self._start, party)
+    def _start(self, place: int, offered_attempt: int | None = None) -> None:
+        """Starts or restarts a party. A site that refuses the offered attempt returns to its own."""
+        keys = KEYS[place]
+        machine = self._new_site(place, offered_attempt) if self._is_study else self._new_peer(keys)
+        self._network.begin(machine, Address(keys.peer_id, "", 0), store=self._store)
+        if offered_attempt is not None and machine.over:
+            self._restart_soon(place)
 
-    def _peer(self, keys):
-        return PeerSetup(
+    def _restart_soon(self, place: int) -> None:
+        self._network.at(self._network.now + 0.1, self._start, place)
+
+    def _store(self, event: Event) -> None:
+        self._stores[event.peer](event)
+
+    def _new_peer(self, keys: Keys) -> Peer:
+        setup = PeerSetup(
             keys=keys,
             coins=self._choices[keys.peer_id],
             example=self._examples[keys.peer_id],
@@ -179,11 +277,12 @@ class CheatedRound:
             port=1,
             contacts=(),
             label_space=LabelSpace(classes=CLASSES),
-            learner=AT_LEARNER,
+            learner=LEARNER_ADDRESS,
             store=self._stores[keys.peer_id.hex()],
-        ).peer(OPENED)
+        )
+        return setup.peer(OPENED)
 
-    def _site(self, party, offered):
+    def _new_site(self, place: int, offered_attempt: int | None) -> SiteMachine:
         rows = [
             RowSetup(
                 example=self._examples[row.peer_id],
@@ -191,74 +290,110 @@ class CheatedRound:
                 randomness=self._choices[row.peer_id],
                 ledger=self._stores[row.peer_id.hex()].ledger(),
             )
-            for row, site in ROWS.items()
-            if site == party
+            for row, site in SITE_OF_ROW.items()
+            if site == place
         ]
-        attempt, log = self.attempts[party] if offered is None else offered, self._stores[KEYS[party].peer_id.hex()]
-        return SiteMachine(ATTEMPTS[attempt], keys=KEYS[party], rows=rows, log=log.facts(), state_id=bytes(8))
+        attempt = self.attempts[place] if offered_attempt is None else offered_attempt
+        log = self._stores[KEYS[place].peer_id.hex()].facts()
+        return SiteMachine(ATTEMPTS[attempt], keys=KEYS[place], rows=rows, log=log, state_id=STATE_ID)
 
-    def checked_reports(self):
+    # -- steps 2 and 4 of the proof --------------------------------------------------------------------------------
+
+    def checked_reports(self) -> int:
         """Asserts that all reports are entries of one pool, as the proof predicts them. Returns their number."""
-        attempts = {party: self.attempts[PLACE[party]] for party in self._learner.reports}
-        taken = {party: self._took[party, attempt] for party, attempt in attempts.items()}
-        assert len({(attempts[party], took.pool) for party, took in taken.items()}) <= 1, (
-            "two pools or rounds are cleared"
-        )
-        return sum(self._checked_reports_of(party, ATTEMPTS[attempts[party]], took) for party, took in taken.items())
+        cleared_pools = set()
+        all_entries = []
+        for party, message in self._learner.reports.items():
+            attempt = self.attempts[PLACE[party]]
+            stored = self._stored_pools[party, attempt]
+            cleared_pools.add((attempt, stored.pool))
+            if self._is_study:
+                all_entries.append(entries_of_site(party, message, stored, ATTEMPTS[attempt]))
+            else:
+                all_entries.append(entries_of_peer(party, message, stored))
+        assert len(cleared_pools) <= 1, "two pools or rounds are cleared"
+        return sum(self._check_and_count_reports(entries) for entries in all_entries)
 
-    def _checked_reports_of(self, party, sites, took):
-        members, sent = int.from_bytes(took.pool, "little"), self._learner.reports[party]
-        if self._study:
-            roster, entries = sites.rosters[0], list(zip(sites.rows[PLACE[party]], sent.sealed, strict=True))
-            inside = {row for row in roster.members if members >> sites.location[row][0] & 1}
-            able = content_of(took.vote).pool != pool.digest_of(b"\0")
-        else:
-            roster, entries = ROSTER, [(party, sent.sealed)]
-            inside = {peer for peer in roster.members if members >> PLACE[peer] & 1}
-            able = not members & ~int.from_bytes(took.reach, "little")
-        round_id, able = roster.roster.round_id, able and len(inside) >= roster.roster.holding_minimum
-        for member, sealed in entries:
-            label_id = self._examples[member].label_id
-            word = self._choices[member].mate_word(label_id=label_id, round_id=round_id, roster=roster.digest)
-            selected = roster.members[mate_index(word, len(roster.members))]
-            assert bool(sealed) == (able and {member, selected} <= inside), "another member reports than predicted"
+    def _check_and_count_reports(self, entries: Entries) -> int:
+        roster = entries.roster
+        may_report = entries.can_use_pool and len(entries.pool) >= roster.roster.holding_minimum
+        count = 0
+        for member, sealed in entries.sealed_reports.items():
+            selected = self._selected_by(member, roster)
+            must_report = may_report and member in entries.pool and selected in entries.pool
+            assert bool(sealed) == must_report, "another member reports than predicted"
             if sealed:
-                message = Report(round_id, roster.digest, sealed)
-                label = report.open_report(message, member, keys=ROUND, dimension=1, num_classes=len(CLASSES)).label
-                assert label == self._flips[selected], "a report has another label than the selected member's"
-        return sum(bool(sealed) for _, sealed in entries)
+                message = Report(roster.roster.round_id, roster.digest, sealed)
+                content = report.open_report(message, member, keys=ROUND_KEYS, dimension=1, num_classes=len(CLASSES))
+                expected_label = self._flipped_labels[selected]
+                assert content.label == expected_label, "a report has another label than the selected member's"
+                count += 1
+        return count
+
+    def _selected_by(self, member: bytes, roster: rosters.OpenedRoster) -> bytes:
+        label_id = self._examples[member].label_id
+        word = self._choices[member].mate_word(label_id=label_id, round_id=roster.roster.round_id, roster=roster.digest)
+        return roster.members[mate_index(word, len(roster.members))]
 
     # -- called by the network -------------------------------------------------------------------------------------
 
-    def _see(self, *what):
-        if not self.cleared:
-            self.view.append((self._network.now, *what))
-
-    def dies(self, party, effect):
+    def dies(self, party: bytes, effect: Effect) -> None:
         """Records an effect, and lets no party crash."""
         if isinstance(effect, Send):
             self.cleared |= isinstance(effect.message, Report)
             return
-        event, place = effect.fact, PLACE[party]
-        self.cleared |= isinstance(event, stored_events.ReportedAs | stored_events.SentReports)
-        self._see(party, type(event), len(stored_events.encode(event)), public_form(event))
-        if isinstance(event, Flipped):
-            first = self._flips.setdefault(bytes.fromhex(event.peer), event.flipped_label)
-            assert first == event.flipped_label, "a label is flipped twice"
-        elif isinstance(event, stored_events.EnteredRound):
-            self.attempts[place] = DIGESTS.index(event.rosters)
-        elif isinstance(event, stored_events.TookPool | stored_events.Voted):
-            assert self._took.setdefault((party, self.attempts[place]), event) is event, "a party takes two pools"
-        elif isinstance(event, stored_events.LeftRound) and event.void and self.attempts[place] + 1 < len(ATTEMPTS):
-            self.attempts[place] += 1
-            self._network.at(self._network.now + 0.1, self._start, place)
+        event = effect.fact
+        self.cleared |= isinstance(event, ReportedAs | SentReports)
+        self._add_to_view(party, type(event), len(stored_events.encode(event)), public_form(event))
+        self._follow_progress(party, event)
 
-    def happened(self, _party, _event):
+    def happened(self, _party: bytes, _event: Event) -> None:
         """Does nothing, because ``dies`` has seen the event."""
 
-    def sent(self, party, to, message, _now):
-        encrypted = isinstance(message, Call | CallReply | SiteCall | SiteCallReply)
-        self._see(party, to, len(wire.encode(message)), type(message) if encrypted else message)
+    def sent(self, party: bytes, to: bytes, message: Message, _now: float) -> None:
+        is_encrypted = isinstance(message, Call | CallReply | SiteCall | SiteCallReply)
+        visible_part = type(message) if is_encrypted else message
+        self._add_to_view(party, to, len(wire.encode(message)), visible_part)
 
-    def replied(self, party, to, _message, reply, now):
+    def replied(self, party: bytes, to: bytes, _message: Message, reply: Message, now: float) -> None:
         self.sent(party, to, reply, now)
+
+    def _add_to_view(self, *observation: object) -> None:
+        if not self.cleared:
+            self.view.append((self._network.now, *observation))
+
+    def _follow_progress(self, party: bytes, event: Event) -> None:
+        """Notes flips, attempts and pools, and sends a site from a void round into the next one."""
+        place = PLACE[party]
+        match event:
+            case Flipped():
+                first_flip = self._flipped_labels.setdefault(bytes.fromhex(event.peer), event.flipped_label)
+                assert first_flip == event.flipped_label, "a label is flipped twice"
+            case EnteredRound():
+                self.attempts[place] = ATTEMPT_BY_DIGEST[event.rosters]
+            case TookPool() | Voted():
+                first_pool = self._stored_pools.setdefault((party, self.attempts[place]), event)
+                assert first_pool is event, "a party takes two pools"
+            case LeftRound() if event.void and self.attempts[place] + 1 < len(ATTEMPTS):
+                self.attempts[place] += 1
+                self._restart_soon(place)
+
+
+def entries_of_peer(peer: bytes, message: Report, stored: TookPool) -> Entries:
+    places = places_in(stored.pool)
+    return Entries(
+        sealed_reports={peer: message.sealed},
+        roster=ROSTER,
+        pool={KEYS[place].peer_id for place in places},
+        can_use_pool=places <= places_in(stored.reach),
+    )
+
+
+def entries_of_site(site: bytes, message: SiteReports, stored: Voted, sites: SiteRosters) -> Entries:
+    has_voted_against = vote_in(stored.vote).pool == pool.digest_of(pool.bitmap(0, PARTIES))
+    return Entries(
+        sealed_reports=dict(zip(sites.rows[PLACE[site]], message.sealed, strict=True)),
+        roster=sites.rosters[0],
+        pool={row for place in places_in(stored.pool) for row in sites.rows[place]},
+        can_use_pool=not has_voted_against,
+    )
