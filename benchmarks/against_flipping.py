@@ -1,14 +1,14 @@
-"""Resampling with its defaults against flipping alone with a strong fit. Nothing is chosen on the held-out rows.
+"""Resampling with its defaults against well fitted randomized response. Nothing is chosen on the held-out rows.
 
     python benchmarks/against_flipping.py [DATA ...] [--epsilons 1 ...] [--seeds 10] [--first-seed 0]
 
 DATA is demo, a file NAME.csv.gz of risk_models.py, or any data of many_classes.py. The tables of risk_models.py are
 scored by the AUC, and all others by the accuracy. Resampling has the flips of a real round, except in the demo.
 
-Flipping alone gets the derived terms, and a likelihood that knows the flip probability. It keeps a usual penalty unless
-cross-validation on its own reports clearly prefers another, because that choice is noisy. The constants of this fit
-come from trials with seeds from 1000 on, which did not include census, chile and banking. The column "as in run" has
-the same reports with the fit of `run --mechanism uniform_rr`.
+Randomized response, or flipping alone, gets the derived features, and a likelihood that knows the flip probability. It
+keeps a usual penalty unless cross-validation on its own reports clearly prefers another, because that choice is noisy.
+The constants of this fit come from trials with seeds from 1000 on, which did not include census, chile and banking. The
+column "as in run" has the same reports with the fit of `run --mechanism uniform_rr`.
 
 Both mechanisms get the same held-out rows for each seed. The lead is the mean of the paired differences. A table's
 standard error covers the split and the noise, but not other people in the table. The standard error of the line "mean"

@@ -1,13 +1,13 @@
-"""Does the time that a peer takes show its selection, or that of a caller? The proof assumes that it does not.
+"""Does a timing side channel show a peer's selection, or that of a caller? The proof assumes that there is none.
 
 A real peer with a state file, in a roster against a malicious learner, does each step for two values of the secret, in
-random pairs. Its flipped label is 1, so a wanted answer seals another byte than an unwanted one. These steps are timed:
+random pairs. Its flipped label is 1, so it seals different bytes for a real and a dummy call. These steps are timed:
 
-    socket           the round trip of a wanted or an unwanted call to the peer's server, on loopback in one process
+    socket           the round trip of a real or a dummy call to the peer's server, on loopback in one process
     answer           the peer's work on such a call, without the network
     call             the caller's work to make it
     reply            the caller's work to take its reply
-    letter answer    the same three steps for a peer without a port. It makes all its calls together, and has selected
+    letter answer    the same three steps with relayed messages. The peer makes all its calls together, and has selected
     letter calls     the first or the last of the other members
     letter reply
     start            that peer reads its state file and resumes its round; it has selected itself or another member
@@ -23,6 +23,21 @@ Pairs in which the process was interrupted are dropped, and so is a tenth of the
 step differs by more than 1 microsecond, at four standard errors, and every control does.
 
     python benchmarks/call_timing.py [--on-sockets 2000] [--in-memory 10000] [--starts 1000]
+
+One run with ``--in-memory 5000`` on a busy computer gave these times in microseconds, with their standard errors:
+
+    step           pairs   median        difference       control
+    socket           660  1,363.2      -9.3 +/- 6.1  366 +/- 16.5
+    answer         4,046    491.5      -0.2 +/- 0.8   309 +/- 3.1
+    call           4,763     36.1   0.077 +/- 0.051   295 +/- 0.8
+    reply          4,251     36.5   0.038 +/- 0.073   292 +/- 1.0
+    letter answer  4,358    219.7      -0.1 +/- 0.3   155 +/- 0.7
+    letter calls   4,734    170.8      -0.1 +/- 0.2   217 +/- 1.0
+    letter reply   4,679     25.6   0.021 +/- 0.024   156 +/- 0.4
+    start            985  3,320.4      17.3 +/- 9.4   417 +/- 7.4
+    selection      4,910     19.5  -0.020 +/- 0.015   276 +/- 0.5
+    pool           1,016    276.2       0.3 +/- 0.9   214 +/- 1.8
+    report         1,188    332.5       0.8 +/- 1.2   181 +/- 1.5
 """
 
 from __future__ import annotations
@@ -125,7 +140,7 @@ def settled(peer: Any, store: Store) -> list[Send]:
 
 
 def give_roster(peer: Any, store: Store) -> Channel:
-    """Plays the learner until a started peer has accepted its roster. Returns the channel of ``CALLER`` to it."""
+    """Acts as the learner until a started peer has accepted its roster. Returns the channel of ``CALLER`` to it."""
     opened, members, now = peer.opened, sorted(keys.peer_id for keys in (OWN, *OTHERS)), 0.0
     states = peer.state_id * SIZE
     roster, _ = rosters.make(opened, cluster=0, members=members, keys=LEARNER, adversary="malicious", states=states)

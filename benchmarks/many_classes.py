@@ -10,9 +10,18 @@ Claims, for resampling at epsilon 1 and as means of 3 seeds:
     python benchmarks/many_classes.py [DATA ...] [--ways KEY[:METHOD] ...] [--epsilons 1 ...] [--seeds 3]
 
 DATA is a file NAME.npz with the features ``X`` and the labels ``y``, a file NAME.csv.gz with the column ``label``, or
-one of digits, uneven-digits, iris and wine. docs/reference/benchmarks.md names the sources of the files. A way is a
-mechanism, with its default method or the given one; ``none:risk`` is the default model without privacy. All methods of
-one mechanism get the same reports. The exit status is 1 if a claim fails.
+one of digits, uneven-digits, iris and wine, which come with scikit-learn. A way is a mechanism, with its default method
+or the given one; ``none:risk`` is the default model without privacy. All methods of one mechanism get the same reports.
+The exit status is 1 if a claim fails.
+
+The six tables come from R packages, where they are called penguins, Soybean, Vehicle, Chile, hpc_data and diamonds. The
+other files have 384 features from a pretrained encoder, facebook/dinov2-small for images and all-MiniLM-L6-v2 for
+texts:
+
+- cifar-10: 6,250 images of CIFAR-10 (A. Krizhevsky, 2009).
+- banking: Banking77 (I. Casanueva et al., arXiv 2003.04807).
+- clinc: the validation and test parts of CLINC150, with the domain as the label (S. Larson et al., EMNLP 2019).
+- medical: the test part of the medical abstracts of T. Schopf et al. (doi 10.1145/3582768.3582795).
 """
 
 from __future__ import annotations

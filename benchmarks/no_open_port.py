@@ -1,4 +1,4 @@
-"""What a round costs if no peer has an open port. All rounds but those of ``crowd`` run on the virtual network.
+"""What a round costs if all peers are outbound-only. All rounds but those of ``crowd`` run on the virtual network.
 
     python benchmarks/no_open_port.py messages [--sizes 50 500]
     python benchmarks/no_open_port.py visits [--leaving 0]
@@ -16,8 +16,9 @@ state machine, and the learner restarts every hour. Expected: all report, in at 
 the messages that it got in the round, so that the peers' work is not counted. Expected: ten times as many peers need at
 most 12 times as much of both.
 
-``people`` plays a cluster of 30 with outages, nights and people who give up, and counts how many labels are spent and
-how many give a report. Expected: the share that ``BEHAVIOURS`` names. No rule helps if people stop with a spent label.
+``people`` simulates a cluster of 30 with outages, nights and people who give up, and counts how many labels are spent
+and how many give a report. Expected: the fraction that ``BEHAVIOURS`` names. No rule helps if people stop with a spent
+label.
 
 ``crowd`` measures the real learner, with real peers on loopback (``real_crowd.py``). It expects the same as ``scale``.
 

@@ -1,6 +1,7 @@
-"""Speed of the population engine, compared with the floor: drawing the random words that it needs.
+"""Speed of the population engine's ``count_ones``, compared with the floor: drawing the random words that it needs.
 
-Claim: at least 30 million users per second and core. The memory does not depend on their number.
+Claim: at least 30 million users per second and core. The memory does not depend on their number. Audits use this
+function. The claim does not cover ``run``, which keeps every flip and selection.
 
     python benchmarks/population_speed.py [--users 10000000] [--sizes 2 10 100 1000 100000]
 

@@ -10,8 +10,34 @@ Resampling has the flips of a real round. Claims, at epsilon 1 and as means of 8
     python benchmarks/risk_models.py [FOLDER] [--tables NAME ...] [--mechanisms KEY ...] [--seeds 8] [--shuffle]
         [--rows 20000]
 
-FOLDER has real tables as NAME.csv.gz; docs/reference/benchmarks.md names their sources. Those that it lacks are left
-out. The exit status is 1 if a claim fails, apart from the known misses.
+The exit status is 1 if a claim fails, apart from the known misses.
+
+The script generates the tables skewed, wards and sharp, and nines and cancer come with scikit-learn. The others are
+public, but not part of this repository. Put each into FOLDER as NAME.csv.gz, with the classes no and yes in its label
+column. Those that FOLDER lacks are left out. These are their sources, and our changes:
+
+- flchain, with the label ``died``: Dispenzieri et al., Mayo Clinic Proceedings 87 (2012); T. Therneau's R package
+  ``survival``. The label is death within 365 days. 58 people with a shorter follow-up are left out. The columns are
+  age, sex, kappa, lambda, creatinine and mgus.
+- thyroid, with the label ``hypothyroid``: R. Quinlan, UCI, doi 10.24432/C5D010, file ``hypothyroid``. The columns
+  ``TBG`` and ``*_measured`` are left out.
+- bank, with the label ``subscribed``: S. Moro, P. Rita, P. Cortez, UCI, doi 10.24432/C5K306, file ``bank.csv``. The
+  label column is renamed.
+- heart, with the label ``disease``: A. Janosi, W. Steinbrunn, M. Pfisterer, R. Detrano, UCI, doi 10.24432/C52P4X. The
+  four processed files are joined, with a column ``hospital``. Grades 1 to 4 are ``yes``. A cholesterol or blood
+  pressure of 0 is missing. ``sex`` and ``cp`` are strings. ``slope``, ``ca`` and ``thal`` are left out.
+- census, with the label ``high_income``: B. Becker, R. Kohavi, UCI, doi 10.24432/C5XW20, training part. The sampling
+  weight, the country and the name of the education are left out.
+- nwtco, with the label ``relapse``: N. Breslow, N. Chatterjee, Applied Statistics 48 (1999); ``survival::nwtco``. The
+  columns are instit, histol, stage, study and age.
+- nafld, with the label ``died``: A. Allen et al., Hepatology 67 (2018); ``survival::nafld1``. The label is death during
+  the follow-up. The columns are age, male, weight, height and bmi.
+- rotterdam, with the label ``died``: P. Royston, D. Altman, BMC Medical Research Methodology 13 (2013);
+  ``survival::rotterdam``. The label is death within 730 days. The columns are the ten from year to chemo.
+- mgus, with the label ``died``: R. Kyle et al., New England Journal of Medicine 346 (2002); ``survival::mgus2``. The
+  label is death within 12 months. The columns are age, sex, hgb, creat and mspike.
+- default, with the label ``default``: G. James, D. Witten, T. Hastie, R. Tibshirani, R package ``ISLR``; simulated
+  customers.
 """
 
 from __future__ import annotations

@@ -5,7 +5,7 @@ without privacy, and each run takes less than 30 s.
 
     python benchmarks/updates_on_tables.py FOLDER [--tables NAME ...] [--runs 5]
 
-FOLDER has real tables as NAME.csv.gz; docs/reference/benchmarks.md names their sources. Each run is the whole command
+FOLDER has real tables as NAME.csv.gz; ``risk_models.py --help`` names their sources. Each run is the whole command
 `federate` on the population engine. It gets a new state directory, and so holds out other rows. The exit status is 1 if
 the claim fails. It is judged by CPU time, because the elapsed time depends on other programs.
 """
@@ -64,7 +64,7 @@ def main() -> int:
     parser.add_argument("--runs", type=int, default=5)
     given = parser.parse_args()
     if missing := [f"{name}.csv.gz" for name in given.tables if not (given.folder / f"{name}.csv.gz").exists()]:
-        parser.error(f"{given.folder} lacks {', '.join(missing)}; docs/reference/benchmarks.md names their sources")
+        parser.error(f"{given.folder} lacks {', '.join(missing)}; `risk_models.py --help` names their sources")
     failed = False
     print(f"{'':8} no privacy    AUC  lowest  highest  longest run: CPU  elapsed  useful")
     for name in given.tables:
