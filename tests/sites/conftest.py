@@ -1,5 +1,9 @@
+import os
+from pathlib import Path
+
 import pytest
 
+from p2p_labeldp import durable_files
 from p2p_labeldp.errors import PeerUnreachable
 from p2p_labeldp.sites.messages import No
 from p2p_labeldp.sites.site_host import SiteHost
@@ -25,3 +29,21 @@ def frozen(monkeypatch):
         SiteHost, "answer", lambda host, *given: No("") if host._state.directory.name in names else answer(host, *given)
     )
     return names
+
+
+@pytest.fixture
+def was_synced(monkeypatch):
+    """A function that says whether a folder, or a file with its present size, has been flushed to the disk."""
+    flushed = []
+    flush = durable_files.flush
+
+    def note_flush(descriptor):
+        flushed.append(os.fstat(descriptor))
+        flush(descriptor)
+
+    def was_synced(path):
+        sizes = [status.st_size for status in flushed if os.path.samestat(status, os.stat(path))]
+        return bool(sizes) if Path(path).is_dir() else os.stat(path).st_size in sizes
+
+    monkeypatch.setattr(durable_files, "flush", note_flush)
+    return was_synced

@@ -7,7 +7,6 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.network.own_clock import NOON
 from support.rounds.five_sites import (
     KEYS,
     NAMES,
@@ -15,8 +14,10 @@ from support.rounds.five_sites import (
     THREE,
     LocalStudy,
     admitted_sites,
+    line_up_from,
     new_invitation,
     on_own_clock,
+    signed_opening,
     signed_reach,
 )
 
@@ -26,7 +27,7 @@ from p2p_labeldp.cli.app import main
 from p2p_labeldp.errors import PrivacyError
 from p2p_labeldp.legacy import earlier_rosters
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
-from p2p_labeldp.sites import flips, guarantee, messages, opening, roll_call
+from p2p_labeldp.sites import flips, guarantee, messages, opening
 from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.sites.learner import Learner
 from p2p_labeldp.sites.messages import HelloFlips, No
@@ -48,7 +49,7 @@ def flips_of(site):
 def lined_up(invitation, names=NAMES):
     sites = admitted_sites(invitation, names)
     reaches = [signed_reach(sites, name) for name in names]
-    return roll_call.line_up(sites, roll_call.open_reaches(reaches, sites, b"call")), tuple(reaches)
+    return line_up_from(sites, reaches), tuple(reaches)
 
 
 def test_an_invitation_allows_a_range_whose_end_the_earlier_bound_accepts():
@@ -75,8 +76,7 @@ def test_a_site_refuses_a_round_outside_its_own_range():
     line_up, reaches = lined_up(invitation)
 
     def verified(flip, seen):
-        keys = {"keys": KEYS["learner"], "round_key": KEYS["relay"].sealing_public}
-        signed = opening.sign(line_up, reaches, now=NOON, flip_probability=flip, **keys)
+        signed = signed_opening(line_up, reaches, flip_probability=flip)
         return opening.verify(signed, replace(line_up.sites, invitation=seen), KEYS["Lyon"]).flip_probability
 
     strict = flips.within(invitation, None, local_epsilon((least + most) / 2, 10))

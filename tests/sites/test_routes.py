@@ -84,6 +84,44 @@ def test_a_site_answers_a_letter_once_and_only_from_an_admitted_site():
         graz.receive(once)
 
 
+class ForgingRelay:
+    """Has the keys of Graz, and replies to a letter for Graz in the name of ``signer``."""
+
+    def __init__(self, sites, *, signer="Graz", reply_to=None):
+        self.reply_keys = []
+        self._study = sites.invitation.digest
+        self._signer = signer
+        self._reply_to = reply_to
+
+    async def ask(self, request, _kind):
+        _sender, letter = messages.unseal(request.letter, keys=KEYS["Graz"], study=self._study)
+        self.reply_keys.append(letter.reply_key)
+        reply = Letter(self._reply_to or letter.reply_key, letter.reply_key, letter.at, letter.body)
+        return Data(messages.seal(reply, keys=KEYS[self._signer], public=letter.reply_key, study=self._study))
+
+
+async def test_a_reply_must_come_from_the_called_site_and_name_the_one_time_key_of_its_letter():
+    sites = admitted_sites(new_invitation())
+
+    async def ask_through(relay):
+        return await routes("Lyon", sites, relays=[relay]).ask(GRAZ, Data(b"echo"), Data, timeout=60)
+
+    faithful = ForgingRelay(sites)
+    for _ in range(2):
+        assert await ask_through(faithful) == Data(b"echo")
+    assert len(set(faithful.reply_keys)) == 2
+    for forging in (ForgingRelay(sites, signer="Turin"), ForgingRelay(sites, reply_to=faithful.reply_keys[0])):
+        with pytest.raises(PeerUnreachable, match="no route"):
+            await ask_through(forging)
+
+
+async def test_a_site_that_is_not_admitted_is_not_called():
+    lyon = routes("Lyon", admitted_sites(new_invitation()))
+    with pytest.raises(PeerUnreachable, match="no route"):
+        await lyon.ask(OUTSIDER, Data(), Data, timeout=60)
+    assert lyon.direct[OUTSIDER] is Direct.FORBIDDEN
+
+
 def test_a_site_speaks_only_for_its_own_peers():
     sites = admitted_sites(new_invitation())
     agreed = SimpleNamespace(line_up=SimpleNamespace(sites=sites, members=sites.sites))

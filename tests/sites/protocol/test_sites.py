@@ -36,15 +36,20 @@ def as_set(rosters, *sites):
 
 @pytest.mark.parametrize("size", range(3, 7))
 def test_one_vote_of_each_site_never_gives_two_decisions(size):
-    rosters, pools = round_of(*[1] * size).signed(), (0, 3, 7)
-    signed = [{one: votes.sign(rosters, one, keys=keys_of(site)) for one in pools} for site in range(size)]
-    for cast in itertools.product(pools, repeat=size):
-        seen = Votes(rosters, keys_of(LEARNER))
-        for site, one in enumerate(cast):
-            assert seen.add(signed[site][one])
-            assert not any(map(seen.add, signed[site].values()))
-        assert seen.void + sum(map(seen.certify, pools)) <= 1
-        assert (seen.void, seen.certify(3)) == (2 * cast.count(0) >= size, 2 * cast.count(3) > size)
+    rosters = round_of(*[1] * size).signed()
+    against = 0b000
+    small_pool = 0b011
+    pools = (against, small_pool, 0b111)
+    ballots = [{sites: votes.sign(rosters, sites, keys=keys_of(voter)) for sites in pools} for voter in range(size)]
+    for choices in itertools.product(pools, repeat=size):
+        tally = Votes(rosters, keys_of(LEARNER))
+        for voter, choice in enumerate(choices):
+            assert tally.add(ballots[voter][choice])
+            assert not any(tally.add(second_vote) for second_vote in ballots[voter].values())
+        decisions = [tally.void, *map(tally.certify, pools)]
+        assert decisions.count(True) <= 1
+        assert tally.void == (2 * choices.count(against) >= size)
+        assert tally.certify(small_pool) == (2 * choices.count(small_pool) > size)
 
 
 def test_votes_of_outsiders_and_for_other_rosters_are_refused():
