@@ -241,7 +241,7 @@ def direct_steps(host: Host, peer: Any, channel: Channel) -> dict[str, Step]:
 
     return {
         "answer": (lambda wanted: wire.encode(channel.call(wanted=wanted)), partial(host.handle, called)),
-        "call": (selecting, lambda _: calls._make_try(called)),
+        "call": (selecting, lambda _: calls._make_attempt(called)),
         "reply": (reply, lambda given: calls._on_reply(called, given, "", 5.0)),
     }
 
@@ -317,7 +317,7 @@ def pool_steps(peer: Any, store: Store) -> dict[str, Step]:
         store.forget()
         select(peer, (CALLER, OWN)[is_own].peer_id)
         peer.state = PeerState.CLOSING
-        return replace(rule._took, reach=everyone, sealed_label=rule.calls.sealed_label)
+        return replace(rule._accepted_pool, reach=everyone, sealed_label=rule.calls.sealed_label)
 
     def report(took: stored_events.TookPool) -> None:
         rule._on_cleared(took, 5.0)

@@ -102,7 +102,9 @@ class Round:
             mail=mail,
         )
         local = LocalRound(
-            terms=terms.patient(Exchange(mail=mail or None).patience_seconds(usual=24 * HOUR), keep_join=bool(join)),
+            terms=terms.with_patience(
+                Exchange(mail=mail or None).patience_seconds(usual=24 * HOUR), keep_join=bool(join)
+            ),
             features=centres[np.arange(peers) % clusters],
             labels=np.arange(peers) % 2,
             neighbours=[[(peer + 1) % peers] for peer in range(peers)],

@@ -79,7 +79,7 @@ def as_clusters(
     features = split.train_features
     if engine_table.named(engine).has_peers:
         _refuse_large_groups(present_names, sizes)
-        most = manifest_size.most_clusters(features.shape[1], split.label_space.classes)
+        most = manifest_size.max_clusters(features.shape[1], split.label_space.classes)
         clustering = given_clusters.exact(features, clusters, most_centroids=most)
     else:  # this engine takes each row's cluster as it is given, and reads no centroid
         clustering = given_clusters.by_means(features, clusters, rescale=False)

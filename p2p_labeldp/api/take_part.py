@@ -278,7 +278,7 @@ async def _release_label(
     once: bool,
     leave: bool,
 ) -> PeerOutcome:
-    if policy.trusts_in_vain:
+    if policy.has_unused_trust:
         array_warnings.warn(["trust_learner has no effect without max_epsilon or max_colluder_epsilon"], UserWarning)
     with deployed_peers.opened(
         place=None if listen is None else place_of(listen),

@@ -246,7 +246,7 @@ def _objection_to_size(opened: OpenedManifest, policy: Policy, size: int, advers
     from p2p_labeldp.accounting.rule import Rule
     from p2p_labeldp.protocol import flip_limits
     from p2p_labeldp.protocol.peer.label_ledger import Ledger
-    from p2p_labeldp.protocol.roster import MAX_ENDORSING, plan_for
+    from p2p_labeldp.protocol.roster import MAX_CERTIFIABLE_SIZE, plan_for
     from p2p_labeldp.protocol.summing.counts import mechanism_of
 
     if opened.manifest.masking is not None:
@@ -255,14 +255,14 @@ def _objection_to_size(opened: OpenedManifest, policy: Policy, size: int, advers
             return policy.against_sum(mechanism, mechanism.group(size).for_peers())
         except ConfigurationError as exc:
             return f"policy: {exc}"
-    if adversary == "malicious" and size > MAX_ENDORSING:  # no such roster exists
+    if adversary == "malicious" and size > MAX_CERTIFIABLE_SIZE:  # no such roster exists
         adversary = "curious"
     plan = plan_for(size, opened.manifest, rule=Rule.of(adversary))
     flip = plan.flip_probability
     target = opened.manifest.target_epsilon
     if target is not None:  # the peer will tell the learner its limits
-        limits = flip_limits.of_peer(policy, Ledger(), "", num_classes=plan.num_classes)
-        flip = flip_limits.accepted_flip(plan, target, [limits])
+        limits = flip_limits.derive_from_policy(policy, Ledger(), "", num_classes=plan.num_classes)
+        flip = flip_limits.choose_flip_probability(plan, target, [limits])
     return policy.against_roster(
         size=size,
         holding_minimum=plan.holding_minimum,

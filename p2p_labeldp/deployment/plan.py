@@ -34,7 +34,7 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import config_checks, public_round, single_cluster, tolerated_colluders
 from p2p_labeldp.network.learner import MAX_CONNECTIONS
 from p2p_labeldp.protocol import admission
-from p2p_labeldp.protocol.round_parameters import LONGEST_JOIN_SECONDS
+from p2p_labeldp.protocol.round_parameters import MAX_JOIN_SECONDS
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.reports import early_warnings
 from p2p_labeldp.runtime.address import Address
@@ -379,7 +379,7 @@ def _timing(
     quorum = prepared.study.terms.quorum
     patience = prepared.deployed_terms.patience
     longest = sum(lengths.values()) + patience
-    longest_join = min(patience, LONGEST_JOIN_SECONDS)
+    longest_join = min(patience, MAX_JOIN_SECONDS)
     if configured.join is None and quorum and lengths["join"] < longest_join:
         # The deadline is left to the learner, which then ends joining when nobody else comes.
         longest += longest_join - lengths.pop("join")

@@ -19,7 +19,7 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import sharing
 from p2p_labeldp.protocol.learner import gossip_survey
-from p2p_labeldp.protocol.learner.pools import POLLS_A_SECOND
+from p2p_labeldp.protocol.learner.pools import MAX_POLLS_PER_SECOND
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.runtime.waiting import POLLS_LEFT
 
@@ -107,7 +107,7 @@ def phases(
     processes = peers if table.named(engine).has_processes else 0  # with the virtual clock, work takes no time
     join, exchange, closing, report = _LOSSY_SECONDS if lossy else (0.0,) * 4
     calling, pausing = (
-        (calls / CALLS_A_SECOND, POLLS_LEFT * peers / POLLS_A_SECOND) if calls and processes else (0.0, 0.0)
+        (calls / CALLS_A_SECOND, POLLS_LEFT * peers / MAX_POLLS_PER_SECOND) if calls and processes else (0.0, 0.0)
     )
     periods = JOIN_PERIODS + max(0, clusters - FEW_CLUSTERS) / CLUSTERS_A_PERIOD
     return Pace(

@@ -140,7 +140,7 @@ class LearnerStatus:
     def report_waits(self, collector: Collector, now: float) -> None:
         """Says which clusters wait and for whom, if that has changed. With mail, it adds the last time for a roster."""
         self._report_absence(collector, now)
-        awaited = collector.awaited(now)
+        awaited = collector.find_blocking_members(now)
         before = self._awaited
         self._awaited = awaited
         changed = [cluster for cluster, members in awaited.items() if members != before.get(cluster)]
@@ -158,8 +158,8 @@ class LearnerStatus:
         if (manifest := collector.opened.manifest).mail and (changed or not self._said_last_roster):
             self._said_last_roster = True
             (self._warn if changed else self._say)(
-                f"{now:4.0f} s  a peer must have its roster by {clock_time(manifest.last_roster - now)}; after that it"
-                " refuses the round, and keeps its label"
+                f"{now:4.0f} s  a peer must have its roster by {clock_time(manifest.last_roster_at - now)}; after that"
+                " it refuses the round, and keeps its label"
             )
         if awaited:
             self._meanwhile(collector, now)

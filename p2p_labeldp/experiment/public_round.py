@@ -273,7 +273,7 @@ def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableRea
             len(reading.classes),
             kind=mechanism.kind,
             target_epsilon=mechanism.target_epsilon or 1.0,
-            most=manifest_size.most_clusters(rows.shape[1], reading.classes),
+            most=manifest_size.max_clusters(rows.shape[1], reading.classes),
         )
         clusters = msgspec.structs.replace(config.clusters, count=min(usual, len(rows) // minimum_rows))
         config = msgspec.structs.replace(config, clusters=clusters)

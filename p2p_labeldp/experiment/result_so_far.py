@@ -54,7 +54,7 @@ class ResultSoFar:
         self._tried_at = now
         collected_so_far = msgspec.structs.replace(collected(collector), evidence=evidence_of(collector))
         self._saving = asyncio.create_task(
-            self._save(self._out, collected_so_far, [*self._events, *collector.settled(now)])
+            self._save(self._out, collected_so_far, [*self._events, *collector.summarize_clusters(now)])
         )
 
     async def wait_until_saved(self) -> None:

@@ -113,7 +113,7 @@ def max_clusters_for_engine(engine: str, split: Split, file_bytes: int | None = 
         return None
     features = split.train_features.shape[1]
     classes = split.label_space.classes
-    most = manifest_size.most_clusters(features, classes)
+    most = manifest_size.max_clusters(features, classes)
     if file_bytes is None or len(classes) == 2:
         return most
     return min(most, file_bytes // (_TEXT_BYTES * features) - _ROWS_FOR_COLUMNS)

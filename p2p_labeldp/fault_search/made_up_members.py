@@ -117,14 +117,14 @@ class _InventingLearner:
         if sender != self._keys.peer_id or to not in self._victims or not isinstance(message, RosterReply):
             return message
         honest = rosters.reopen(message.roster, keys=self._keys)
-        cluster = honest.roster.cluster
+        cluster = honest.cluster
         states = honest.roster.states
         envelope, _ = rosters.make(
             self._opened,
             cluster=cluster,
             members=[*honest.members, *(keys.peer_id for keys in self._members)],
             keys=self._keys,
-            adversary=honest.roster.adversary,
+            adversary=honest.adversary,
             states=states and states + bytes(STATE_BYTES * len(self._members)),
         )
         roster = rosters.reopen(envelope, keys=self._keys)
@@ -139,7 +139,7 @@ class _InventingLearner:
 
     def _request(self, roster: OpenedRoster, victim: bytes) -> AnyMessage:
         """Returns the message with which the first made-up member requests a victim's flipped label."""
-        if roster.roster.adversary is None:
+        if roster.adversary is None:
             return Ask(self._opened.round_id, roster.digest, bytes(16))
         public = self._victims[victim].sealing_public
         return Channel(keys=cast(MemberKeys, KEYS[0]), roster=roster, other=victim, public=public).call(wanted=True)

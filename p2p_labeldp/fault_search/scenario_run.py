@@ -426,9 +426,9 @@ class ScenarioRun:
     def _roster_as_seen(self, accepted: OpenedRoster) -> RosterSeen:
         return RosterSeen(
             members=tuple(map(self._name, accepted.members)),
-            flip_probability=accepted.roster.flip_probability,
-            delta=accepted.roster.delta,
-            holding_minimum=accepted.roster.holding_minimum,
+            flip_probability=accepted.flip_probability,
+            delta=accepted.delta,
+            holding_minimum=accepted.holding_minimum,
             digest=accepted.digest,
         )
 

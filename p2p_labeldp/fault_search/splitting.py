@@ -124,7 +124,7 @@ class _SplittingLearner:
         if collector_knows_roster and not any(how in ABOUT_POOLS for how in self._lies):
             return reply
         if roster.digest not in self._pools:
-            rng = self._generator(f"pools {roster.roster.cluster}")
+            rng = self._generator(f"pools {roster.cluster}")
             self._pools[roster.digest] = FalsePools(roster, self._lies, keys=self._keys, rng=rng, now=self._network.now)
         return self._pools[roster.digest].reply(message, sender, self._network.now)
 
@@ -215,11 +215,11 @@ class _SplittingLearner:
                 return message
             envelope, _ = rosters.make(
                 self._run.cast.opened,
-                cluster=whole.roster.cluster,
+                cluster=whole.cluster,
                 members=members,
                 keys=self._keys,
-                adversary=whole.roster.adversary,
-                states=b"".join(map(whole.state_of, members)),
+                adversary=whole.adversary,
+                states=b"".join(map(whole.listed_state_id, members)),
             )
             return msgspec.structs.replace(message, roster=envelope)
 

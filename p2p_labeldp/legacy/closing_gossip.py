@@ -257,7 +257,7 @@ class Dissemination(ClosingGossip):
         self._gossip.ask_members(number, records, now)
 
     def compared(self, now: float, *, complete: bool) -> None:
-        self._gossip.compared(now, complete=complete)
+        self._gossip.note_learner_comparison(now, complete=complete)
 
     def take_records(self, records: tuple[bytes, ...], now: float) -> None:
         self._gossip.take_records(records, now)

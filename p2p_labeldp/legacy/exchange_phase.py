@@ -26,7 +26,7 @@ class ExchangePhase:
     @property
     def last_quarter(self) -> float:
         """Time by which all members have sent their first label request. Later requests are retries."""
-        return self._peer.deadlines.exchange - self._peer.silence_seconds
+        return self._peer.deadlines.exchange - self._peer.retry_timeout
 
     @property
     def last_return(self) -> float:
@@ -34,7 +34,7 @@ class ExchangePhase:
 
         A member that waits for a lost answer has to repeat its request before the exchange ends.
         """
-        return self._peer.deadlines.exchange - self._peer.silence_seconds - SLOWEST_AGAIN * self._peer.repeat_seconds
+        return self._peer.deadlines.exchange - self._peer.retry_timeout - SLOWEST_AGAIN * self._peer.repeat_seconds
 
     def begin(self, now: float) -> None:
         """Called when a roster or timetable is accepted. Draws the time of the probes and the label request.
@@ -45,7 +45,7 @@ class ExchangePhase:
         join, span = peer.deadlines.join, peer.deadlines.exchange - peer.deadlines.join
         first, last = (join + share * span for share in ASK_SHARES)
         if peer.timetable:  # early, because the phase ends sooner for members whose clock is ahead
-            first, last = now, min(self.last_quarter, now + peer.silence_seconds)
+            first, last = now, min(self.last_quarter, now + peer.retry_timeout)
         peer.set_alarm(Timer.FIRST_ASK, max(now, first + (last - first) * peer.rng.random()))
 
     def on_first_ask(self, now: float) -> None:

@@ -101,7 +101,7 @@ class LabelRequests:
 
     def ask(self) -> Ask:
         """Returns the label request for the selected member. It is the same at each repetition."""
-        round_id, digest = self._exchange.roster.roster.round_id, self._exchange.roster.digest
+        round_id, digest = self._exchange.roster.round_id, self._exchange.roster.digest
         ask_id = hashlib.sha256(b"p2p-labeldp ask" + round_id + digest + self._me).digest()[:16]
         return Ask(round_id, digest, ask_id)
 

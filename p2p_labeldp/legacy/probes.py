@@ -45,8 +45,8 @@ def draw(roster: OpenedRoster, *, me: bytes, randomness: Randomness, selected: b
     uniform sample of the remaining members.
     """
     others = [member for member in roster.members if member != me]
-    number = min(number_of_probes(len(roster.members), roster.roster.holding_minimum) + 1, len(others))
-    called = probes(randomness, round_id=roster.roster.round_id, roster=roster.digest).sample(others, number)
+    number = min(number_of_probes(len(roster.members), roster.holding_minimum) + 1, len(others))
+    called = probes(randomness, round_id=roster.round_id, roster=roster.digest).sample(others, number)
     if selected is None or selected == me:
         return called
     called.pop(called.index(selected) if selected in called else 0)
@@ -55,7 +55,7 @@ def draw(roster: OpenedRoster, *, me: bytes, randomness: Randomness, selected: b
 
 def few_enough(roster: OpenedRoster, missing: int) -> bool:
     """Whether a peer can go on although ``missing`` of its probed members are silent or not ready."""
-    return missing <= tolerated_silence(len(roster.members), roster.roster.holding_minimum)
+    return missing <= tolerated_silence(len(roster.members), roster.holding_minimum)
 
 
 class Calls:
@@ -81,7 +81,7 @@ class Calls:
             self._answer = own
         part_of(peer).silent = sorted(self.draw())
         peer.randomness.gossip().shuffle(part_of(peer).silent)  # not `peer.rng`: seeded runs keep their gossip
-        probe = Probe(roster.roster.round_id, roster.digest)
+        probe = Probe(roster.round_id, roster.digest)
         self._open = {
             member: exchange.requests.ask() if member == exchange.selected else probe for member in part_of(peer).silent
         }
@@ -91,7 +91,7 @@ class Calls:
         peer, ends = self._peer, self._peer.deadlines
         beat = (ends.exchange - ends.join) / BEATS
         self._retries = Retries(
-            peer, ALARM, beat=beat, patience=peer.silence_seconds, until=ends.exchange, last=peer.last_try
+            peer, ALARM, beat=beat, patience=peer.retry_timeout, until=ends.exchange, last=peer.last_try
         )
         for member in self._open:
             self._retries.add(partial(self._try, member), now)

@@ -82,7 +82,7 @@ class ReadyRecords:
         If another process with the same key has signed a different one, this key is excluded, and the peer does not
         report.
         """
-        record = ReadyRecord(self._roster.roster.round_id, self._named, holding)
+        record = ReadyRecord(self._roster.round_id, self._named, holding)
         envelope = self._keys.sign(KIND, msgspec.msgpack.encode(record))
         with suppress(AuthenticationFailed):
             self.records.add(Entry(self._keys.peer_id, envelope, record))
@@ -102,8 +102,8 @@ class ReadyRecords:
     def _open(self, envelope: bytes) -> Entry[ReadyRecord]:
         entry = open_entry(envelope, KIND, _decoder, self._keys.verify)
         record, roster = entry.content, self._roster
-        if record.roster != self._named or record.round_id != roster.roster.round_id:
-            if record.round_id == roster.roster.round_id and len(self.elsewhere) < MAX_ELSEWHERE:
+        if record.roster != self._named or record.round_id != roster.round_id:
+            if record.round_id == roster.round_id and len(self.elsewhere) < MAX_ELSEWHERE:
                 self.elsewhere.add(entry.signer)
             raise RosterMismatch("the ready record belongs to another roster or timetable")
         if entry.signer not in roster.member_set:
@@ -151,6 +151,6 @@ class ReadyRecords:
             return Reason.NOT_READY
         if mate is None or mate not in self.records:
             return Reason.MATE_NOT_READY
-        if sum(entry.content.holding for entry in self.records) < self._roster.roster.holding_minimum:
+        if sum(entry.content.holding for entry in self.records) < self._roster.holding_minimum:
             return Reason.TOO_FEW_HOLDING
         return None

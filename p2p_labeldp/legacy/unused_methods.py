@@ -80,7 +80,7 @@ def on_deliver(self: EarlyEndings, now: float) -> None:
 
 def answer_by(self: RetryingMachine, now: float) -> float:
     """Returns when the ``patience`` for a call that is sent ``now`` ends."""
-    return min(self.deadlines.exchange, now + self.silence_seconds)
+    return min(self.deadlines.exchange, now + self.retry_timeout)
 
 
 def again(self: RetryingMachine, alarm: str, now: float, until: float) -> None:
@@ -92,7 +92,7 @@ def again(self: RetryingMachine, alarm: str, now: float, until: float) -> None:
 
 def request(self: RetryingMachine, alarm: str, make: Callable[[], Try | None], now: float, until: float) -> None:
     """Sends the learner a request, and repeats it up to ``until``. ``Retries.add`` explains ``make``."""
-    self.learner_retries(self, alarm, now, until).add(make, now)
+    self.make_learner_retries(self, alarm, now, until).add(make, now)
 
 
 def go(self: Participant, event: Transition) -> None:
@@ -117,7 +117,7 @@ def place_of(self: Participant, accepted: OpenedRoster) -> dict[str, bytes]:
 
 def is_first_contact(self: OtherClusters, one: Address) -> bool:
     """Whether this address is among the contacts in the peer's configuration."""
-    return one in self._first
+    return one in self._bootstrap_peers
 
 
 spent = property(lambda exchange: exchange._flipped is not None, doc="Whether the label has been flipped.")

@@ -134,7 +134,7 @@ async def _run_round(
 
     host.start(peer, elapsed=elapsed)
     if is_deployed and manifest.mail and peer.part is None and not peer.over:
-        context.sink(RosterDue(peer=setup.name, at=elapsed, seconds=manifest.last_roster - elapsed))
+        context.sink(RosterDue(peer=setup.name, at=elapsed, seconds=manifest.last_roster_at - elapsed))
     await context.unless_stopped(host.finished())
 
     if peer.waits_for_its_receipt:  # only if it was stopped: a finished peer has erased its report

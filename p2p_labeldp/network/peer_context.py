@@ -81,7 +81,7 @@ class PeerContext:
     def _refuse_round(self, setup: PeerSetup | PollingPeer, about: str) -> Ending:
         """Says why the peer refuses the round. Raises ``ConfigurationError`` instead if that would end one."""
         if isinstance(setup, PeerSetup) and setup.is_in_a_round:
-            raise restart.conflict(about)
+            raise restart.conflict_error(about)
         self.sink(Rejected(peer=setup.name, about=f"policy: {about}"))
         return Outcome.REFUSED, Reason.POLICY
 

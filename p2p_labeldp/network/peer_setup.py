@@ -17,7 +17,7 @@ from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import flip_limits, report, roster
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, STATE_BYTES, FlipLimits, GetManifest
-from p2p_labeldp.protocol.parties import masking_peer
+from p2p_labeldp.protocol.parties import load_summing_peer
 from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.peer import Peer
@@ -124,7 +124,7 @@ class PeerSetup:
         if self.study:
             policy = replace(policy, trust_learner=True)
         ledger = Ledger() if self.store is None else self.store.ledger()
-        return flip_limits.of_peer(policy, ledger, self.example.label_id, num_classes=len(self.label_space))
+        return flip_limits.derive_from_policy(policy, ledger, self.example.label_id, num_classes=len(self.label_space))
 
     @property
     def spent(self) -> bool:
@@ -185,7 +185,7 @@ class PeerSetup:
             return
         signer = self.keys.verify(roster.KIND, past.committed.roster, max_bytes=MAX_ENVELOPE_BYTES).peer_id
         if signer != self.learner.peer_id:
-            raise restart.conflict(f"its learner has the id {signer.hex()}", field="--learner")
+            raise restart.conflict_error(f"its learner has the id {signer.hex()}", field="--learner")
 
     def left_behind(self, now: float) -> list[Event]:
         """Returns the events to persist for a round in which this peer crashed, if it is over at Unix time ``now``."""
@@ -276,7 +276,7 @@ class PeerSetup:
         log = () if self.store is None else self.store.facts()
         if (past := restart.read(log)) is not None:
             past.check_second_label(self.example.label_id, round_id=opened.round_id)
-        kind = Peer if opened.manifest.masking is None else masking_peer()
+        kind = Peer if opened.manifest.masking is None else load_summing_peer()
         return kind.restore(
             log,
             opened=opened,

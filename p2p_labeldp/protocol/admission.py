@@ -73,7 +73,7 @@ def check(enrolment: bytes, *, peer_id: bytes, enrolment_key: bytes, keys: KeyRi
         raise NotAdmitted("not admitted: the enrolment is for another peer")
 
 
-def described(enrolment_key: bytes | None) -> str:
+def describe_admission(enrolment_key: bytes | None) -> str:
     """Returns in words whom a round with this enrolment key admits."""
     return "open admission" if enrolment_key is None else f"admission by enrolment key {enrolment_key.hex()}"
 

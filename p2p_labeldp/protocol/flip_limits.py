@@ -29,7 +29,7 @@ from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy
 
 
-def of_peer(policy: Policy, ledger: Ledger, label_id: str, *, num_classes: int) -> FlipLimits:
+def derive_from_policy(policy: Policy, ledger: Ledger, label_id: str, *, num_classes: int) -> FlipLimits:
     """Returns the limits of a peer. Those that do not depend on its roster become one flip probability."""
 
     def is_accepted(flip: float) -> bool:
@@ -45,7 +45,7 @@ def of_peer(policy: Policy, ledger: Ledger, label_id: str, *, num_classes: int) 
     return FlipLimits(least_flip, policy.epsilon, policy.colluder_epsilon, policy.trust_learner)
 
 
-def accepted_flip(plan: RosterPlan, target_epsilon: float, limits: Collection[FlipLimits | None]) -> float:
+def choose_flip_probability(plan: RosterPlan, target_epsilon: float, limits: Collection[FlipLimits | None]) -> float:
     """Returns the flip probability for a roster whose members have sent these ``limits``; None stands for sending none.
 
     It is at least that of ``plan``, the smallest that meets ``target_epsilon``. A member that would have refused the
@@ -77,11 +77,11 @@ def _flips_needed_by(limits: FlipLimits | None, plan: RosterPlan, target_epsilon
         necessary = max(necessary, planning.flip_for_local_epsilon(limits.epsilon, plan.num_classes))
     if limits.colluder_epsilon is None:
         return necessary, necessary
-    necessary = max(necessary, _least_flip_against_a_colluder(limits.colluder_epsilon, plan))
+    necessary = max(necessary, _min_flip_against_a_colluder(limits.colluder_epsilon, plan))
     return necessary, max(necessary, planning.flip_for_local_epsilon(limits.colluder_epsilon, plan.num_classes))
 
 
-def _least_flip_against_a_colluder(epsilon: float, plan: RosterPlan) -> float:
+def _min_flip_against_a_colluder(epsilon: float, plan: RosterPlan) -> float:
     """Returns a flip probability below which a single colluder breaks (``epsilon``, 1/s^2).
 
     The colluder selects the victim with probability 1/s. So the delta of the flip alone, 1 - f - e^eps f/(K - 1), must

@@ -24,7 +24,7 @@ from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.protocol.messages import NONCE_BYTES
 
 CALL_BYTES = NONCE_BYTES + 17
-LONGEST_ANSWER = 112  # an answer has 81 bytes, and 105 with the keys of the in-memory network
+MAX_ANSWER_BYTES = 112  # an answer has 81 bytes, and 105 with the keys of the in-memory network
 MAX_MEMBERS = 800
 """Largest cluster with a member without a port. That member gets all peer records with its roster, in one message."""
 VISITS = 8
@@ -39,7 +39,7 @@ def pack(letters: Mapping[int, bytes]) -> bytes:
     return b"".join(b"%s%c%s" % (place.to_bytes(2), len(one), one) for place, one in sorted(letters.items()))
 
 
-def unpack(data: bytes, size: int, *, longest: int = LONGEST_ANSWER) -> dict[int, bytes]:
+def unpack(data: bytes, size: int, *, longest: int = MAX_ANSWER_BYTES) -> dict[int, bytes]:
     """The inverse of ``pack``, for a roster of ``size`` members and letters of at most ``longest`` bytes.
 
     Raises:

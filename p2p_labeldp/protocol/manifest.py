@@ -130,7 +130,7 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         return self.deadlines.report + GRACE_SECONDS + self.patience
 
     @property
-    def last_roster(self) -> float:
+    def last_roster_at(self) -> float:
         """Last time at which a peer accepts a roster in a round with mail. It leaves time for all further visits."""
         return self.limit - (VISITS - 1) * self.mail
 
@@ -165,10 +165,10 @@ class OpenedManifest:
 
 def sign(manifest: Manifest, keys: KeyRing) -> bytes:
     """Returns the signed envelope of a manifest."""
-    return keys.sign(KIND, encoded(manifest))
+    return keys.sign(KIND, encode_manifest(manifest))
 
 
-def encoded(manifest: Manifest) -> bytes:
+def encode_manifest(manifest: Manifest) -> bytes:
     """Returns the bytes of a manifest that are signed."""
     fields = {name: value for name, value in msgspec.structs.asdict(manifest).items() if value or name != "mail"}
     return msgspec.msgpack.encode(fields)

@@ -11,39 +11,41 @@ import msgspec
 
 from p2p_labeldp.crypto.envelope import OVERHEAD_BYTES
 from p2p_labeldp.errors import TOO_LARGE_FOR_PEERS, ConfigurationError
-from p2p_labeldp.protocol.manifest import Manifest, encoded
+from p2p_labeldp.protocol.manifest import Manifest, encode_manifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES
 
 _NUMBER_BYTES = 9
-_MOST_PER_CENTRE = 6  # the length of its list of numbers, and the id of its cluster
-_MOST_OTHER_BYTES = 700  # the signature, and all fields but the classes and the clustering's numbers
+_MAX_OVERHEAD_PER_CENTRE = 6  # the length of its list of numbers, and the id of its cluster
+_MAX_OTHER_BYTES = 700  # the signature, and all fields but the classes and the clustering's numbers
 
 
-def most_clusters(features: int, classes: Sequence[str]) -> int:
+def max_clusters(features: int, classes: Sequence[str]) -> int:
     """Returns a number of clusters that fits into any manifest with these features and classes; it can be 0."""
-    room = _room(features, classes) - _MOST_OTHER_BYTES
-    return max(0, room // (_NUMBER_BYTES * features + _MOST_PER_CENTRE))
+    room = _free_bytes(features, classes) - _MAX_OTHER_BYTES
+    return max(0, room // (_NUMBER_BYTES * features + _MAX_OVERHEAD_PER_CENTRE))
 
 
 def check_count(count: int, features: int, classes: Sequence[str]) -> None:
     """Raises ``ConfigurationError`` if the centres of ``count`` clusters are certainly too large for a manifest."""
-    if count * (_NUMBER_BYTES * features + (4 if features > 15 else 2)) > _room(features, classes):
-        raise _too_many(count, features, classes)
+    if count * (_NUMBER_BYTES * features + (4 if features > 15 else 2)) > _free_bytes(features, classes):
+        raise _too_many_clusters_error(count, features, classes)
 
 
 def check_encoded(manifest: Manifest) -> None:
     """Raises ``ConfigurationError`` if peers would refuse the signed manifest for its size."""
-    if len(encoded(manifest)) + OVERHEAD_BYTES > MAX_ENVELOPE_BYTES:
-        raise _too_many(len(manifest.clustering["centroids"]), len(manifest.clustering["mean"]), manifest.classes)
+    if len(encode_manifest(manifest)) + OVERHEAD_BYTES > MAX_ENVELOPE_BYTES:
+        raise _too_many_clusters_error(
+            len(manifest.clustering["centroids"]), len(manifest.clustering["mean"]), manifest.classes
+        )
 
 
-def _room(features: int, classes: Sequence[str]) -> int:
+def _free_bytes(features: int, classes: Sequence[str]) -> int:
     """Returns the bytes that are left beside the classes, and the mean and scale of each feature."""
     return MAX_ENVELOPE_BYTES - len(msgspec.msgpack.encode(classes)) - 2 * _NUMBER_BYTES * features
 
 
-def _too_many(count: int, features: int, classes: Sequence[str]) -> ConfigurationError:
-    most = most_clusters(features, classes)
+def _too_many_clusters_error(count: int, features: int, classes: Sequence[str]) -> ConfigurationError:
+    most = max_clusters(features, classes)
     advice = f"use at most {most} clusters, or fewer features" if most else "use fewer features"
     return ConfigurationError(
         f"{count} given, but the centres of so many clusters with {features} features do not fit into the manifest"

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.protocol.peer.peer import Peer
 
 
-def masking_peer() -> type[Peer]:
+def load_summing_peer() -> type[Peer]:
     """Returns the class of a peer's state machine in a round of masked counts."""
     from p2p_labeldp.protocol.summing.peer import SummingPeer
 

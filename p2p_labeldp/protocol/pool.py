@@ -67,7 +67,7 @@ def _bitmap_length(size: int) -> int:
     return (size + 7) // 8
 
 
-def members_of(bits: bytes, size: int) -> int:
+def decode_bitmap(bits: bytes, size: int) -> int:
     """Decodes a bitmap. Each set has one encoding, so that equal pools have equal digests.
 
     Raises:
@@ -115,7 +115,7 @@ def open_endorsement(envelope: bytes, *, verify: Callable[..., Signed]) -> tuple
     return signed.peer_id, decode_payload(signed.payload, _decoder)
 
 
-def endorser(envelope: bytes, roster: bytes, pool: bytes, *, verify: Callable[..., Signed]) -> bytes:
+def verify_endorsement(envelope: bytes, roster: bytes, pool: bytes, *, verify: Callable[..., Signed]) -> bytes:
     """Returns the id of the party that has signed an endorsement of this pool and roster.
 
     Raises:
@@ -142,6 +142,6 @@ def _verify_endorsements(
 ) -> frozenset[bytes]:
     """Verifies a certificate once for all members in a process. Returns no signer if any endorsement is invalid."""
     try:
-        return frozenset(endorser(envelope, roster, pool, verify=verify) for envelope in endorsements)
+        return frozenset(verify_endorsement(envelope, roster, pool, verify=verify) for envelope in endorsements)
     except ProtocolError:
         return frozenset()

@@ -100,7 +100,7 @@ def report_info(round_id: bytes, roster: bytes, reporter: bytes) -> bytes:
 
 def make(features: tuple[float, ...], box: bytes, *, roster: OpenedRoster, keys: KeyRing, round_key: bytes) -> Report:
     """Encrypts a peer's features and the sealed label that it received (``box``) for the learner."""
-    round_id = roster.roster.round_id
+    round_id = roster.round_id
     plaintext = msgspec.msgpack.encode(ReportContent(features, box))
     info = report_info(round_id, roster.digest, keys.peer_id)
     sealed = keys.seal(round_key, plaintext, info=info)

@@ -48,7 +48,7 @@ from p2p_labeldp.protocol.messages import (
 from p2p_labeldp.protocol.wire import decode_payload
 
 KIND = "roster"
-MAX_ENDORSING = 2 * MAX_OFFER_RECORDS - 1  # members of a roster against a malicious learner
+MAX_CERTIFIABLE_SIZE = 2 * MAX_OFFER_RECORDS - 1  # members of a roster against a malicious learner
 KEPT_ROSTERS = 256  # verified rosters that a process keeps, one for each cluster of its peers
 
 
@@ -83,7 +83,10 @@ _decoder = msgspec.msgpack.Decoder(Roster)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OpenedRoster:
-    """A verified roster. Calls, endorsements and reports name it by ``digest``, the envelope's SHA-256."""
+    """A verified roster. Calls, endorsements and reports name it by ``digest``, the envelope's SHA-256.
+
+    ``roster`` is the signed content. The properties are shortcuts to its fields.
+    """
 
     envelope: bytes
     digest: bytes
@@ -95,7 +98,35 @@ class OpenedRoster:
     def __post_init__(self) -> None:
         object.__setattr__(self, "places", {member: place for place, member in enumerate(self.members)})
 
-    def state_of(self, member: bytes) -> bytes:
+    @property
+    def round_id(self) -> bytes:
+        return self.roster.round_id
+
+    @property
+    def cluster(self) -> int:
+        return self.roster.cluster
+
+    @property
+    def delta(self) -> float:
+        return self.roster.delta
+
+    @property
+    def holding_minimum(self) -> int:
+        return self.roster.holding_minimum
+
+    @property
+    def flip_probability(self) -> float:
+        return self.roster.flip_probability
+
+    @property
+    def adversary(self) -> Adversary | None:
+        return self.roster.adversary
+
+    @property
+    def is_for_sum(self) -> bool:
+        return self.roster.is_for_sum
+
+    def listed_state_id(self, member: bytes) -> bytes:
         """Returns the state id that the roster lists for a member; empty if the roster lists none."""
         start = STATE_BYTES * self.places[member]
         return self.roster.states[start : start + STATE_BYTES]
@@ -123,7 +154,7 @@ def make(
     plan = plan_for(len(members), opened.manifest, rule=Rule.of(adversary))
     target_epsilon = opened.manifest.target_epsilon
     if target_epsilon is not None:
-        flip_probability = flip_limits.accepted_flip(plan, target_epsilon, limits)
+        flip_probability = flip_limits.choose_flip_probability(plan, target_epsilon, limits)
         plan = replace(plan, flip_probability=flip_probability)
     roster = Roster(
         round_id=opened.round_id,
@@ -141,9 +172,10 @@ def make(
 
 def check_size(size: int, adversary: Adversary | None) -> None:
     """Raises ``ConfigurationError`` if the endorsements of a majority of so many members would not fit in a message."""
-    if adversary == "malicious" and size > MAX_ENDORSING:
+    if adversary == "malicious" and size > MAX_CERTIFIABLE_SIZE:
         raise ConfigurationError(
-            f"'malicious' allows clusters of at most {MAX_ENDORSING} members, but one has {size}; use more clusters",
+            f"'malicious' allows clusters of at most {MAX_CERTIFIABLE_SIZE} members, but one has {size};"
+            " use more clusters",
             field="exchange.adversary",
         )
 
@@ -173,7 +205,7 @@ def plan_for(size: int, terms: RosterParameters, *, rule: Rule | None = None) ->
         pure_noise = largest_flip(num_classes)
         plan = _plan(size, None, pure_noise, terms.tolerated_loss, num_classes, Rule.VERSION_0_2)
         return replace(plan, delta=0.0)
-    rule = rule or _rule_of(terms)
+    rule = rule or _default_rule(terms)
     return _plan(size, terms.target_epsilon, terms.flip_probability, terms.tolerated_loss, num_classes, rule)
 
 
@@ -185,11 +217,11 @@ def plan_together(sizes: Iterable[int], terms: RosterParameters) -> None:
             terms.target_epsilon,
             terms.tolerated_loss,
             num_classes=len(terms.classes),
-            rule=_rule_of(terms),
+            rule=_default_rule(terms),
         )
 
 
-def _rule_of(terms: RosterParameters) -> Rule:
+def _default_rule(terms: RosterParameters) -> Rule:
     return Rule.of(getattr(terms, "adversary", None))
 
 

@@ -14,7 +14,7 @@ from p2p_labeldp.protocol.admission import Admission
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest, Masking, nonce_for
 
 _BY_KIND_OF_RUN: Any = "by study"  # stands for the default adversary until the other fields are known
-LONGEST_JOIN_SECONDS = 7200.0  # less than the patience, because no label is spent yet
+MAX_JOIN_SECONDS = 7200.0  # less than the patience, because no label is spent yet
 
 
 class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
@@ -57,13 +57,13 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
         elif self.adversary is _BY_KIND_OF_RUN:
             msgspec.structs.force_setattr(self, "adversary", "curious" if self.study else "malicious")
 
-    def published(self) -> dict[str, Any]:
+    def manifest_fields(self) -> dict[str, Any]:
         """Returns the values that the manifest has too."""
         fields = msgspec.structs.asdict(self)
         unpublished = "adversary", "fan_out", "ends_joining", "flawless_network"
         return {name: value for name, value in fields.items() if name not in unpublished}
 
-    def patient(self, seconds: int, *, keep_join: bool) -> RoundParameters:
+    def with_patience(self, seconds: int, *, keep_join: bool) -> RoundParameters:
         """Returns these parameters with a patience of so many seconds.
 
         A round with a quorum then waits longer for its peers too, unless the user has set the length of joining
@@ -73,7 +73,7 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
         if not seconds or keep_join or not (self.quorum or self.mail):
             return msgspec.structs.replace(self, patience=seconds)
         if self.quorum:
-            join_seconds = max(min(seconds, LONGEST_JOIN_SECONDS), 2 * self.mail)
+            join_seconds = max(min(seconds, MAX_JOIN_SECONDS), 2 * self.mail)
         else:
             join_seconds = self.deadlines.join + self.mail
         later = self.slowed(1.0, joining=max(join_seconds / self.deadlines.join, 1.0))
@@ -98,7 +98,7 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
         """Creates the manifest of a round that opens at ``opened``, Unix seconds."""
         if self.mail and self.adversary != "malicious":
             raise ConfigurationError(f"{self.mail} given; it needs the adversary malicious", field="exchange.mail")
-        fields = self.published()
+        fields = self.manifest_fields()
         nonce = nonce_for(fields.pop("patience"), os.urandom(16))
         manifest = Manifest(
             **fields,

@@ -54,7 +54,7 @@ def test_adversary_without_an_effect_is_refused(command, capsys):
 
 
 def test_cluster_that_is_too_large_for_a_certificate_is_refused_before_the_round(monkeypatch, capsys):
-    monkeypatch.setattr(roster, "MAX_ENDORSING", 19)
+    monkeypatch.setattr(roster, "MAX_CERTIFIABLE_SIZE", 19)
     assert main(["manifest", "create", "iris", "--key=k", "--out=m"]) == 2
     assert "exchange.adversary: 'malicious' allows clusters of at most 19" in capsys.readouterr().err
     create("iris", CURIOUS)
@@ -135,7 +135,7 @@ def test_round_of_an_earlier_version_keeps_its_defaults(resumed):
     if resumed:
         with closing(setup.store):
             assert learner.in_a_round(setup.store)
-    assert all(getattr(signed, name) == value for name, value in prepared.deployed_terms.published().items())
+    assert all(getattr(signed, name) == value for name, value in prepared.deployed_terms.manifest_fields().items())
     assert prepared.config.mechanism.tolerated_loss == 0.05
     assert prepared.deployed_terms.adversary == "malicious"
     (line,) = said

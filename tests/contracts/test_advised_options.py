@@ -98,7 +98,7 @@ EXCEPTIONS = {
     "only a deployed peer says it, and `take_part` replaces the option": [
         ("network.peer_context._NOT_LABELS", "--updates", "take_part()"),
         ("protocol.peer.peer.NEEDS_A_PORT", "--listen", ANYONE),
-        ("protocol.peer.policy._against_roster", "--trust-learner", ANYONE),
+        ("protocol.peer.policy._roster_objection", "--trust-learner", ANYONE),
     ],
     "the caller replaces the remedy, or adds one of its own": [
         ("cli.output.peer_guarantee._lines", "--max-delta --mechanism", "shard"),

@@ -98,12 +98,12 @@ def test_it_offers_no_reports_so_far_if_there_are_none():
 def test_no_cluster_counts_as_waiting_while_members_still_take_their_rosters():
     learner = waiting_cluster().learner
     learner._signer.early._news_at = 190.0  # as if a member of another cluster had just accepted its roster
-    assert not learner.awaited(200.0)
-    assert learner.awaited(230.0)
+    assert not learner.find_blocking_members(200.0)
+    assert learner.find_blocking_members(230.0)
 
 
 def test_the_members_of_a_pool_that_was_just_fixed_are_not_called_missing():
     learner = waiting_cluster().learner
     learner._pools.recall(Pooled(peer="learner", at=200.0, cluster=0, pool=bytes([0b11111000])))
-    assert not learner.awaited(230.0)
-    assert learner.awaited(270.0)
+    assert not learner.find_blocking_members(230.0)
+    assert learner.find_blocking_members(270.0)

@@ -28,7 +28,7 @@ def test_a_memory_store_equals_the_state_file_after_each_event(seed, party, tmp_
         store(event)
         memory(event)
         assert store.facts() == memory.facts()
-        assert {repr(r).split("peer")[0] for r in store.ledger()._flips_of("0")} == {
-            repr(r).split("peer")[0] for r in memory.ledger()._flips_of("0")
+        assert {repr(r).split("peer")[0] for r in store.ledger()._flip_releases("0")} == {
+            repr(r).split("peer")[0] for r in memory.ledger()._flip_releases("0")
         }
     store.close()

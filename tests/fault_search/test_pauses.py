@@ -31,7 +31,7 @@ def test_a_masked_sum_survives_the_same_accidents(monkeypatch):
     found = search.search(0, "pauses", 12, mechanism="masked_counts", early_endings=True)
     assert found.failures == []
     assert found.reports > 60
-    monkeypatch.setattr(GroupSum, "_is_overdue", lambda self, now: now >= self._began + 10 > 10)  # the control
+    monkeypatch.setattr(GroupSum, "_is_overdue", lambda self, now: now >= self._started_at + 10 > 10)  # the control
     [failure] = search.search(0, "pauses", 30, mechanism="masked_counts", early_endings=True, enough=1).failures
     assert "got no sum, although all parties came back in time" in failure.broken[0]
 
@@ -71,7 +71,7 @@ def learner_forgets_the_records(patch):
 
 
 def learner_hands_out_hopeless_rosters(patch):
-    patch.setattr(Collector, "_refusal_of_roster", lambda *_: None)
+    patch.setattr(Collector, "_screen_roster_request", lambda *_: None)
 
 
 def leaver_cannot_return(patch):

@@ -39,7 +39,7 @@ def earlier():
 
 
 def chosen(*limits, plan=None):
-    return flip_limits.accepted_flip(plan or planned(), 1.0, {NO_LIMITS, *limits})
+    return flip_limits.choose_flip_probability(plan or planned(), 1.0, {NO_LIMITS, *limits})
 
 
 def played(**options):
@@ -82,7 +82,7 @@ def test_a_limit_that_the_earlier_flips_met_is_met_with_fewer_flips_than_those(p
 
 @pytest.mark.parametrize("policy", STRICT)
 def test_such_a_member_would_refuse_a_learner_that_ignores_limits(policy, monkeypatch):
-    monkeypatch.setattr(flip_limits, "accepted_flip", lambda plan, *_: plan.flip_probability)
+    monkeypatch.setattr(flip_limits, "choose_flip_probability", lambda plan, *_: plan.flip_probability)
     assert played(policies={2: policy})[1] < SIZE
 
 
@@ -129,11 +129,11 @@ def test_rosters_that_all_versions_calculate_alike_ignore_limits():
 
 def test_a_label_that_is_released_again_keeps_its_flip_probability():
     ledger = Ledger([release(flip_probability=earlier())], another_roster=True)
-    assert chosen(flip_limits.of_peer(Policy(), ledger, "1", num_classes=10)) == earlier()
+    assert chosen(flip_limits.derive_from_policy(Policy(), ledger, "1", num_classes=10)) == earlier()
 
 
 def test_a_budget_is_a_limit_on_the_local_epsilon():
-    limits = flip_limits.of_peer(Policy(local_epsilon=3.0), Ledger(budget=1.5), "1", num_classes=10)
+    limits = flip_limits.derive_from_policy(Policy(local_epsilon=3.0), Ledger(budget=1.5), "1", num_classes=10)
     assert 1.4999 < local_epsilon(limits.least_flip, 10) <= 1.5
 
 
@@ -162,11 +162,11 @@ def test_a_limit_on_colluders_that_no_allowed_flip_meets_raises_no_flips(limit):
     policy = Policy(colluders=1, colluder_epsilon=limit)
     roster = {"size": SIZE, "holding_minimum": MIN_POOL_SIZE, "num_classes": 10, "adversary": "malicious"}
     assert policy.against_roster(flip_probability=earlier(), **roster) is not None
-    assert chosen(flip_limits.of_peer(policy, Ledger(), "label", num_classes=10)) == fewest()
+    assert chosen(flip_limits.derive_from_policy(policy, Ledger(), "label", num_classes=10)) == fewest()
 
 
 def test_a_limit_with_no_colluders_is_a_limit_against_the_learner():
     policy = Policy(epsilon=2.0, colluders=0, colluder_epsilon=1.0)
-    limits = flip_limits.of_peer(policy, Ledger(), "label", num_classes=10)
+    limits = flip_limits.derive_from_policy(policy, Ledger(), "label", num_classes=10)
     assert (limits.epsilon, limits.colluder_epsilon) == (1.0, None)
     assert chosen(limits) == fewest()

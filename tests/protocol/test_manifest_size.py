@@ -34,14 +34,14 @@ def manifest(count, features, classes, *, merged=False, **more):
 
 @pytest.mark.parametrize(("features", "classes"), list(itertools.product([2, 15, 16, 384, 20_000], [FEW, MANY])))
 def test_the_advised_number_fits_beside_the_longest_settings(features, classes):
-    most = manifest_size.most_clusters(features, classes)
+    most = manifest_size.max_clusters(features, classes)
     manifest_size.check_count(most, features, classes)
     assert len(manifests.sign(manifest(most, features, classes, **LONGEST), KEYS)) <= MAX_ENVELOPE_BYTES
 
 
 @pytest.mark.parametrize("features", [15, 16, 384, 20_000])
 def test_what_is_refused_beforehand_would_not_fit_beside_the_shortest_settings(features):
-    count = manifest_size.most_clusters(features, FEW)
+    count = manifest_size.max_clusters(features, FEW)
     with pytest.raises(ConfigurationError, match=f"use at most {count} clusters"):  # noqa: PT012
         while True:
             manifest_size.check_count(count := count + 1, features, FEW)

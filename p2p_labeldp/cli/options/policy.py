@@ -116,7 +116,7 @@ def warn_without_limit(
         option: The setting to recommend.
         log_json: Whether stderr has JSON lines, so that the warning must go through the log.
     """
-    if policy.trusts_in_vain:
+    if policy.has_unused_trust:
         warn("--trust-learner has no effect without --max-epsilon or --max-colluder-epsilon", log_json)
     limits = (policy.epsilon, policy.local_epsilon, policy.colluder_epsilon, budget)
     strictest = min((limit for limit in limits if limit is not None), default=None)

@@ -158,7 +158,7 @@ class Directory:
         self._enrolment_key = enrolment_key
         self._own_key = b""
         self.is_mergeable = False  # as the peer's own record says
-        self._elsewhere: set[bytes] = set()  # signers of records of other clusters
+        self._signers_in_other_clusters: set[bytes] = set()  # signers of records of other clusters
 
     def add_own(self, envelope: bytes) -> None:
         """Adds the peer's own record. That needs no enrolment, because a peer without one never shows its record."""
@@ -180,7 +180,7 @@ class Directory:
         """Adds received records. Returns the number of new ones and the reasons for refused ones."""
         new_count = 0
         refusal_reasons = []
-        for envelope in self.mates.others_among(envelopes):
+        for envelope in self.mates.filter_unknown(envelopes):
             try:
                 entry = open_record(
                     envelope,
@@ -205,11 +205,11 @@ class Directory:
         """Excludes a peer that signs records for two clusters, also with different sequence numbers."""
         signer = entry.signer
         if entry.content.cluster == self.cluster:
-            contradicts = signer in self._elsewhere
+            contradicts = signer in self._signers_in_other_clusters
         else:
             contradicts = signer in self.mates
-            if len(self._elsewhere) < MAX_ELSEWHERE:
-                self._elsewhere.add(signer)
+            if len(self._signers_in_other_clusters) < MAX_ELSEWHERE:
+                self._signers_in_other_clusters.add(signer)
         if contradicts:
             self.mates.strike(signer)
             raise AuthenticationFailed("the peer signed records for two clusters")
@@ -250,20 +250,20 @@ class Directory:
             )
         point = meeting_point(self._round_id, digest.cluster)
         contacts = self.contacts.get(digest.cluster, {})
-        member_ids = _nearest_and_random(list(contacts), OWN - 1, sender, point, rng)
+        member_ids = _pick_nearest_and_random(list(contacts), OWN - 1, sender, point, rng)
         named_peers = [contacts[peer_id] for peer_id in member_ids]
-        named_peers += self._to_ask_next(digest.cluster, sender, point, rng)
+        named_peers += self._choose_referrals(digest.cluster, sender, point, rng)
         if digest.at is not None:
             self.meet(sender, digest.cluster, digest.at)
         return Offer((), b"", tuple(named_peers), cluster=self.cluster)
 
-    def _to_ask_next(self, cluster: int, sender: bytes, point: bytes, rng: random.Random) -> list[Contact]:
+    def _choose_referrals(self, cluster: int, sender: bytes, point: bytes, rng: random.Random) -> list[Contact]:
         """Chooses peers that may know members of ``cluster``: the nearest to its rendezvous point, and random ones."""
         others: dict[bytes, Contact] = {}
         for other_cluster, contacts in self.contacts.items():
             if other_cluster != cluster:
                 others |= contacts
-        chosen = _nearest_and_random([*self.mates.signers, *others], FAR, sender, point, rng)
+        chosen = _pick_nearest_and_random([*self.mates.signers, *others], FAR, sender, point, rng)
         to_ask = []
         for peer_id in chosen:
             if peer_id in others:
@@ -284,7 +284,9 @@ class Directory:
         return self.mates.get(peer_id)
 
 
-def _nearest_and_random(ids: list[bytes], others: int, sender: bytes, point: bytes, rng: random.Random) -> list[bytes]:
+def _pick_nearest_and_random(
+    ids: list[bytes], others: int, sender: bytes, point: bytes, rng: random.Random
+) -> list[bytes]:
     """Takes the id that is nearest to ``point`` out of ``ids``, and some random ``others``, but not ``sender``."""
     while sender in ids:
         ids.remove(sender)

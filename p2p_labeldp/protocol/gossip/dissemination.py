@@ -49,7 +49,7 @@ QUIET_PERIODS = 2
 OVERDUE_PERIODS = 6
 WAITING_PERIODS = 15
 PASS_ON_PERIODS = 0.5  # for which a member collects news before it passes them on
-MOST_SEARCHES = 6  # requests of a root to other clusters in a period; it makes one for every two members of its group
+MAX_SEARCHES = 6  # requests of a root to other clusters in a period; it makes one for every two members of its group
 FOLLOW_UPS = 2  # named members that are asked at once, in each period; a limit, because they can name others again
 SEEKERS = 8  # members of a cluster that ask other clusters in each period of the fallback
 STRANGER_SHARE = 0.55  # largest share of a peer's exchanges in the fallback that ask other clusters
@@ -132,7 +132,7 @@ class PeerGossip:
         self._news_at = math.inf  # when it began to gossip, or last got a new record
         self._is_settled = False
         self._is_confirmed = False  # whether the learner has the same records
-        self._falls_back = False
+        self._is_in_fallback = False
         self._random_exchange_at = math.inf  # when its next exchange with a random partner is due
 
         # The current period
@@ -158,35 +158,37 @@ class PeerGossip:
             self.pace.wait(now)
             return
         self._follow_ups_left = FOLLOW_UPS
-        self._tree.pass_on(self._pass_on_soon, now)
+        self._tree.send_to_parent(self._pass_on_soon, now)
         is_searching = self._tree.is_root and not self._is_confirmed and not self.complete_roster
         if is_searching:
-            self._lead(now)
+            self._tick_as_root(now)
         elif self.directory.clusters == 1 and self._lacks_a_contact(now):
             is_searching = True
             self._searches_left = 1
             self._search(now)
-        elif self.complete_roster or now >= self._next_random_exchange:
-            self._falls_back = not self._is_settled
+        elif self.complete_roster or now >= self._next_random_exchange_at:
+            self._is_in_fallback = not self._is_settled
             self._ask_anybody(now)
 
-        if is_searching or self._falls_back or self.complete_roster:
+        if is_searching or self._is_in_fallback or self.complete_roster:
             knows_enough = len(self.directory.mates) >= self._minimum_size
             self.pace.slow_down(now, allowed=knows_enough and not self.is_searching_root(now))
         else:
-            self.pace.sleep(until=self._next_random_exchange)
+            self.pace.sleep(until=self._next_random_exchange_at)
 
     def _lacks_a_contact(self, now: float) -> bool:
         """Whether to ask a first contact. One that never replies must not keep this peer from the fallback."""
-        return not self.complete_roster and now < self._next_random_exchange and self._other_clusters.has_first_contacts
+        return (
+            not self.complete_roster and now < self._next_random_exchange_at and self._other_clusters.has_first_contacts
+        )
 
     def is_searching_root(self, now: float) -> bool:
         """Whether this peer is a root whose search has begun or had success not long ago."""
         return self._tree.is_root and now < self._news_at + WAITING_PERIODS * self.pace.period
 
     @property
-    def _next_random_exchange(self) -> float:
-        if self._falls_back:
+    def _next_random_exchange_at(self) -> float:
+        if self._is_in_fallback:
             return 0.0
         if self._is_settled:
             return self._random_exchange_at
@@ -196,7 +198,7 @@ class PeerGossip:
     def _is_busy(self) -> bool:
         return self.exchanges.pending >= MAX_OPEN_EXCHANGES * self._fan_out
 
-    def _lead(self, now: float) -> None:
+    def _tick_as_root(self, now: float) -> None:
         """Searches for further members, or hands the records down if this root has found none for a while."""
         member_count = len(self.directory.mates)
         is_quiet = now >= self._news_at + self._quiet_periods * self.pace.period
@@ -206,9 +208,9 @@ class PeerGossip:
             self._ask_anybody(now)
             return
         has_stalled = self._asks_members_soon and now >= self._news_at + self.pace.period
-        if has_stalled or now >= self._next_random_exchange:
+        if has_stalled or now >= self._next_random_exchange_at:
             self._ask_member(now)  # two roots can know the same members without knowing each other
-        self._searches_left = self._fan_out * min(1 + member_count // 2, MOST_SEARCHES)
+        self._searches_left = self._fan_out * min(1 + member_count // 2, MAX_SEARCHES)
         for _ in range(self._fan_out):
             self._search(now)
 
@@ -263,7 +265,7 @@ class PeerGossip:
                 self._merge(address_of(entry), now)
 
     def _merge(self, to: Address, now: float, *, records: tuple[bytes, ...] = ()) -> None:
-        unsent = self._tree.unsent()
+        unsent = self._tree.unsent_signers()
 
         def on_reply(reply: AnyMessage | None, now: float) -> None:
             if not is_final(reply):  # no process, or no round so far
@@ -276,7 +278,7 @@ class PeerGossip:
             self._tree.note_merge(to.peer_id, unsent)
             if reply.wanted:  # the partner lacked records, so gossip is not finished
                 self.pace.quiet = 0
-            follows_contacts = self._falls_back or self._is_settled
+            follows_contacts = self._is_in_fallback or self._is_settled
             if self._tree.is_root or (reply.contacts and follows_contacts):
                 self._search(now)
 
@@ -287,11 +289,11 @@ class PeerGossip:
     def _note_news(self, entries: list[PeerEntry], sender: bytes | None, now: float) -> None:
         self._tree.note_news(entries, sender)
         if self._is_settled and not self._tree.is_root:
-            self._falls_back = True  # unless these very records come down
+            self._is_in_fallback = True  # unless these very records come down
         self._news_at = now
         self._is_settled = False
         self._is_confirmed = False
-        if self._falls_back or self._tree.is_root:
+        if self._is_in_fallback or self._tree.is_root:
             self.pace.restore(now)
         self._pass_on_soon(now)
         self._on_news(now)
@@ -302,15 +304,15 @@ class PeerGossip:
 
     def _settle(self, now: float) -> None:
         self._is_settled = True
-        self._falls_back = False
+        self._is_in_fallback = False
         self._random_exchange_at = now + WAITING_PERIODS * self.pace.period
 
     def _fall_back(self, now: float) -> None:
         self._is_settled = False
-        self._falls_back = True
+        self._is_in_fallback = True
         self.pace.restore(now)
 
-    def compared(self, now: float, *, complete: bool) -> None:
+    def note_learner_comparison(self, now: float, *, complete: bool) -> None:
         """Called when the learner has compared its records with this peer's.
 
         The learner asks the root first. So another member that differs has missed the records that came down.
@@ -349,7 +351,7 @@ class PeerGossip:
         if message.cluster != self.directory.cluster:
             return Offer((self.own.envelope,), b"") if sender == self._learner else offer
         if not message.root:
-            self._tree.note_merge(sender, self._tree.unsent())
+            self._tree.note_merge(sender, self._tree.unsent_signers())
         elif message.records:
             self._tree.take_hand_down(message, sender, now)
         return offer

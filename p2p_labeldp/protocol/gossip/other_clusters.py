@@ -42,9 +42,9 @@ class OtherClusters:
     ) -> None:
         self._directory = directory
         self._me = me
-        self._first = frozenset(first_contacts)
+        self._bootstrap_peers = frozenset(first_contacts)
         # The nearest is last, because contacts are taken from the end.
-        self._first_to_ask = sorted(first_contacts, key=lambda address: -distance(address.peer_id, point))
+        self._unasked_bootstrap_peers = sorted(first_contacts, key=lambda address: -distance(address.peer_id, point))
         self._point = point
         self._rng = rng
         self._nearest: list[Address] = []  # peers that replied, nearest to the rendezvous point first
@@ -54,8 +54,10 @@ class OtherClusters:
     @property
     def has_first_contacts(self) -> bool:
         """Whether there is a configured contact that was not asked yet, and that is no known member."""
-        self._first_to_ask = [address for address in self._first_to_ask if address.peer_id not in self._directory.mates]
-        return bool(self._first_to_ask)
+        self._unasked_bootstrap_peers = [
+            address for address in self._unasked_bootstrap_peers if address.peer_id not in self._directory.mates
+        ]
+        return bool(self._unasked_bootstrap_peers)
 
     def next(self) -> Address | None:
         """Returns the next peer to ask, or None.
@@ -64,7 +66,7 @@ class OtherClusters:
         rendezvous point, and otherwise a random one.
         """
         if self.has_first_contacts:
-            return self._first_to_ask.pop()
+            return self._unasked_bootstrap_peers.pop()
         lead = self._pop_lead()
         if lead is not None:
             return address_at(lead)
@@ -92,8 +94,8 @@ class OtherClusters:
 
     def not_yet(self, one: Address) -> None:
         """Called when a peer is not ready yet. If it is a configured contact, it is asked again after the others."""
-        if one in self._first and one not in self._first_to_ask:
-            self._first_to_ask.insert(0, one)
+        if one in self._bootstrap_peers and one not in self._unasked_bootstrap_peers:
+            self._unasked_bootstrap_peers.insert(0, one)
 
     def heard(self, one: Address, reply: Offer) -> None:
         """Records the reply of a peer and the new peers that it names."""

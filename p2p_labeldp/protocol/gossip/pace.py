@@ -46,7 +46,7 @@ class Pace:
 
     def wait(self, now: float, periods: int = 1) -> None:
         """Sets the next tick about so many periods from now."""
-        self.machine.set_alarm(ALARM, now + self._jitter(periods))
+        self.machine.set_alarm(ALARM, now + self._draw_interval(periods))
 
     def slow_down(self, now: float, *, allowed: bool) -> None:
         """Sets the next tick. If it is ``allowed``, the pause is twice as long as the last one."""
@@ -60,7 +60,7 @@ class Pace:
 
     def hasten(self, now: float, periods: float = 1) -> None:
         """Brings the next tick forward to about so many periods from now."""
-        self.machine.hasten_alarm(ALARM, now + self._jitter(periods))
+        self.machine.hasten_alarm(ALARM, now + self._draw_interval(periods))
 
     def restore(self, now: float) -> None:
         """Returns to the normal pace, because there are new records."""
@@ -74,5 +74,5 @@ class Pace:
         self.period = min(self.period, within / TICKS_A_PHASE)
         self.machine.set_alarm(ALARM, now + self.rng.random() * FIRST_TICK_PERIODS * self.period)
 
-    def _jitter(self, periods: float) -> float:
+    def _draw_interval(self, periods: float) -> float:
         return max(periods * self.period, self.busy_times * self.reply_seconds) * self.rng.uniform(*JITTER)

@@ -149,11 +149,11 @@ def _ids_at_stride(data: bytes, width: int) -> tuple[bytes, ...]:
     count = len(data) // width
     if count > MANY_IDS:
         return tuple(data[i : i + SALTED_ID_BYTES] for i in range(0, len(data), width))
-    return _layout(count, width).unpack(data)
+    return _compile_layout(count, width).unpack(data)
 
 
 @lru_cache(maxsize=512)
-def _layout(count: int, width: int) -> struct.Struct:
+def _compile_layout(count: int, width: int) -> struct.Struct:
     return struct.Struct(f"{SALTED_ID_BYTES}s{width - SALTED_ID_BYTES}x" * count)
 
 
@@ -174,7 +174,7 @@ class GossipSet(Generic[Content]):
         self._older: dict[bytes, dict[int, Entry[Content]]] = {}  # signer -> sequence -> replaced record
         self._excluded: set[bytes] = set()
         self._refused: set[bytes] = set()  # names of contradictory or older records, which are not requested again
-        self._contradicted: dict[bytes, list[bytes]] = {}  # name of a record -> the proof that its holders lack
+        self._equivocation_proofs: dict[bytes, list[bytes]] = {}  # name of a record -> the proof that its holders lack
         self._capacity = capacity
 
     def __len__(self) -> int:
@@ -216,7 +216,7 @@ class GossipSet(Generic[Content]):
     @property
     def proofs(self) -> list[bytes]:
         """Contradictory records, which make every other member exclude their signers too."""
-        return list(dict.fromkeys(envelope for proof in self._contradicted.values() for envelope in proof))
+        return list(dict.fromkeys(envelope for proof in self._equivocation_proofs.values() for envelope in proof))
 
     @property
     def excluded(self) -> int:
@@ -227,7 +227,7 @@ class GossipSet(Generic[Content]):
         """Whether the signer is excluded."""
         return signer in self._excluded
 
-    def others_among(self, envelopes: Iterable[bytes]) -> Iterator[bytes]:
+    def filter_unknown(self, envelopes: Iterable[bytes]) -> Iterator[bytes]:
         """Yields the signed records that are not in the set. The others need not be verified again."""
         return filterfalse(self._envelopes.__contains__, envelopes)
 
@@ -278,9 +278,11 @@ class GossipSet(Generic[Content]):
         if not equivocates and (entry.content.sequence in history or len(history) <= MAX_OLDER):
             return
         self._refuse(entry.name)
-        if equivocates and len(self._contradicted) < 2 * MAX_PROOFS:
+        if equivocates and len(self._equivocation_proofs) < 2 * MAX_PROOFS:
             for held in (known, earlier, entry):
-                self._contradicted[held.name] = [record.envelope for record in (earlier, entry) if record is not held]
+                self._equivocation_proofs[held.name] = [
+                    record.envelope for record in (earlier, entry) if record is not held
+                ]
         self.strike(entry.signer)
         if equivocates:
             raise AuthenticationFailed("two different records with the same sequence number")
@@ -335,7 +337,7 @@ class GossipSet(Generic[Content]):
         """
         their_ids = set(split_ids(have))
         our_ids = salted_ids(self._words.tobytes(), salt)
-        proofs = [proof for name, proof in self._contradicted.items() if salted_id(name, salt) in their_ids]
+        proofs = [proof for name, proof in self._equivocation_proofs.items() if salted_id(name, salt) in their_ids]
         lacking = [envelope for proof in proofs for envelope in proof]
         if not their_ids.issuperset(our_ids):
             lacking += [self._entries[i].envelope for i, record_id in enumerate(our_ids) if record_id not in their_ids]

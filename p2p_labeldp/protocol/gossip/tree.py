@@ -9,9 +9,9 @@ this near to the point, in that order, and that C knows only B. C gives its reco
 A both records, and C need not do anything. A parent is always nearer than its child, so records cannot go round in a
 circle, and they all end at the root.
 
-**Down.** When the root has all records, it *hands them down*: it sends them to the next ``CHILDREN`` members in the
-order of nearness, each of which sends them to ``CHILDREN`` further ones. The message has the hash of the whole set too,
-so a member knows when it has all that the root has. It is then *settled*.
+**Down.** When the root has all records, it *hands them down*: it sends them to the next ``MAX_CHILDREN`` members in the
+order of nearness, each of which sends them to ``MAX_CHILDREN`` further ones. The message has the hash of the whole set
+too, so a member knows when it has all that the root has. It is then *settled*.
 
 **The check.** A root could hand different records to different members. So a member without children compares its
 records with those of one random member, its *witness*, and merges them if they differ.
@@ -32,8 +32,10 @@ from p2p_labeldp.protocol.messages import AnyMessage, Digest, Offer
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.outbox import Outbox
 
-CHILDREN = 16  # so that records reach 273 members in two steps, and no member sends them more often than this
-MOST_UNASKED = 200  # records that are handed down unasked; a child has about half, so above it a request is cheaper
+MAX_CHILDREN = 16  # so that records reach 273 members in two steps, and no member sends them more often than this
+MAX_PUSHED_RECORDS = (
+    200  # records that are handed down unasked; a child has about half, so above it a request is cheaper
+)
 TRIES = 3  # of an exchange with a parent or a child
 WITNESS_PERIODS = 0.25  # after which the other members have the records too
 WITNESS_ALARM = "witness"
@@ -116,7 +118,7 @@ class Tree:
         self._nearest = nearest([self._nearest, *signers], self._point)
         return signers
 
-    def unsent(self) -> list[bytes]:
+    def unsent_signers(self) -> list[bytes]:
         """Returns the signers of the records that the parent may lack."""
         return list(self._unsent)
 
@@ -135,16 +137,16 @@ class Tree:
             self._parent = self._nearest
             self._failures = 0
 
-    def pass_on(self, then: Callable[[float], None], now: float) -> None:
+    def send_to_parent(self, then: Callable[[float], None], now: float) -> None:
         """Sends the parent the records that it may lack. ``then`` is called with ``now`` when that has ended."""
         if self._is_exchanging or not self.has_news:
             return
         if self._parent is None or self._parent not in self._members:
             self._parent = self._nearest
         parent = self._members.get(self._parent)
-        sent = self.unsent()
+        sent = self.unsent_signers()
         assert parent is not None
-        entries = self._entries_of(signer for signer in sent if signer != parent.signer)
+        entries = self._look_up_records(signer for signer in sent if signer != parent.signer)
 
         def on_reply(reply: AnyMessage | None, now: float) -> None:
             self._is_exchanging = False
@@ -157,7 +159,7 @@ class Tree:
             then(now)
 
         self._is_exchanging = True
-        self._exchanges.merge(address_of(parent), on_reply, now, records=self._with_proofs(entries))
+        self._exchanges.merge(address_of(parent), on_reply, now, records=self._pack_with_proofs(entries))
 
     # -- down ------------------------------------------------------------------------------------------------------
 
@@ -195,9 +197,9 @@ class Tree:
         self._unsent = {}
         self._failures = 0
         self._on_settled(now)
-        first_child = rank(self._me, self._members.signers, self._point) * CHILDREN + 1
+        first_child = rank(self._me, self._members.signers, self._point) * MAX_CHILDREN + 1
         order = nearest_first(self._members.signers, self._point) if first_child < len(self._members) else []
-        children = self._entries_of(order[first_child : first_child + CHILDREN])
+        children = self._look_up_records(order[first_child : first_child + MAX_CHILDREN])
         added = self._added_count
         self._added_count = 0
         records = self._records_to_hand_down(added) if children else ()
@@ -208,16 +210,16 @@ class Tree:
 
     def _records_to_hand_down(self, added: int) -> tuple[bytes, ...]:
         """Returns the new records unless they are too many, and this member's own, so that a child can ask it."""
-        entries = self._entries_of([self._me])
-        if added <= MOST_UNASKED:
+        entries = self._look_up_records([self._me])
+        if added <= MAX_PUSHED_RECORDS:
             entries += self._members.newest(added)
-        return self._with_proofs(entries)
+        return self._pack_with_proofs(entries)
 
-    def _entries_of(self, signers: Iterable[bytes]) -> list[PeerEntry]:
+    def _look_up_records(self, signers: Iterable[bytes]) -> list[PeerEntry]:
         """Returns the records of these signers, except those of excluded ones."""
         return [entry for entry in map(self._members.get, signers) if entry is not None]
 
-    def _with_proofs(self, entries: list[PeerEntry]) -> tuple[bytes, ...]:
+    def _pack_with_proofs(self, entries: list[PeerEntry]) -> tuple[bytes, ...]:
         return bounded([*self._members.proofs, *dict.fromkeys(entry.envelope for entry in entries)])
 
     def _send_down(

@@ -28,13 +28,13 @@ from p2p_labeldp.protocol.stored_events import Visited
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.outbox import Outbox
 
-ABSENT_AFTER = 1.5  # times the interval; with 90 minutes for hourly visits, a peer can miss one visit
+ABSENT_AFTER_INTERVALS = 1.5  # times the interval; with 90 minutes for hourly visits, a peer can miss one visit
 # If all peers come too rarely, each gap looks like an outage. A peer that has missed the ends of so many is absent.
 MISSED_RETURNS = 3
 MAX_STORED_VISITS = 4  # of one peer in one interval
 # With a shorter interval, the polls of peers that stay online would fill the disk. The learner then stores no visits,
 # and takes its own restart for an outage, which delays the rosters by less than 45 minutes.
-SHORTEST_STORED_INTERVAL = 1800.0
+MIN_STORED_INTERVAL = 1800.0
 FIRST_POLL_JITTER = 1.0  # seconds by which the network may shift the first poll of a peer that stays online
 
 
@@ -66,9 +66,9 @@ class Attendance:
 
     def note_request(self, peer_id: bytes, now: float) -> None:
         """Notes that some peer has got through, which can show that others are absent."""
-        if self._outages.ends_with(peer_id, now):
+        if self._outages.detect_recovery(peer_id, now):
             self._outages_ended.append(now)
-        absent_before = now - ABSENT_AFTER * self._interval
+        absent_before = now - ABSENT_AFTER_INTERVALS * self._interval
         latest_outage_end = self._outages_ended[-1]
         if latest_outage_end >= absent_before:
             # A recent outage can explain the silence. A peer is then absent only if it has also stayed away after each
@@ -82,7 +82,7 @@ class Attendance:
         """Notes a request of a peer without a port."""
         stored_at = self._stored_at.get(peer_id, -math.inf)
         is_due = now >= stored_at + self._interval / MAX_STORED_VISITS
-        if is_due and self._interval >= SHORTEST_STORED_INTERVAL:
+        if is_due and self._interval >= MIN_STORED_INTERVAL:
             self._out.persist(Visited(peer=self._out.name, at=now, member=peer_id))
             self._stored_at[peer_id] = now
         self._mark_in_time(peer_id, now)
@@ -123,7 +123,7 @@ class Attendance:
                 self._stopped.add(peer_id)
         return self._stopped
 
-    def silent(self, now: float) -> set[bytes]:
+    def find_silent_peers(self, now: float) -> set[bytes]:
         """Returns the peers that are late, or that stayed online and have stopped asking. Absent ones are not named."""
         return {*self.update_late(now), *self.update_stopped(now)}
 
@@ -166,7 +166,7 @@ class Attendance:
 
     def is_in_doubt(self, now: float) -> bool:
         """Whether a peer has been away long enough to be absent, but an outage may be the reason."""
-        return _earliest(self.update_late(now)) < now - ABSENT_AFTER * self._interval
+        return _earliest(self.update_late(now)) < now - ABSENT_AFTER_INTERVALS * self._interval
 
 
 def _earliest(times: OrderedDict[bytes, float]) -> float:

@@ -11,11 +11,11 @@ The pause depends only on the reaches, which the learner gets anyway, and which 
 import math
 from dataclasses import dataclass
 
-ANSWERS_A_POLL = 10
+MAX_ANSWERS_PER_POLL = 10
 # Towards its last calls a member polls more often. If those go to lost members, the learner should know that soon.
 _POLLS_FOR_THE_REST = 5
-_LEAST_ANSWERS_A_POLL = 3
-_LONGEST_TIMES = 10  # multiple of the usual pause; a member that never reaches all is heard that much later
+_MIN_ANSWERS_PER_POLL = 3
+_MAX_PAUSE_FACTOR = 10  # multiple of the usual pause; a member that never reaches all is heard that much later
 
 
 @dataclass(slots=True)
@@ -37,7 +37,7 @@ class CallingPauses:
         """Time until which a lack of news means nothing, because the learner has asked for a longer pause."""
         return max((caller.excused_until for caller in self._callers.values()), default=0.0)
 
-    def pause_of(self, member: bytes, reach: bytes, now: float, *, usual: float) -> float:
+    def choose_pause(self, member: bytes, reach: bytes, now: float, *, usual: float) -> float:
         """Returns the pause for a member whose poll has the bitmap ``reach``."""
         reached = int.from_bytes(reach).bit_count()
         self._first_poll_at = min(self._first_poll_at, now)
@@ -50,7 +50,7 @@ class CallingPauses:
         mean_reach = sum(other.reached for other in self._callers.values()) / len(self._callers)
         seconds_an_answer = (now - self._first_poll_at) / mean_reach
         answers = (self._size - reached) / _POLLS_FOR_THE_REST
-        answers = min(max(answers, _LEAST_ANSWERS_A_POLL), ANSWERS_A_POLL)
-        pause = min(max(usual, answers * seconds_an_answer), _LONGEST_TIMES * usual)
+        answers = min(max(answers, _MIN_ANSWERS_PER_POLL), MAX_ANSWERS_PER_POLL)
+        pause = min(max(usual, answers * seconds_an_answer), _MAX_PAUSE_FACTOR * usual)
         caller.excused_until = now + pause - usual
         return pause

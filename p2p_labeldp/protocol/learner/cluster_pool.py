@@ -44,9 +44,7 @@ from p2p_labeldp.protocol.stored_events import Certified, GaveUp
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.outbox import Outbox
 
-_MAX_RETURNS = (
-    4  # requests of one member that count as news; a member that always crashes must not delay the pool forever
-)
+_MAX_RETURNS = 4  # per member that count as progress; a member in a crash loop must not delay the pool for ever
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -170,15 +168,15 @@ class ClusterPool:
             return self._finished | ~self._awaited
         if self._pool:
             return self._endorsers()
-        with_reach = _set_of(self._reaches)
+        with_reach = _to_bitset(self._reaches)
         if self._is_malicious:
             with_reach &= ~self._unreached_members()
         if with_reach == pool.everyone(self._size):
-            return _set_of(self._final)
+            return _to_bitset(self._final)
         return with_reach
 
     def _endorsers(self) -> int:
-        return _set_of(self._places[member] for member in self._endorsements)
+        return _to_bitset(self._places[member] for member in self._endorsements)
 
     @property
     def unfinished_members(self) -> list[bytes]:
@@ -205,7 +203,7 @@ class ClusterPool:
         else:
             self._leavers &= ~bit
 
-    def refusal_of_latecomer(self) -> Refusal | None:
+    def screen_latecomer(self) -> Refusal | None:
         """Returns the reply to a member that asks for its roster, unless it could be of use by accepting it now."""
         if self.agreed or self.done:
             return Refusal("too_late")
@@ -236,7 +234,7 @@ class ClusterPool:
         if isinstance(event, Pooled):
             self._pool = event.pool
             self._pooled_at = event.at
-            self._awaited |= pool.members_of(event.pool, self._size)
+            self._awaited |= pool.decode_bitmap(event.pool, self._size)
         else:
             self._certificate = event.endorsements
         if self._certificate or not self._is_malicious:
@@ -252,7 +250,7 @@ class ClusterPool:
             return Refusal("no_pool")
         checked_field = "reach"
         try:
-            reach = pool.members_of(poll.reach, self._size)
+            reach = pool.decode_bitmap(poll.reach, self._size)
             place = self._places[member]
             self._present |= 1 << place
             self._polled_at[place] = now
@@ -292,7 +290,7 @@ class ClusterPool:
     def _take_endorsement(self, envelope: bytes, member: bytes, now: float) -> None:
         if member in self._endorsements:
             return
-        signer = pool.endorser(envelope, self._roster.digest, self._pool, verify=self._keys.verify)
+        signer = pool.verify_endorsement(envelope, self._roster.digest, self._pool, verify=self._keys.verify)
         if signer != member:
             raise AuthenticationFailed("its signer is not the sender")
         self._endorsements[member] = envelope
@@ -310,7 +308,7 @@ class ClusterPool:
     def _best_choice(self, minimum: int) -> Choice | None:
         if self._is_malicious:
             return best_pool(self._reaches, size=self._size, minimum=minimum)
-        ready = _set_of(place for place, reach in self._reaches.items() if reach)
+        ready = _to_bitset(place for place, reach in self._reaches.items() if reach)
         if ready.bit_count() < minimum:
             return None
         return Choice(ready, ready.bit_count())
@@ -392,13 +390,13 @@ class ClusterPool:
 
         lost = self._leavers
         if not self._is_malicious:
-            lost |= _set_of(place for place, reach in self._reaches.items() if not reach)  # they were not ready
+            lost |= _to_bitset(place for place, reach in self._reaches.items() if not reach)  # they were not ready
         remaining = self._size - lost.bit_count()
         if self._is_malicious and remaining < majority:
             return True
         return remaining < self._minimum and self._current_choice() is None
 
-    def settled(self, now: float) -> Settled:
+    def summarize(self, now: float) -> Settled:
         """Returns what the learner knows about the cluster at the end of the round."""
         return Settled(
             peer=self._out.name,
@@ -417,7 +415,7 @@ class ClusterPool:
         if lacks_certificate and (self._pool or len(self._reaches) < pool.majority(self._size)):
             return 0  # no minimum helps if too few members endorse
         if self._pool:
-            return pool.members_of(self._pool, self._size).bit_count()
+            return pool.decode_bitmap(self._pool, self._size).bit_count()
         choice = self._best_choice(minimum=1)
         return 0 if choice is None else choice.members.bit_count()
 
@@ -434,6 +432,6 @@ class ClusterPool:
         return polled & ~reached if polled.bit_count() > 1 else 0
 
 
-def _set_of(places: Iterable[int]) -> int:
+def _to_bitset(places: Iterable[int]) -> int:
     """Returns the set of the members at these places, which must all differ."""
     return sum(1 << place for place in places)

@@ -128,7 +128,7 @@ class Collector(StateMachine):
             on_deadline=self._on_join_deadline,
             on_timetable=self._on_timetable,
             on_refusal=self._on_refusal,
-            refusal_of_roster=self._refusal_of_roster,
+            screen_roster_request=self._screen_roster_request,
         )
         self._leavers = Leavers(machine=self, gone=self._signer.records.gone, on_change=self._note_leaver)
         self._pools = Pools(machine=self, manifest=opened.manifest, keys=keys)
@@ -262,7 +262,7 @@ class Collector(StateMachine):
                 self._pools.recall(event)
             case AcceptedFrom():
                 self._intake.recall(event)
-                if event.cluster not in self._pools.of:
+                if event.cluster not in self._pools.by_cluster:
                     self._transition("closing deadline")
             case Closed():
                 self._mark_closed(event.at)
@@ -273,7 +273,7 @@ class Collector(StateMachine):
         self.wake(now)  # a message may come in before the timer that is due
         self.refusal_detail = ""
         if isinstance(message, GetManifest | GetRoster | Refusal):
-            agreement = self._agreement_of(sender)
+            agreement = self._find_agreement(sender)
             if agreement is not None:
                 agreement.note_return(sender, now)
 
@@ -316,7 +316,7 @@ class Collector(StateMachine):
             return
         self._signer.survey.close(now)
         self._mark_closed(now)
-        for event in self.settled(now):
+        for event in self.summarize_clusters(now):
             self.persist(event)
         self.persist(Closed(peer=self.name, at=now, manifest=self.envelope, whole=self.whole))
         if self._patience and now < self.opened.manifest.limit:
@@ -324,16 +324,16 @@ class Collector(StateMachine):
 
     def _dismiss_waiting_peers(self, now: float) -> None:
         """Tells the peers that are still waiting that the round is over. Otherwise they would wait until its limit."""
-        for peer in self._still_waiting():
+        for peer in self._list_waiting_peers():
             if has_port(peer.host):
                 self.send(peer, Refusal("too_late"), lambda *_: None, now, now + GRACE_SECONDS)
 
     @property
     def unfinished(self) -> list[Address]:
         """The peers of the round that have neither reported nor said that they abstain or leave."""
-        return [peer for peer in self._still_waiting() if peer.peer_id not in self._gone]
+        return [peer for peer in self._list_waiting_peers() if peer.peer_id not in self._gone]
 
-    def _still_waiting(self) -> list[Address]:
+    def _list_waiting_peers(self) -> list[Address]:
         if not self.rosters:
             return self._signer.recorded_addresses()
         return [self.addresses[member] for member in self._pools.unfinished_members]
@@ -354,8 +354,8 @@ class Collector(StateMachine):
         self._pools.start(now)
         self._shorten_wait_for_stragglers(now)
 
-    def _agreement_of(self, member: bytes) -> ClusterPool | None:
-        return self._pools.of_roster(self._signer.roster_of(member))
+    def _find_agreement(self, member: bytes) -> ClusterPool | None:
+        return self._pools.find_agreement(self._signer.roster_of(member))
 
     def _on_refusal(self, member: bytes, now: float) -> None:
         if self._patience and self._signer.knows(member) and not self.over:
@@ -363,7 +363,7 @@ class Collector(StateMachine):
 
     def _note_leaver(self, member: bytes, is_gone: bool) -> None:
         """Stops waiting for a member that has left, or waits for it again."""
-        agreement = self._agreement_of(member)
+        agreement = self._find_agreement(member)
         if agreement is not None:
             agreement.note_leaver(member, is_gone=is_gone)
         if is_gone:
@@ -373,7 +373,7 @@ class Collector(StateMachine):
         elif agreement is None and member in self._cluster_of and member not in self.reports:
             self._stragglers.expect([member])
 
-    def _refusal_of_roster(self, member: bytes) -> Refusal | None:
+    def _screen_roster_request(self, member: bytes) -> Refusal | None:
         """Returns the reply to a member that would spend its label in vain if it accepted its roster now."""
         manifest = self.opened.manifest
         roster = self._signer.roster_of(member)
@@ -386,9 +386,9 @@ class Collector(StateMachine):
         if len(roster.members) < manifest.minimum_size:  # its members spend nothing, and learn why from the roster
             return None
 
-        agreement = self._pools.of_roster(roster)
+        agreement = self._pools.find_agreement(roster)
         if agreement is not None:
-            return agreement.refusal_of_latecomer()
+            return agreement.screen_latecomer()
         if manifest.masking is not None:  # a masked sum spends labels only in a later step
             return None
         remaining_members = set(roster.members) - self._gone
@@ -404,15 +404,15 @@ class Collector(StateMachine):
             return PhaseProgress("gossip", *survey.finished_clusters)
         return self._pools.progress
 
-    def awaited(self, now: float) -> dict[int, list[bytes]]:
+    def find_blocking_members(self, now: float) -> dict[int, list[bytes]]:
         """Returns the members for which each cluster waits, if that cluster has made no progress for a while."""
         if self._signer.early.is_delivering(now):  # the last clusters of a large round have not even begun
             return {}
-        return self._pools.awaited(now)
+        return self._pools.find_blocking_members(now)
 
-    def settled(self, now: float) -> Iterator[Settled]:
+    def summarize_clusters(self, now: float) -> Iterator[Settled]:
         """Yields what the learner would say about each cluster if the round ended now."""
-        return self._pools.settled(now)
+        return self._pools.summarize_clusters(now)
 
     def _on_timetable(self, envelope: bytes, timetable: Deadlines, now: float) -> None:
         """Stores the timetable. Reports are accepted once its exchange phase ends, because no peer reports earlier.
@@ -430,11 +430,11 @@ class Collector(StateMachine):
         self._signer.enter(rostered)
         self._transition("rosters signed")
         for roster in self.rosters.values():
-            self._enter(roster, rostered.at)
+            self._set_up_cluster(roster, rostered.at)
         for member in self._gone:
             self._note_leaver(member, is_gone=True)
 
-    def _enter(self, roster: ClusterRoster, signed_at: float) -> None:
+    def _set_up_cluster(self, roster: ClusterRoster, signed_at: float) -> None:
         """Prepares what follows the roster of one cluster."""
         if roster.adversary is None:
             self._stragglers.expect(roster.members)
@@ -483,5 +483,5 @@ class Collector(StateMachine):
         """Whether the round is far enough. Before the closing deadline, that needs a round with pools, in which the
         members of all clusters that are too small have got their roster."""
         if self.state is CollectorState.ROSTERED:
-            return bool(self._pools.of) and self._pools.uninformed <= self._signer.early.informed
+            return bool(self._pools.by_cluster) and self._pools.uninformed <= self._signer.early.informed
         return self.state is CollectorState.ACCEPTING

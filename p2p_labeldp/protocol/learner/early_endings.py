@@ -29,7 +29,7 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.protocol import timetable
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
-from p2p_labeldp.protocol.learner.peer_discovery import records_of
+from p2p_labeldp.protocol.learner.peer_discovery import records_to_attach
 from p2p_labeldp.protocol.manifest import Deadlines, OpenedManifest
 from p2p_labeldp.protocol.messages import AnyMessage, Begin, Done, Message, Refusal, RosterReply
 from p2p_labeldp.runtime import waiting
@@ -58,8 +58,8 @@ class EarlyEndings:
 
     ``signed`` is called with the timetable, its deadlines and ``now``, before it is sent. ``refused`` is called with
     the id of each member that refuses its roster, and ``now``. ``is_wanted`` says whether a member can still make use
-    of its roster. ``tried`` is called with a member's id, whether it accepted a roster without records, and ``now``,
-    after each try.
+    of its roster. ``on_attempt`` is called with a member's id, whether it accepted a roster without records, and
+    ``now``, after each try.
     """
 
     def __init__(
@@ -71,7 +71,7 @@ class EarlyEndings:
         signed: Callable[[bytes, Deadlines, float], None],
         refused: Callable[[bytes, float], None] = lambda _member, _now: None,
         is_wanted: Callable[[bytes], bool] = lambda _member: True,
-        tried: Callable[[bytes, bool, float], None] = lambda _member, _knew, _now: None,
+        on_attempt: Callable[[bytes, bool, float], None] = lambda _member, _knew, _now: None,
     ) -> None:
         self._machine = machine
         self._opened = opened
@@ -79,27 +79,31 @@ class EarlyEndings:
         self._on_signed = signed
         self._on_refused = refused
         self._is_wanted = is_wanted
-        self._on_tried = tried
+        self._on_attempt = on_attempt
         self._patience = opened.manifest.patience
 
         # Deliveries
         self._to_deliver: dict[Address, list[Message]] = {}  # for each member, the next message first
         self._unsent: set[Address] = set()  # members to which no message was sent yet
         self._have_records: set[Address] = set()  # members that have the records, but not yet the roster
-        beat = min(AGAIN_PERIODS * opened.manifest.gossip_period, MAX_AGAIN_SECONDS)
-        self._retries = Retries(machine, DELIVERY_ALARM, beat=beat, at_once=MAX_PENDING, kinds=bool(self._patience))
+        retry_interval = min(AGAIN_PERIODS * opened.manifest.gossip_period, MAX_AGAIN_SECONDS)
+        self._retries = Retries(
+            machine, DELIVERY_ALARM, beat=retry_interval, at_once=MAX_PENDING, kinds=bool(self._patience)
+        )
 
         # Replies
-        self._began = 0.0
+        self._started_at = 0.0
         self._news_at = 0.0
         self._delivery_seconds = 0.0  # until the last member replied to its first message; lost ones don't count
-        self._accepted: dict[Address, float] = {}  # seconds until each member accepted its roster, in ascending order
+        self._acceptance_seconds: dict[
+            Address, float
+        ] = {}  # seconds until each member accepted its roster, in ascending order
         self.informed: set[bytes] = set()  # ids of the members that have accepted or refused their roster
 
         # The timetable, and the end of the round
         self._timetable_due = 0.0
         self._clusters: list[tuple[int, list[Address]]] = []  # holding minimum and members of each
-        self._untimed: set[Address] = set()  # members that need no timetable
+        self._without_timetable: set[Address] = set()  # members that need no timetable
         self._awaiting_release: set[Address] = set()  # members under the rule of 0.2.0, who wait to be released
 
     def begin(
@@ -115,7 +119,7 @@ class EarlyEndings:
         Members get the peer records of their cluster with it, except for those whose ids are in ``have_records``.
         ``with_timetable`` allows it to sign the timetable at once, and to send that with the rosters too.
         """
-        clusters = [(roster, list(map(address_of, entries)), records_of(entries)) for roster, entries in rosters]
+        clusters = [(roster, list(map(address_of, entries)), records_to_attach(entries)) for roster, entries in rosters]
         all_are_curious = all(roster is None or roster.adversary == "curious" for roster, _, _ in clusters)
         envelope = b""
         if with_timetable and all_are_curious:
@@ -137,7 +141,7 @@ class EarlyEndings:
         manifest = self._opened.manifest
         deadlines = manifest.deadlines
         is_early = now < deadlines.join
-        self._began = now
+        self._started_at = now
         self._news_at = now
 
         for roster, members, records in clusters:
@@ -150,7 +154,7 @@ class EarlyEndings:
 
             calls_begin_with_roster = roster is not None and roster.adversary == "malicious"
             if signed_timetable or not is_early or calls_begin_with_roster:
-                self._untimed.update(members)
+                self._without_timetable.update(members)
             elif roster is not None and len(members) >= manifest.minimum_size:  # a smaller cluster refuses its roster
                 self._clusters.append((roster.plan.holding_minimum, members))
         self._unsent = set(self._to_deliver)
@@ -164,14 +168,14 @@ class EarlyEndings:
     def _deliver(self, members: Iterable[Address], now: float) -> None:
         """Sends each of these members its next message."""
         for member in members:
-            self._retries.add(partial(self._make_try, member), now)
+            self._retries.add(partial(self._make_attempt, member), now)
 
-    def _make_try(self, member: Address) -> Try | None:
+    def _make_attempt(self, member: Address) -> Try | None:
         """Returns the next try to deliver a member's message, or None if the member has no more use for it."""
         if not self._is_wanted(member.peer_id):
             return None
         message = self._to_deliver[member][0]
-        is_first_try = member in self._unsent
+        is_first_attempt = member in self._unsent
         self._unsent.discard(member)
         omits_records = False
         if isinstance(message, RosterReply) and member in self._have_records:
@@ -181,9 +185,9 @@ class EarlyEndings:
 
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
             is_accepted = reply == Done()
-            if is_first_try and reply is not None:
-                self._delivery_seconds = now - self._began
-            self._on_tried(member.peer_id, is_accepted and omits_records, now)
+            if is_first_attempt and reply is not None:
+                self._delivery_seconds = now - self._started_at
+            self._on_attempt(member.peer_id, is_accepted and omits_records, now)
             if is_final(reply):
                 self._note_final_reply(member, message, now, is_accepted=is_accepted)
             elif reply == Refusal("not_yet", retry=True) and not omits_records:
@@ -195,8 +199,8 @@ class EarlyEndings:
         if isinstance(message, RosterReply):
             if not is_accepted:
                 self._on_refused(member.peer_id, now)
-            elif member not in self._untimed:
-                self._accepted[member] = now - self._began
+            elif member not in self._without_timetable:
+                self._acceptance_seconds[member] = now - self._started_at
         self._news_at = now
         self.informed.add(member.peer_id)
         self._advance_queue(member, now, is_accepted=is_accepted)
@@ -225,7 +229,7 @@ class EarlyEndings:
             return
 
         signed = None
-        if self._clusters and self._accepted and (enough_have_accepted or self._patience):
+        if self._clusters and self._acceptance_seconds and (enough_have_accepted or self._patience):
             signed = self._sign_timetable(now)
         self._clusters = []
         if signed is not None:
@@ -235,12 +239,12 @@ class EarlyEndings:
             self.end()
 
     def _count_accepted(self, members: list[Address]) -> int:
-        return sum(member in self._accepted for member in members)
+        return sum(member in self._acceptance_seconds for member in members)
 
     def _sign_timetable(self, now: float) -> tuple[bytes, Deadlines] | None:
         """Returns what ``timetable.make`` returns for the measured times of the rosters."""
         deadlines = self._opened.manifest.deadlines
-        acceptance_times = list(self._accepted.values())
+        acceptance_times = list(self._acceptance_seconds.values())
         acceptance_seconds = acceptance_times[int(PROMPT_SHARE * len(acceptance_times))]
         # In a patient round, a long wait shows no slow network.
         longest = deadlines.exchange - deadlines.join if self._patience else math.inf
@@ -249,7 +253,7 @@ class EarlyEndings:
             now=now,
             delivery=min(self._delivery_seconds, longest),
             keys=self._keys,
-            members=len(self._accepted),
+            members=len(self._acceptance_seconds),
             acceptance=min(acceptance_seconds, longest),
             loopback=all(is_loopback(member.host) for _, members in self._clusters for member in members),
         )
@@ -259,10 +263,10 @@ class EarlyEndings:
         self._on_signed(envelope, deadlines, now)
         self._machine.set_alarm(TIMETABLE_ALARM, deadlines.exchange)
         for member, queue in self._to_deliver.items():
-            if member not in self._untimed:
+            if member not in self._without_timetable:
                 queue.append(Begin(envelope))
-        self._to_deliver.update({member: [Begin(envelope)] for member in self._accepted})
-        self._deliver(self._accepted, now)
+        self._to_deliver.update({member: [Begin(envelope)] for member in self._acceptance_seconds})
+        self._deliver(self._acceptance_seconds, now)
 
     def _should_wait(self, now: float, *, for_many: bool) -> bool:
         """Whether the timetable should wait for more members. It can only be signed before the join deadline."""
@@ -271,7 +275,7 @@ class EarlyEndings:
         if for_many:
             quiet_seconds = waiting.gone_after(self._patience)
         else:
-            quiet_seconds = waiting.quiet_after(self._news_at - self._began)
+            quiet_seconds = waiting.quiet_after(self._news_at - self._started_at)
         last_signing = self._opened.manifest.deadlines.join - waiting.QUIET_SECONDS
         return bool(self._to_deliver) and now < min(self._news_at + quiet_seconds, last_signing)
 
@@ -288,6 +292,6 @@ class EarlyEndings:
         """
         if self._opened.manifest.study:
             return
-        for member in self._accepted:
+        for member in self._acceptance_seconds:
             if member in self._awaiting_release:
                 self._machine.send(member, Done(), lambda *_: None, now, now + SEND_SECONDS)

@@ -115,7 +115,7 @@ class EarlyStart:
     def _silent_peers(self, now: float) -> set[bytes]:
         if not self.is_joining():
             return set()
-        return (self._attendance.silent(now) | self._records.left_out) - self._records.gone
+        return (self._attendance.find_silent_peers(now) | self._records.left_out) - self._records.gone
 
     def _present_records(self, now: float) -> dict[int, list[PeerEntry]]:
         missing = self._silent_peers(now) | self._records.gone

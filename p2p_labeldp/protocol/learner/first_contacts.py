@@ -20,7 +20,7 @@ class FirstContacts:
     def __init__(self, rng: random.Random) -> None:
         self._rng = rng
         self._waiting: dict[bytes, Address] = {}
-        self._tries: dict[Address, int] = {}  # requests without a reply
+        self._failed_attempts: dict[Address, int] = {}  # requests without a reply
         self._ids_at: dict[tuple[str, int], int] = {}
 
     def __len__(self) -> int:
@@ -31,7 +31,7 @@ class FirstContacts:
         self.remove(place.peer_id)
         endpoint = (place.host, place.port)
         is_crowded = self._ids_at.get(endpoint, 0) >= IDS_A_PLACE
-        is_given_up = self._tries.get(place, 0) >= TRIES
+        is_given_up = self._failed_attempts.get(place, 0) >= TRIES
         if is_crowded or is_given_up:
             return False
         if len(self._waiting) >= CAPACITY:
@@ -59,14 +59,14 @@ class FirstContacts:
 
     def heard(self, place: Address) -> bool:
         """Adds an address from which a reply came, even if it failed often before. Returns what ``add`` returns."""
-        self._tries.pop(place, None)
+        self._failed_attempts.pop(place, None)
         return self.add(place)
 
     def unheard(self, place: Address) -> bool:
         """Called when there was no reply from an address. Returns whether it will be tried again."""
         if place.peer_id in self._waiting:
             return True
-        if len(self._tries) >= CAPACITY:
-            self._tries.clear()  # limits the memory; addresses that were given up can then be tried again
-        self._tries[place] = self._tries.get(place, 0) + 1
+        if len(self._failed_attempts) >= CAPACITY:
+            self._failed_attempts.clear()  # limits the memory; addresses that were given up can then be tried again
+        self._failed_attempts[place] = self._failed_attempts.get(place, 0) + 1
         return self.add(place)

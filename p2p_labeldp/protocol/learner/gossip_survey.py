@@ -8,7 +8,7 @@ travels in either direction, because the member would then depend on the learner
 
 Asking every member would cost as many messages as the gossip itself. But records gather at one member, the root of the
 cluster (``gossip.tree``). So the learner asks only the root, at each tick, until it is complete. The root then hands
-the records down, and the learner asks a random sample of ``SAMPLE`` other members. If these are complete too, it
+the records down, and the learner asks a random sample of ``SAMPLE_SIZE`` other members. If these are complete too, it
 presumes that all are. Otherwise it asks all members, which makes the incomplete ones fall back on random gossip. From
 then on it asks one member at each tick, and two more for every member that is complete.
 
@@ -36,10 +36,10 @@ from p2p_labeldp.protocol.messages import ROUND_START_BYTES, AnyMessage, Digest,
 from p2p_labeldp.runtime.outbox import Outbox
 
 MAX_PERIODS = 30  # that the learner waits for gossip after the quorum; then it hands out the missing records
-SAMPLE = 3
+SAMPLE_SIZE = 3
 _TICK_PERIODS = 0.5
 _FOLLOW_UPS = 2  # further members that are asked when one is complete
-_MAX_SILENCES = 3  # questions without a reply, after which the learner no longer waits for a member
+_MAX_UNANSWERED = 3  # questions without a reply, after which the learner no longer waits for a member
 _MAX_PENDING = 64  # questions without a reply yet; further ones would wait for a connection
 _TIMEOUT_PERIODS = 2
 _MIN_TIMEOUT_SECONDS = 1.0
@@ -83,7 +83,7 @@ class GossipSurvey:
 
         # The questions
         self._clusters: dict[int, _ClusterSurvey] = {}
-        self._silences: Counter[bytes] = Counter()
+        self._unanswered_counts: Counter[bytes] = Counter()
         self._queue: deque[tuple[int, _ClusterSurvey, PeerEntry]] = deque()
         self._pending = 0
         self._is_over = False
@@ -96,7 +96,7 @@ class GossipSurvey:
     @property
     def complete(self) -> set[bytes]:
         """Ids of the members that are known or presumed to have all records of their cluster."""
-        clusters = [self._survey_of(number) for number in self._records]
+        clusters = [self._refresh_survey(number) for number in self._records]
         return {member for cluster in clusters for member in cluster.complete | cluster.presumed}
 
     @property
@@ -108,7 +108,7 @@ class GossipSurvey:
     @property
     def is_undisturbed(self) -> bool:
         """Whether every member that was asked after its root was complete at once, and none is left to ask."""
-        return not any(cluster.undecided or cluster.is_doubted for cluster in map(self._survey_of, self._records))
+        return not any(cluster.undecided or cluster.is_doubted for cluster in map(self._refresh_survey, self._records))
 
     def begin(self, now: float) -> None:
         """Starts to ask members until all are complete."""
@@ -119,13 +119,13 @@ class GossipSurvey:
         """Asks every remaining member a last time, because the rosters will be signed whatever they reply."""
         self._machine.clear_alarm(_ALARM)
         for number in self._records:
-            self._ask(number, len(self._survey_of(number).to_ask), now)
+            self._ask(number, len(self._refresh_survey(number).to_ask), now)
 
     def end(self, now: float) -> None:
         """Stops asking. Publishes the result, unless replies to the rosters have to confirm it first."""
         self._is_over = True
         self._machine.clear_alarm(_ALARM)
-        clusters = list(map(self._survey_of, self._records))
+        clusters = list(map(self._refresh_survey, self._records))
         self._known_complete = sum(len(cluster.complete) for cluster in clusters)
         self._unconfirmed = {member for cluster in clusters for member in cluster.presumed}
         if not self._unconfirmed:
@@ -157,13 +157,13 @@ class GossipSurvey:
     def _on_tick(self, now: float) -> None:
         self._machine.set_alarm(_ALARM, now + _TICK_PERIODS * self._period)
         for number in self._records:
-            cluster = self._survey_of(number)
+            cluster = self._refresh_survey(number)
             cluster.is_spreading = False
             if cluster.is_doubted or not cluster.open_questions:
                 is_sample_due = cluster.complete and not cluster.is_doubted
-                self._ask(number, SAMPLE if is_sample_due else 1, now)
+                self._ask(number, SAMPLE_SIZE if is_sample_due else 1, now)
 
-    def _survey_of(self, number: int) -> _ClusterSurvey:
+    def _refresh_survey(self, number: int) -> _ClusterSurvey:
         """Returns the survey of a cluster's present records."""
         records = self._records.of(number)
         assert records is not None
@@ -196,7 +196,7 @@ class GossipSurvey:
                 return
             follow_ups = self._note_reply(cluster, member, reply, now)
             self._ask(number, follow_ups, now)
-            if not cluster.undecided and not any(self._survey_of(other).undecided for other in self._records):
+            if not cluster.undecided and not any(self._refresh_survey(other).undecided for other in self._records):
                 self._on_finished(now)
 
         self._pending += 1
@@ -209,11 +209,11 @@ class GossipSurvey:
     def _note_reply(self, cluster: _ClusterSurvey, member: PeerEntry, reply: AnyMessage | None, now: float) -> int:
         """Notes a member's reply, or its silence. Returns how many further members to ask at once."""
         if not isinstance(reply, Offer):
-            self._silences[member.signer] += 1
+            self._unanswered_counts[member.signer] += 1
             return self._note_doubt(cluster, member)
         if reply.differs:
             cluster.is_spreading = True
-            self._silences[member.signer] = 0
+            self._unanswered_counts[member.signer] = 0
             return self._note_doubt(cluster, member)
         return self._note_complete(cluster, member, now)
 
@@ -225,7 +225,7 @@ class GossipSurvey:
         if cluster.is_doubted:
             return 0 if cluster.is_spreading else _FOLLOW_UPS
 
-        is_sample_complete = not cluster.open_questions and len(cluster.complete) > SAMPLE
+        is_sample_complete = not cluster.open_questions and len(cluster.complete) > SAMPLE_SIZE
         if is_sample_complete:
             cluster.presumed = {entry.signer for entry in cluster.to_ask}
             cluster.undecided -= len(cluster.to_ask)
@@ -235,7 +235,7 @@ class GossipSurvey:
     def _note_doubt(self, cluster: _ClusterSurvey, member: PeerEntry) -> int:
         """Like ``_note_reply``, for a member that is silent or lacks records."""
         other_members = len(cluster.to_ask)
-        if self._silences[member.signer] >= _MAX_SILENCES:
+        if self._unanswered_counts[member.signer] >= _MAX_UNANSWERED:
             cluster.undecided -= 1
         elif member.signer == cluster.root and not cluster.is_doubted:
             cluster.to_ask.appendleft(member)

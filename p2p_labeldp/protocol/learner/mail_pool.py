@@ -48,7 +48,7 @@ from p2p_labeldp.runtime.outbox import Outbox
 
 VISITS_AFTER_POOL = 3  # one to endorse the pool, one to report, and one in reserve
 VISITS_FOR_LAST_REPORTS = 12  # a night if the visits are hourly, and 24 minutes if the peers stay online
-LATE_RETURNS = 4  # of one member that begin the silence anew; one that is always late must not hold up its cluster
+MAX_LATE_RETURNS = 4  # of one member that begin the silence anew; one that is always late must not hold up its cluster
 
 
 class MailPool(ClusterPool):
@@ -61,20 +61,20 @@ class MailPool(ClusterPool):
         self._mailbox = Mailbox(self._size)
 
         # How long it waits
-        self._absence = manifest.mail
-        self._for_last_reports = VISITS_FOR_LAST_REPORTS * manifest.mail
+        self._visit_interval = manifest.mail
+        self._last_reports_timeout = VISITS_FOR_LAST_REPORTS * manifest.mail
         self._pool_due = manifest.limit - VISITS_AFTER_POOL * manifest.mail
 
         # What the silence of the members means
         usual_silence = max(manifest.mail, waiting.GONE_SECONDS)
-        longest_silence = max(usual_silence, self._for_last_reports)
+        longest_silence = max(usual_silence, self._last_reports_timeout)
         self._silence = Silence(machine, cluster=roster.cluster, usual=usual_silence, longest=longest_silence)
         self._outages = Outages(math.inf)  # after a long gap, each member is late itself
         self._late_returns: Counter[int] = Counter()  # by place
         self._endorsements_are_overdue = False
 
         # When the learner itself was there
-        self._started = 0.0  # it has run without a break from then until ``_ticked_at``
+        self._running_since = 0.0  # it has run without a break from then until ``_ticked_at``
         self._ticked_at = 0.0
         self._recalled_at = 0.0  # its last stored event before a restart; it has forgotten earlier polls without news
 
@@ -84,13 +84,13 @@ class MailPool(ClusterPool):
         if not self._pool and not has_polled:
             super().note_return(member, now)
 
-    def refusal_of_latecomer(self) -> Refusal | None:
+    def screen_latecomer(self) -> Refusal | None:
         possible_endorsers = (self._present & ~self._leavers).bit_count()
         lacks_endorsers = possible_endorsers < pool.majority(self._size)
         is_needed = not self._pool or lacks_endorsers or self._endorsements_are_overdue
         if is_needed or self.agreed or self.done:
-            return super().refusal_of_latecomer()
-        may_be_needed = self._ticked_at >= self.news_at + self._absence  # unless an outage explains the silence
+            return super().screen_latecomer()
+        may_be_needed = self._ticked_at >= self.news_at + self._visit_interval  # unless an outage explains the silence
         return Refusal("not_yet", retry=True) if may_be_needed else Refusal("too_late")
 
     def recall(self, event: Pooled | Certified | GaveUp | Posted | Waited) -> None:
@@ -113,7 +113,7 @@ class MailPool(ClusterPool):
         self._news_at = event.at
         self._polled_at[event.place] = event.at
         if event.reach:
-            self._keep_reach(event.place, pool.members_of(event.reach, self._size), event.at)
+            self._keep_reach(event.place, pool.decode_bitmap(event.reach, self._size), event.at)
         if event.endorsement:
             self._endorsements[self._roster.members[event.place]] = event.endorsement
 
@@ -123,9 +123,9 @@ class MailPool(ClusterPool):
         calls = b""
         answers = b""
         try:
-            claimed_reach = pool.members_of(poll.reach, self._size)
+            claimed_reach = pool.decode_bitmap(poll.reach, self._size)
             if isinstance(poll, Post):
-                calls, answers = self._mailbox.new_in(poll, place)
+                calls, answers = self._mailbox.extract_new_letters(poll, place)
         except ProtocolError as exc:
             return self._out.refusal_with("malformed", f"{type(poll).__name__}: {cause(exc)}")
 
@@ -137,7 +137,7 @@ class MailPool(ClusterPool):
         reached_before = self._ever_reached.get(place)
         had_endorsed = member in self._endorsements
         last_poll = self._polled_at.get(place)
-        ends_outage = self._outages.ends_with(member, now)
+        ends_outage = self._outages.detect_recovery(member, now)
         reply = super().reply(replace(poll, reach=reach), member, now, pause=pause)
         if not isinstance(reply, PoolReply):
             return reply
@@ -154,7 +154,7 @@ class MailPool(ClusterPool):
             self._recall_poll(event)
         elif last_poll is not None and not self.agreed:
             seconds_away = now - max(last_poll, self._recalled_at)
-            if ends_outage or seconds_away > waiting.late_after(self._absence) + pause:
+            if ends_outage or seconds_away > waiting.late_after(self._visit_interval) + pause:
                 self._note_late_return(place, now)
             self._note_poll_without_news(now, last_poll=last_poll, pause=pause)
             reply = replace(reply, pool=self._pool)
@@ -166,27 +166,27 @@ class MailPool(ClusterPool):
 
     def _note_late_return(self, place: int, now: float) -> None:
         self._late_returns[place] += 1
-        if self._late_returns[place] <= LATE_RETURNS:
+        if self._late_returns[place] <= MAX_LATE_RETURNS:
             self._news_at = now
 
     def _note_poll_without_news(self, now: float, *, last_poll: float, pause: float) -> None:
         """Goes on without the missing members, if this poll shows that they could have come."""
-        quiet_seconds = self._silence.measure(now, news_at=self.news_at, started=self._started) - pause
+        quiet_seconds = self._silence.measure(now, news_at=self.news_at, started=self._running_since) - pause
         has_seen_all_news = last_poll >= self.news_at  # otherwise the reply can bring it new letters
-        if quiet_seconds >= self._absence and has_seen_all_news:
+        if quiet_seconds >= self._visit_interval and has_seen_all_news:
             if self._pool:
                 self._endorsements_are_overdue = True
             self._tick_patiently(now, news_at=now - quiet_seconds, pause=0.0)
 
     def _can_certify(self, since: float) -> bool:
-        return super()._can_certify(max(since - self._absence, self.news_at + waiting.QUIET_SECONDS))
+        return super()._can_certify(max(since - self._visit_interval, self.news_at + waiting.QUIET_SECONDS))
 
     def tick(self, now: float, *, started: float, pause: float) -> None:
-        self._started = started
+        self._running_since = started
         self._ticked_at = now
         if self.agreed:
             quiet_seconds = self._silence.measure(now, news_at=self.news_at, started=started) - pause
-            if quiet_seconds >= self._for_last_reports:
+            if quiet_seconds >= self._last_reports_timeout:
                 self._tick_patiently(now, news_at=now - quiet_seconds, pause=0.0)
             return
 

@@ -29,7 +29,7 @@ class Mailbox:
         self._answerers: defaultdict[int, int] = defaultdict(int)
         self._callers: set[int] = set()
 
-    def new_in(self, post: Post, sender: int) -> tuple[bytes, bytes]:
+    def extract_new_letters(self, post: Post, sender: int) -> tuple[bytes, bytes]:
         """Returns the calls and the answers of a poll whose slots are empty. An answer needs a call.
 
         Raises:

@@ -26,7 +26,7 @@ class Outages:
         self._last_request: dict[bytes, float] = {}
         self._pace: dict[bytes, float] = {}
 
-    def ends_with(self, peer_id: bytes, now: float) -> bool:
+    def detect_recovery(self, peer_id: bytes, now: float) -> bool:
         """Notes a request, and returns whether it is the first after an outage."""
         last_request = self._last_request.get(peer_id, now)
         pace = self._pace.get(peer_id, math.inf)

@@ -56,7 +56,7 @@ _CLUSTER_IS_FULL = "the cluster has no room for another member without a port"
 _GROUP_IS_FULL = f"a peer is turned away, because a masked sum has at most {MAX_GROUP} members"
 
 
-def records_of(members: list[PeerEntry]) -> tuple[bytes, ...]:
+def records_to_attach(members: list[PeerEntry]) -> tuple[bytes, ...]:
     """Returns the records to send with the roster of these members: all of them, or none if they would not fit."""
     return tuple(entry.envelope for entry in members) if len(members) <= MAX_EARLY_MEMBERS else ()
 
@@ -229,7 +229,7 @@ class PeerDiscovery:
         """
         entries = self._records.listed(cluster)
         is_listed = any(entry.signer == member for entry in entries)
-        return records_of(entries) if is_listed else ()
+        return records_to_attach(entries) if is_listed else ()
 
     def introduce(self, digest: Digest, sender: bytes) -> Message:
         """Names two members to a peer that was given no first contact, so that it can take part in gossip.

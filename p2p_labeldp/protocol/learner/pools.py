@@ -17,7 +17,7 @@ from p2p_labeldp.runtime.outbox import Outbox
 
 ALARM = "pools"
 TICK_SECONDS = 0.5
-POLLS_A_SECOND = 200  # half of the requests that the learner's server accepts
+MAX_POLLS_PER_SECOND = 200  # half of the requests that the learner's server accepts
 
 
 class Pools:
@@ -28,7 +28,7 @@ class Pools:
         self._manifest = manifest
         self._keys = keys
 
-        self.of: dict[int, ClusterPool] = {}
+        self.by_cluster: dict[int, ClusterPool] = {}
         self._curious: list[ClusterPool] = []
         self._expected: list[ClusterPool] = []  # without the clusters that are too small for their members
         # Members of those clusters that have not fetched their roster. Only it tells them why they cannot take part.
@@ -47,7 +47,7 @@ class Pools:
         else:
             agreement = ClusterPool(roster, times, machine=self._out, keys=self._keys)
 
-        self.of[roster.cluster] = agreement
+        self.by_cluster[roster.cluster] = agreement
         if roster.adversary == "curious":
             self._curious.append(agreement)
         if len(roster.members) >= self._manifest.minimum_size:
@@ -74,13 +74,13 @@ class Pools:
             patience=self._manifest.patience,
         )
 
-    def of_roster(self, roster: ClusterRoster | None) -> ClusterPool | None:
+    def find_agreement(self, roster: ClusterRoster | None) -> ClusterPool | None:
         """Returns the agreement of a roster's cluster; None if there is no roster, or if it needs no pool."""
-        return None if roster is None else self.of.get(roster.cluster)
+        return None if roster is None else self.by_cluster.get(roster.cluster)
 
     def recall(self, event: Pooled | Certified | GaveUp | Posted | Waited | Abstained) -> None:
         """Passes a stored event to its cluster after a restart."""
-        agreement = self.of[event.cluster]
+        agreement = self.by_cluster[event.cluster]
         if isinstance(event, Abstained):
             agreement.finish(event.member, event.at)
         elif isinstance(event, Posted | Waited):
@@ -95,15 +95,15 @@ class Pools:
             return Refusal("not_in_roster")
         if isinstance(poll, Post) and not self._manifest.mail:
             return Refusal("not_for_a_learner")
-        if roster.cluster not in self.of or poll.roster != roster.digest:
+        if roster.cluster not in self.by_cluster or poll.roster != roster.digest:
             return Refusal("roster_mismatch")
         if self._out.over:
             return Refusal("too_late")
-        agreement = self.of[roster.cluster]
+        agreement = self.by_cluster[roster.cluster]
         pause = self.pause
         has_time = now + waiting.GONE_SECONDS < self._manifest.limit
         if self._manifest.patience and has_time and not self._manifest.mail and not agreement.has_pool:
-            pause = agreement.calling_pauses.pause_of(sender, poll.reach, now, usual=pause)
+            pause = agreement.calling_pauses.choose_pause(sender, poll.reach, now, usual=pause)
         return agreement.reply(poll, sender, now, pause=pause)
 
     def follow(self, timetable: Deadlines) -> None:
@@ -135,7 +135,7 @@ class Pools:
         """Returns a pause that keeps the polls within the server's rate, but leaves each member enough of them."""
         polling_members = sum(agreement.unfinished for agreement in unfinished)
         seconds_left = max(self._manifest.deadlines.report + self._manifest.patience - now, 0.0)
-        return min(polling_members / POLLS_A_SECOND, seconds_left / waiting.POLLS_LEFT)
+        return min(polling_members / MAX_POLLS_PER_SECOND, seconds_left / waiting.POLLS_LEFT)
 
     def _time_of_next_tick(self, unfinished: list[ClusterPool], now: float) -> float:
         news_at = max(agreement.news_at for agreement in unfinished)
@@ -151,7 +151,7 @@ class Pools:
     @property
     def unfinished_members(self) -> list[bytes]:
         """The members of all clusters that have neither reported nor said that they abstain."""
-        return [member for agreement in self.of.values() for member in agreement.unfinished_members]
+        return [member for agreement in self.by_cluster.values() for member in agreement.unfinished_members]
 
     @property
     def progress(self) -> PhaseProgress | None:
@@ -160,12 +160,12 @@ class Pools:
         calls = sum(agreement.calls for agreement in self._expected)
         return PhaseProgress("calls", finished, calls) if finished < calls else None
 
-    def awaited(self, now: float) -> dict[int, list[bytes]]:
+    def find_blocking_members(self, now: float) -> dict[int, list[bytes]]:
         """Returns the members for which each cluster waits, if that cluster has made no progress for a while."""
         stalled_since = now - waiting.QUIET_SECONDS - self.pause  # news arrive only with the next poll
         return {
             cluster: agreement.missing
-            for cluster, agreement in self.of.items()
+            for cluster, agreement in self.by_cluster.items()
             if agreement in self._expected and agreement.missing and agreement.has_stalled(stalled_since)
         }
 
@@ -174,6 +174,6 @@ class Pools:
         """Whether the learner expects nothing more from any of these clusters."""
         return all(agreement.done for agreement in self._expected)
 
-    def settled(self, now: float) -> Iterator[Settled]:
+    def summarize_clusters(self, now: float) -> Iterator[Settled]:
         """Yields what the learner knows about each cluster at the end of the round."""
-        return (agreement.settled(now) for agreement in self.of.values())
+        return (agreement.summarize(now) for agreement in self.by_cluster.values())

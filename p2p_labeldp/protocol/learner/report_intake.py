@@ -66,7 +66,7 @@ class ReportIntake:
             return Refusal("too_late")
 
         roster = self._signer.roster_of(sender)
-        agreement = self._pools.of_roster(roster)
+        agreement = self._pools.find_agreement(roster)
         may_report_now = is_accepting if agreement is None else agreement.agreed
         if not may_report_now:
             return Refusal("not_yet", retry=True)
@@ -126,8 +126,8 @@ class ReportIntake:
         )
         self._receipts[member] = (event.report, Receipt(event.receipt))
         self._stragglers.forget(member)
-        if event.cluster in self._pools.of:
-            self._pools.of[event.cluster].finish(member, event.at)
+        if event.cluster in self._pools.by_cluster:
+            self._pools.by_cluster[event.cluster].finish(member, event.at)
 
     def receipt_of(self, reporter: bytes) -> bytes:
         """Returns the signed receipt for an accepted report."""
@@ -136,7 +136,7 @@ class ReportIntake:
 
     def _note_abstention(self, member: bytes, cluster: int, now: float) -> None:
         """Stops waiting for a member that ends without an accepted report."""
-        agreement = self._pools.of.get(cluster)
+        agreement = self._pools.by_cluster.get(cluster)
         if agreement is None:
             return
         is_new = agreement.finish(member, now)

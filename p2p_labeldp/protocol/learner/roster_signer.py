@@ -75,7 +75,8 @@ class RosterSigner:
         on_deadline: Called when joining is over. The learner then calls ``sign``, ``enter``, ``publish``, ``deliver``.
         on_timetable: Called when ``early_endings`` has signed earlier deadlines for the rest of the round.
         on_refusal: Called when a member has refused its roster, or can no longer accept it.
-        refusal_of_roster: Returns the reply to a member that would spend its label in vain if it got its roster now.
+        screen_roster_request: Returns the reply to a member that would spend its label in vain by getting its roster
+            now.
     """
 
     def __init__(
@@ -94,7 +95,7 @@ class RosterSigner:
         on_deadline: Callable[[float], None],
         on_timetable: Callable[[bytes, Deadlines, float], None],
         on_refusal: Callable[[bytes, float], None],
-        refusal_of_roster: Callable[[bytes], Refusal | None],
+        screen_roster_request: Callable[[bytes], Refusal | None],
     ) -> None:
         self._out = out
         self._envelope = envelope
@@ -103,7 +104,7 @@ class RosterSigner:
         self._is_gathering = is_gathering
         self._on_deadline = on_deadline
         self._on_refusal = on_refusal
-        self._refusal_of_roster = refusal_of_roster
+        self._screen_roster_request = screen_roster_request
 
         # Settings
         self._deadlines = opened.manifest.deadlines
@@ -135,7 +136,7 @@ class RosterSigner:
             rule=Rule.of(adversary),
             ends_joining=ends_joining,
             awaits_gossip=bool(fan_out),
-            late=lambda now: len(self.attendance.silent(now)),
+            late=lambda now: len(self.attendance.find_silent_peers(now)),
         )
         self.survey = GossipSurvey(
             machine=out, records=self.records, opened=opened, rng=rng, finished=self._on_gossip_finished
@@ -152,8 +153,8 @@ class RosterSigner:
             keys=keys,
             signed=on_timetable,
             refused=on_refusal,
-            is_wanted=lambda member: refusal_of_roster(member) is None,
-            tried=self.survey.confirm,
+            is_wanted=lambda member: screen_roster_request(member) is None,
+            on_attempt=self.survey.confirm,
         )
         self.early_start = EarlyStart(
             opened=opened,
@@ -332,7 +333,7 @@ class RosterSigner:
     def _on_join_alarm(self, now: float) -> None:
         """Ends joining. A learner that was frozen first catches up with the members, as it does after a restart."""
         manifest = self._opened.manifest
-        last_signing = manifest.last_roster - manifest.mail  # so that every member still comes by in time
+        last_signing = manifest.last_roster_at - manifest.mail  # so that every member still comes by in time
         was_frozen = now > self._join_due + waiting.PAUSE_SECONDS
         if manifest.patience and was_frozen:
             self.is_put_off = False
@@ -368,7 +369,7 @@ class RosterSigner:
         members = [entry.signer for entry in entries]
         if not members and self.grouping.unions:
             return None
-        adversary, states = self._rules.of(members)
+        adversary, states = self._rules.choose(members)
         try:
             envelope, _ = rosters.make(
                 self._opened,
@@ -377,7 +378,7 @@ class RosterSigner:
                 keys=self._keys,
                 adversary=adversary,
                 states=states,
-                limits=self._rules.limits_of(members),
+                limits=self._rules.collect_limits(members),
             )
         except LabelDPError as exc:  # too small for any privacy, or too large
             self._out.reject(f"cluster {cluster}: {exc}", now)
@@ -469,7 +470,7 @@ class RosterSigner:
         roster = self.rosters.get(cluster)
         if roster is None:
             return Refusal("no_roster")
-        refusal = self._refusal_of_roster(sender)
+        refusal = self._screen_roster_request(sender)
         if refusal is not None:  # its label stays free
             return refusal
         records = self.discovery.records_for(sender, roster.cluster)

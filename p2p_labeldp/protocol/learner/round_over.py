@@ -35,7 +35,7 @@ from p2p_labeldp.runtime.address import Address, has_port
 from p2p_labeldp.runtime.machine import StateMachine
 from p2p_labeldp.runtime.retries import Retries, Try
 
-LAST_SECONDS = 10.0  # after the last missing member has asked; enough for its further requests, and for lost receipts
+LINGER_SECONDS = 10.0  # after the last missing member has asked; enough for its further requests, and for lost receipts
 _END = "end"
 
 
@@ -128,14 +128,14 @@ class RoundOver(StateMachine):
         self._notify_at[member.peer_id] = member
         if is_new:
             notice = Refusal("too_late") if receipt is None else Receipt(receipt)
-            self._notices.add(partial(self._make_notice_try, member.peer_id, notice), now)
+            self._notices.add(partial(self._make_notice_attempt, member.peer_id, notice), now)
 
-    def _make_notice_try(self, member: bytes, notice: Message) -> Try:
+    def _make_notice_attempt(self, member: bytes, notice: Message) -> Try:
         return self._notify_at[member], notice, lambda *_: None
 
     def _end_soon_if_all_know(self, now: float) -> None:
         if self.missing is not None and not self.missing:
-            self.hasten_alarm(_END, now + LAST_SECONDS)
+            self.hasten_alarm(_END, now + LINGER_SECONDS)
 
 
 class MissingVisitors:

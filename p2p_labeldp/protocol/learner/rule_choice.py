@@ -71,11 +71,11 @@ class RuleChoice:
         self._limits[event.peer_id] = event.limits
         self._stored_count += 1
 
-    def limits_of(self, members: Sequence[bytes]) -> set[FlipLimits | None]:
+    def collect_limits(self, members: Sequence[bytes]) -> set[FlipLimits | None]:
         """Returns the limits on flips that these members have sent, and None if one of them has sent none."""
         return {self._limits.get(member) for member in members}
 
-    def of(self, members: Sequence[bytes]) -> tuple[Adversary | None, bytes]:
+    def choose(self, members: Sequence[bytes]) -> tuple[Adversary | None, bytes]:
         """Returns the fields ``adversary`` and ``states`` of the roster of these members."""
         introduced = [member for member in members if member in self._states]
         all_know_pools = len(introduced) == len(members)

@@ -48,12 +48,12 @@ from p2p_labeldp.runtime.retries import Retries, Try
 ALARM = "calls"
 # A peer waits for an eighth of its calls at a time, so a cluster of any size takes about eight round trips. If peers
 # share a process, backpressure allows each of them fewer (``runtime.outgoing``).
-OPEN_SHARE = 1 / 8
-LEAST_OPEN = 4
+IN_FLIGHT_FRACTION = 1 / 8
+MIN_IN_FLIGHT = 4
 # Shares of the exchange phase after which a call is repeated if no call has a reply. A single call cannot be overtaken
 # by another one, so only silence shows that it is lost.
-SILENCE_SHARE = 1 / 4
-SINGLE_SILENCE_SHARE = 1 / 8
+RETRY_TIMEOUT_FRACTION = 1 / 4
+SINGLE_CALL_TIMEOUT_FRACTION = 1 / 8
 
 
 class Calls:
@@ -87,7 +87,7 @@ class Calls:
         self._me = context.keys.peer_id
         self._keys: ChannelKeys | None = keys
         self._on_answer = on_answer
-        self.by_letter = frozenset(filter(context.writes_to, self._roster.members))
+        self.by_letter = frozenset(filter(context.needs_relay_to, self._roster.members))
         self._places_by_letter = sum(1 << self._roster.places[member] for member in self.by_letter)
 
         self._channels: dict[bytes, Channel] = {}
@@ -99,33 +99,33 @@ class Calls:
         self._hurry_call_to: dict[bytes, Callable[[float], None]] = {}
 
     @property
-    def begun(self) -> bool:
+    def has_begun(self) -> bool:
         """Whether the peer has called since it started."""
         return self._retries is not None
 
     @property
     def reach(self) -> int:
         """All members except those that were called and have not answered. It is empty before the first call."""
-        if not self.begun:
+        if not self.has_begun:
             return 0
         return pool.everyone(len(self._roster.members)) & ~self._unanswered
 
     @property
     def complete(self) -> bool:
         """Whether all called members have answered."""
-        return self.begun and not self._unanswered
+        return self.has_begun and not self._unanswered
 
     @property
     def awaits_direct_replies(self) -> bool:
         """Whether a member that is called directly has not answered, so that the peer repeats its call."""
-        return not self.begun or bool(self._unanswered & ~self._places_by_letter)
+        return not self.has_begun or bool(self._unanswered & ~self._places_by_letter)
 
     @property
     def sealed_label(self) -> bytes:
         """The sealed label of the selected member, or as many zeros if it has not answered."""
         zeros = bytes(self._sealed_label_length)
         sealed_labels = [self._sealed_labels.get(member, zeros) for member in self._roster.members]
-        return self._exchange.of_selected(sealed_labels)
+        return self._exchange.select_in_constant_time(sealed_labels)
 
     @property
     def holding(self) -> bool:
@@ -146,22 +146,22 @@ class Calls:
         self._retries = self._make_retries()
         for member in called:
             if member not in self.by_letter:
-                self._hurry_call_to[member] = self._retries.add(partial(self._make_try, member), now)
+                self._hurry_call_to[member] = self._retries.add(partial(self._make_attempt, member), now)
 
     def _make_retries(self) -> Retries:
         schedule = self._schedule
-        silence_share = SILENCE_SHARE
-        longest_pause = waiting.PAUSE_SECONDS
-        if self._roster.roster.adversary == "curious":  # a member that is ready just in time counts on one more try
-            silence_share = SINGLE_SILENCE_SHARE
-            longest_pause = min(longest_pause, schedule.between_tries - waiting.FIRST_PAUSE_SECONDS)
+        timeout_fraction = RETRY_TIMEOUT_FRACTION
+        max_backoff = waiting.PAUSE_SECONDS
+        if self._roster.adversary == "curious":  # a member that is ready just in time counts on one more try
+            timeout_fraction = SINGLE_CALL_TIMEOUT_FRACTION
+            max_backoff = min(max_backoff, schedule.between_tries - waiting.FIRST_PAUSE_SECONDS)
         return Retries(
             self._out,
             ALARM,
             beat=waiting.FIRST_PAUSE_SECONDS,
-            patience=silence_share * (schedule.deadlines.exchange - schedule.deadlines.join),
-            at_once=max(LEAST_OPEN, math.ceil(OPEN_SHARE * len(self._roster.members))),
-            slowest=max(0.0, longest_pause),
+            patience=timeout_fraction * (schedule.deadlines.exchange - schedule.deadlines.join),
+            at_once=max(MIN_IN_FLIGHT, math.ceil(IN_FLIGHT_FRACTION * len(self._roster.members))),
+            slowest=max(0.0, max_backoff),
             kinds=2 if schedule.is_patient else 0,  # it polls too
         )
 
@@ -180,19 +180,19 @@ class Calls:
         for member in self._whom_to_call():
             needs_answer = member in self._sealed_labels and member not in self._callers
             if needs_answer and member not in self.by_letter:
-                self._retries.add(partial(self._make_try, member), now)
+                self._retries.add(partial(self._make_attempt, member), now)
 
     def _whom_to_call(self) -> list[bytes]:
         """Returns the members to call, in order. They are the same after a restart."""
         roster = self._roster
         selected = self._exchange.selected
         assert selected is not None
-        if roster.roster.adversary == "curious" and selected != self._me:
+        if roster.adversary == "curious" and selected != self._me:
             return [selected]
         others = [member for member in roster.members if member != self._me]
-        stand_ins = math.ceil(math.log2(len(roster.members)))
-        count = len(others) if roster.roster.adversary == "malicious" else stand_ins
-        rng = probes(self._randomness, round_id=roster.roster.round_id, roster=roster.digest)
+        dummy_count = math.ceil(math.log2(len(roster.members)))
+        count = len(others) if roster.adversary == "malicious" else dummy_count
+        rng = probes(self._randomness, round_id=roster.round_id, roster=roster.digest)
         return rng.sample(others, count)
 
     def stop(self) -> None:
@@ -222,16 +222,16 @@ class Calls:
         self._channels[member] = channel
         return channel
 
-    def call_to(self, member: bytes) -> Call | None:
+    def make_call(self, member: bytes) -> Call | None:
         """Returns a new call to a member, or None if the member has no usable key."""
         try:
-            return self._channel_to(member).call(wanted=self._exchange.wants(member))
+            return self._channel_to(member).call(wanted=self._exchange.selection_byte_for(member))
         except ProtocolError:
             return None
 
-    def _make_try(self, member: bytes) -> Try | None:
+    def _make_attempt(self, member: bytes) -> Try | None:
         entry = self._context.record_of(member)
-        call = self.call_to(member)
+        call = self.make_call(member)
         if entry is None or call is None:
             return None
         return address_of(entry), call, partial(self._on_reply, member)
@@ -251,9 +251,9 @@ class Calls:
         Returns whether the reply is a valid answer.
         """
         try:
-            sealed_label = self._sealed_label_in(reply, member)
+            sealed_label = self._extract_sealed_label(reply, member)
         except ProtocolError as exc:
-            if self._roster.roster.adversary == "malicious":  # otherwise the call itself shows the selection
+            if self._roster.adversary == "malicious":  # otherwise the call itself shows the selection
                 self._out.reject(f"the reply of member {member.hex()[:SHORT_ID]} to a call: {cause(exc)}", now)
             return False
         if member not in self._sealed_labels:
@@ -262,7 +262,7 @@ class Calls:
             self._publish_answer(member, now)
         return True
 
-    def _sealed_label_in(self, reply: AnyMessage, member: bytes) -> bytes:
+    def _extract_sealed_label(self, reply: AnyMessage, member: bytes) -> bytes:
         """Returns the sealed label in a member's final reply. Raises ``ProtocolError`` if the reply is no answer."""
         if isinstance(reply, Refusal):
             raise MalformedMessage(reply.reason)

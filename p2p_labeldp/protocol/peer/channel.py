@@ -89,12 +89,12 @@ class Channel(PrivateChannel):
     __slots__ = ()
 
     def __init__(self, *, keys: ChannelKeys, roster: OpenedRoster, other: bytes, public: bytes) -> None:
-        super().__init__(keys, other, public, round_id=roster.roster.round_id, roster=roster.digest)
+        super().__init__(keys, other, public, round_id=roster.round_id, roster=roster.digest)
 
     def call(self, *, wanted: bool | bytearray) -> Call:
         """Returns a call, which says only to the other member whether its label is ``wanted``.
 
-        A peer gives the byte of ``Exchange.wants``, so that the time of this method cannot depend on it.
+        A peer gives the byte of ``Exchange.selection_byte_for``, so that the time of this method cannot depend on it.
         """
         content = bytes([wanted]) if isinstance(wanted, bool) else wanted
         nonce, ciphertext = self.encrypt("call", content)

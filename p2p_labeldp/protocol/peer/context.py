@@ -28,7 +28,7 @@ class PeerContext:
         """Whether others can call this peer."""
         return self._has_port(self.keys.peer_id)
 
-    def writes_to(self, member: bytes) -> bool:
+    def needs_relay_to(self, member: bytes) -> bool:
         """Whether the calls between this peer and a member are letters, because one of the two has no port."""
         if not self.opened.manifest.mail or member == self.keys.peer_id:
             return False

@@ -37,7 +37,7 @@ class Correspondence:
         """Writes the calls. The selection must be stored by now, so that no later call can differ from these."""
         letter_by_place = {}
         for member in self._calls.by_letter:
-            call = self._calls.call_to(member)
+            call = self._calls.make_call(member)
             if call is not None:
                 letter_by_place[self._roster.places[member]] = call.nonce + call.wanted
         self._unposted_calls = letters.pack(letter_by_place)
@@ -46,7 +46,7 @@ class Correspondence:
     def has_answers_to_post(self) -> bool:
         return bool(self._unposted_answers)
 
-    def added_to(self, poll: GetPool) -> GetPool:
+    def attach_letters(self, poll: GetPool) -> GetPool:
         """Returns the poll with this peer's letters, unless it exchanges letters with nobody."""
         if not self._calls.by_letter:
             return poll

@@ -107,7 +107,7 @@ class EarlyPhases:
             nonlocal must_send
             must_send = reason == "unreachable"
 
-        def make_try() -> Try | None:
+        def make_attempt() -> Try | None:
             nonlocal must_send
             own_entry = self._context.record_of(self._context.keys.peer_id)
             if not must_send or own_entry is None or self._phase.state is not PeerState.JOINING:
@@ -116,8 +116,8 @@ class EarlyPhases:
             push = Push(self._context.opened.round_id, Topic.DIRECTORY, (own_entry.envelope,))
             return self._context.learner, push, on_reply
 
-        retries = self._schedule.learner_retries(self._peer, RECORD_ALARM, now, self._schedule.deadlines.join)
-        retries.add(make_try, now)
+        retries = self._schedule.make_learner_retries(self._peer, RECORD_ALARM, now, self._schedule.deadlines.join)
+        retries.add(make_attempt, now)
 
     def note_survey(self, digest: Digest, sender: bytes, reply: Message, now: float) -> None:
         """Tells the gossip if the learner's digest shows whether this peer has all records of its cluster.
@@ -128,7 +128,7 @@ class EarlyPhases:
             return
         is_survey = sender == self._context.learner.peer_id and digest.root and digest.cluster == self._context.cluster
         if is_survey and isinstance(reply, Offer):
-            self._gossip.compared(now, complete=not reply.differs)
+            self._gossip.note_learner_comparison(now, complete=not reply.differs)
 
     def take_roster(self, message: RosterReply | Refusal, now: float) -> Message:
         """Handles an early roster from the learner, or its notice that this peer is alone in its cluster."""

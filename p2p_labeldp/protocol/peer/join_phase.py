@@ -145,13 +145,13 @@ class JoinPhase:
         """Requests the roster from the learner."""
         request = GetRoster(self._context.opened.round_id, self._context.cluster)
 
-        def make_try() -> Try | None:
+        def make_attempt() -> Try | None:
             if self._phase.state is not PeerState.COMMITTING or self._pending is not None:
                 return None
             return self._context.learner, request, self.take_roster
 
-        retries = self._schedule.learner_retries(self._peer, "roster again", now, self.roster_deadline)
-        retries.add(make_try, now)
+        retries = self._schedule.make_learner_retries(self._peer, "roster again", now, self.roster_deadline)
+        retries.add(make_attempt, now)
 
     def on_no_roster(self, now: float) -> None:
         """Ends the round for a peer that has accepted no roster in time."""
@@ -200,12 +200,12 @@ class JoinPhase:
         pending = self._pending
         if pending is None:
             return
-        has_deadline = pending.roster.adversary != "malicious" and not pending.roster.is_for_sum
+        has_deadline = pending.adversary != "malicious" and not pending.is_for_sum
         if has_deadline and now >= self._schedule.deadlines.exchange:
             self._peer.end(Outcome.LATE, None, now)  # under such a roster, the time for calls is over
             return
         manifest = self._context.opened.manifest
-        if manifest.mail and now > manifest.last_roster:
+        if manifest.mail and now > manifest.last_roster_at:
             about = f"policy: the round ends too soon for {VISITS} visits that are {manifest.mail} s apart"
             self._peer.refuse(Reason.POLICY, about, now)
             return

@@ -50,7 +50,7 @@ class Joining:
         context = peer.context
         manifest = context.opened.manifest
         self._peer = peer
-        self._own = own
+        self._own_record = own
         self._contacts = tuple(contact for contact in contacts if contact.peer_id != context.keys.peer_id)
         self.is_hidden = False  # whether the peer waits for the learner to register its record
 
@@ -110,7 +110,7 @@ class Joining:
             self._by_mail.begin(now)
         elif self._peer.schedule.is_patient:
             self.is_hidden = True
-            self._own.register(now, then=on_reply)
+            self._own_record.register(now, then=on_reply)
         else:
             self._start_gathering(now, past, is_behind=past is not None)
 
@@ -120,7 +120,7 @@ class Joining:
         join_deadline = peer.schedule.deadlines.join
         period = peer.schedule.period
         peer.set_alarm(Timer.GOSSIP, now + peer.rng.random() * period)
-        self._own.announce(self._contacts, now)
+        self._own_record.announce(self._contacts, now)
         if past is None or past.gathered is None:
             peer.set_alarm(Timer.SNAPSHOT, join_deadline - period / 2)
         else:
@@ -138,7 +138,7 @@ class Joining:
 
     def announce(self, now: float) -> None:
         """Sends all known members the peer's new address, if it has moved."""
-        self._own.announce(map(address_of, self._peer.directory.mates), now)
+        self._own_record.announce(map(address_of, self._peer.directory.mates), now)
 
     def look_for_moved_members(self, now: float) -> None:
         """Fetches the members' latest records, after a restart with a roster.
@@ -150,7 +150,7 @@ class Joining:
             if self._peer.rule is not None:  # the members of a masked sum do not call each other
                 self.watch.fetch_records(self._peer.schedule, now, then=self._take_latest_records)
 
-        self._own.register(now, then=fetch_records)
+        self._own_record.register(now, then=fetch_records)
 
     def _take_latest_records(self, records: tuple[bytes, ...], now: float) -> None:
         if not records:  # the cluster is too large for one message, or the learner has an earlier version

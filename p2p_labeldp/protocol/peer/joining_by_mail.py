@@ -34,11 +34,11 @@ class JoiningByMail:
         self._record = record
         self._end_visit = end_visit
         self._is_recorded = False  # whether the learner has confirmed the record since this start
-        self._began = 0.0
+        self._started_at = 0.0
 
     def begin(self, now: float) -> None:
         """Starts to ask, when the peer joins and after each restart."""
-        self._began = now
+        self._started_at = now
         self._ask(now)
 
     def _ask(self, now: float) -> None:
@@ -50,7 +50,7 @@ class JoiningByMail:
             request = GetRoster(round_id, self._context.cluster)
         else:
             request = Push(round_id, Topic.DIRECTORY, (self._record,))
-        grown_pause = 0.0 if self._context.is_attended else waiting.pause_after(now - self._began)
+        grown_pause = 0.0 if self._context.is_attended else waiting.pause_after(now - self._started_at)
         self._peer.set_alarm(ALARM, now + max(waiting.PAUSE_SECONDS, grown_pause), self._ask)
         learner = self._context.learner
         outgoing = self._peer.send(learner, request, self._on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)

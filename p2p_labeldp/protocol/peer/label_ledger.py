@@ -72,12 +72,12 @@ class Ledger:
 
     def against_round(self, label_id: str, *, round_id: bytes, label_space: str) -> str | None:
         """Returns why the label cannot be released in this round, or None. ``label_space`` is a digest."""
-        why = self._against_label_space(label_id, label_space)
+        why = self._label_space_objection(label_id, label_space)
         if why is not None:
             return why
-        if self._sums_of(label_id) and self._budget is None:
+        if self._sum_releases(label_id) and self._budget is None:
             return f"label spent: {label_id[:64]!r} was released in a masked sum"
-        if self._another_roster or all(release.round_id == round_id.hex() for release in self._flips_of(label_id)):
+        if self._another_roster or all(release.round_id == round_id.hex() for release in self._flip_releases(label_id)):
             return None
         return f"label spent: {label_id[:64]!r} was released in another round"
 
@@ -89,7 +89,7 @@ class Ledger:
         The budget needs the number of classes. Without ``num_classes``, only a first flip after a sum is checked.
         """
         place = (round_id.hex(), roster.hex())
-        for earlier in self._flips_of(label_id):
+        for earlier in self._flip_releases(label_id):
             if earlier.flip_probability != flip_probability:
                 return (
                     f"label spent: {label_id[:64]!r} was released at flip probability {earlier.flip_probability!r},"
@@ -97,14 +97,14 @@ class Ledger:
                 )
             if (earlier.round_id, earlier.roster) != place and not self._another_roster:
                 return f"label spent: {label_id[:64]!r} was released in another roster"
-        sums = self._sums_of(label_id)
-        flips = self._flips_of(label_id)
+        sums = self._sum_releases(label_id)
+        flips = self._flip_releases(label_id)
         if sums and not flips:
             num_classes = sums[0].num_classes
         elif num_classes is None or self._budget is None:
             return None
         added_epsilon = 0.0 if flips else local_epsilon(flip_probability, num_classes)
-        return self._against_budget(label_id, added_epsilon, num_classes)
+        return self._budget_objection(label_id, added_epsilon, num_classes)
 
     def against_sum(
         self, label_id: str, *, round_id: bytes, epsilon: float, label_space: str, num_classes: int
@@ -114,15 +114,17 @@ class Ledger:
         A peer never joins the same round of sums again, with any label or budget. It could confirm a second list of
         summed members, which could let the learner unmask a vector.
         """
-        all_sums = chain.from_iterable(map(self._sums_of, self._releases))
+        all_sums = chain.from_iterable(map(self._sum_releases, self._releases))
         if any(release.round_id == round_id.hex() for release in all_sums):
             return "label spent: this peer was in a masked sum of the same round"
-        return self._against_label_space(label_id, label_space) or self._against_budget(label_id, epsilon, num_classes)
+        return self._label_space_objection(label_id, label_space) or self._budget_objection(
+            label_id, epsilon, num_classes
+        )
 
     def spent(self, label_id: str, *, num_classes: int, flip_probability: float | None = None) -> Spent:
         """Returns the guarantee of all releases of the label. ``flip_probability`` adds one that is not recorded."""
-        sums = self._sums_of(label_id)
-        flips = [release.flip_probability for release in self._flips_of(label_id)]
+        sums = self._sum_releases(label_id)
+        flips = [release.flip_probability for release in self._flip_releases(label_id)]
         if flip_probability is not None:
             flips.append(flip_probability)
         # All rosters get the same flipped label, so only the first flip counts.
@@ -130,13 +132,13 @@ class Ledger:
         return Spent(
             releases=len(sums) + len(flips),
             epsilon=total(*flip_epsilons, *(release.epsilon for release in sums)),
-            local_epsilon=total(*flip_epsilons, *map(_local_epsilon_of, sums)),
+            local_epsilon=total(*flip_epsilons, *map(_bound_local_epsilon, sums)),
         )
 
     def holds(self, label_id: str, *, round_id: bytes, roster: bytes) -> bool:
         """Whether the label was released in this roster."""
         place = (round_id.hex(), roster.hex())
-        return any((release.round_id, release.roster) == place for release in self._flips_of(label_id))
+        return any((release.round_id, release.roster) == place for release in self._flip_releases(label_id))
 
     def has_roster(self, roster: bytes) -> bool:
         """Whether any label of this peer was released in the roster with this digest."""
@@ -145,7 +147,7 @@ class Ledger:
     def elsewhere(self, label_id: str, *, round_id: bytes, roster: bytes) -> bool:
         """Whether the label was released in any other roster."""
         place = (round_id.hex(), roster.hex())
-        return any((release.round_id, release.roster) != place for release in self._flips_of(label_id))
+        return any((release.round_id, release.roster) != place for release in self._flip_releases(label_id))
 
     def rounds(self, label_id: str) -> set[str]:
         """Returns the ids (hex) of the rounds in which the label was released."""
@@ -153,12 +155,12 @@ class Ledger:
 
     def flipped(self, label_id: str) -> int | None:
         """Returns the released value of the label, which is used again instead of a new flip; None if there is none."""
-        releases = self._flips_of(label_id)
+        releases = self._flip_releases(label_id)
         return releases[0].flipped_label if releases else None
 
     def flip_probability(self, label_id: str) -> float | None:
         """Returns the flip probability at which the label was released; None if it has no flipped value."""
-        releases = self._flips_of(label_id)
+        releases = self._flip_releases(label_id)
         return releases[0].flip_probability if releases else None
 
     def is_within_budget(self, spent: Spent) -> bool:
@@ -174,7 +176,7 @@ class Ledger:
         if isinstance(release, Summed):
             return self._enter_sum(release)
         place = {"round_id": bytes.fromhex(release.round_id), "roster": bytes.fromhex(release.roster)}
-        why = self._against_label_space(release.label_id, release.label_space)
+        why = self._label_space_objection(release.label_id, release.label_space)
         if why is None:
             why = self.against_roster(
                 release.label_id, flip_probability=release.flip_probability, num_classes=None, **place
@@ -190,7 +192,7 @@ class Ledger:
 
     def _enter_sum(self, release: Summed) -> bool:
         place = (release.round_id, release.roster)
-        if any((earlier.round_id, earlier.roster) == place for earlier in self._sums_of(release.label_id)):
+        if any((earlier.round_id, earlier.roster) == place for earlier in self._sum_releases(release.label_id)):
             return False
         why = self.against_sum(
             release.label_id,
@@ -204,7 +206,7 @@ class Ledger:
         self._releases.setdefault(release.label_id, []).append(release)
         return True
 
-    def _against_budget(self, label_id: str, epsilon: float, num_classes: int) -> str | None:
+    def _budget_objection(self, label_id: str, epsilon: float, num_classes: int) -> str | None:
         spent = self.spent(label_id, num_classes=num_classes)
         if self._budget is None:
             return f"label spent: {label_id[:64]!r} was released in another round" if spent.releases else None
@@ -213,15 +215,15 @@ class Ledger:
             return None
         return f"label budget: {label_id[:64]!r} would have epsilon {in_all:.6g} in all, above {self._budget:g}"
 
-    def _against_label_space(self, label_id: str, label_space: str) -> str | None:
+    def _label_space_objection(self, label_id: str, label_space: str) -> str | None:
         if all(release.label_space == label_space for release in self._releases.get(label_id, [])):
             return None
         return f"label spent: {label_id[:64]!r} was released in another label space"
 
-    def _flips_of(self, label_id: str) -> list[Flipped]:
+    def _flip_releases(self, label_id: str) -> list[Flipped]:
         return [release for release in self._releases.get(label_id, []) if isinstance(release, Flipped)]
 
-    def _sums_of(self, label_id: str) -> list[Summed]:
+    def _sum_releases(self, label_id: str) -> list[Summed]:
         return [release for release in self._releases.get(label_id, []) if isinstance(release, Summed)]
 
 
@@ -230,7 +232,7 @@ def total(*epsilons: float) -> float:
     return float(sum(Decimal(str(epsilon)) for epsilon in epsilons))
 
 
-def _local_epsilon_of(release: Summed) -> float:
+def _bound_local_epsilon(release: Summed) -> float:
     """Returns the local epsilon of a sum. If it is not recorded, returns the largest that any group could have had."""
     if release.local_epsilon is not None:
         return release.local_epsilon

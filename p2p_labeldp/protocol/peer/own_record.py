@@ -28,7 +28,7 @@ from p2p_labeldp.runtime.retries import WAIT_SECONDS, Retries, Try, is_final
 
 _REGISTER_ALARM = "register"
 _ANNOUNCE_ALARM = "announce"
-_AGAIN_SECONDS = 1.0  # after a learner that is down or starting has refused the record
+_RETRY_SECONDS = 1.0  # after a learner that is down or starting has refused the record
 
 
 class RecordOwner(Outbox, Protocol):
@@ -107,7 +107,7 @@ class OwnRecord:
             if is_final(reply):
                 self.confirm(now, in_time=reply != Refusal("too_late"))
             elif reason != "timeout":
-                pause = max(_AGAIN_SECONDS, waiting.pause_after(now - began))
+                pause = max(_RETRY_SECONDS, waiting.pause_after(now - began))
                 self._peer.hasten_alarm(_REGISTER_ALARM, now + pause)
 
         def send(now: float) -> None:
@@ -137,7 +137,7 @@ class OwnRecord:
         for address in others:
             if address.peer_id not in self._announced_to and has_port(address.host):
                 self._announced_to.add(address.peer_id)
-                self._announcements.add(partial(self._make_announcement_try, address), now)
+                self._announcements.add(partial(self._make_announcement_attempt, address), now)
 
     def _make_retries(self) -> Retries:
         # In a patient round the beats become rarer, and the peer divides its requests between announcements and the
@@ -152,7 +152,7 @@ class OwnRecord:
             kinds=request_kinds,
         )
 
-    def _make_announcement_try(self, to: Address) -> Try | None:
+    def _make_announcement_attempt(self, to: Address) -> Try | None:
         """Returns recipient, message and result handler of the next try, or None if it is of no more use."""
         entry = self._context.record_of(to.peer_id)
         state = self._peer.phase.state

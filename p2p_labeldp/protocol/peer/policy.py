@@ -37,7 +37,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms import randomized_response
 from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
-from p2p_labeldp.protocol.admission import described
+from p2p_labeldp.protocol.admission import describe_admission
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS, exchange_is_shorter
 from p2p_labeldp.wording import counted
@@ -110,7 +110,7 @@ class Policy:
         return not self.trust_learner and (self.epsilon is not None or self.colluder_epsilon is not None)
 
     @property
-    def trusts_in_vain(self) -> bool:
+    def has_unused_trust(self) -> bool:
         """Whether ``trust_learner`` is set without any limit on which it has an effect."""
         return self.trust_learner and self.epsilon is None and self.colluder_epsilon is None
 
@@ -132,7 +132,8 @@ class Policy:
         if opened.manifest.minimum_size < self.minimum_size:
             return f"policy: minimum size {opened.manifest.minimum_size} below {self.minimum_size}"
         if opened.manifest.enrolment_key != self.enrolment_key:
-            return f"policy: {described(opened.manifest.enrolment_key)} instead of {described(self.enrolment_key)}"
+            announced_admission = describe_admission(opened.manifest.enrolment_key)
+            return f"policy: {announced_admission} instead of {describe_admission(self.enrolment_key)}"
         is_masked_sum = opened.manifest.masking is not None
         mechanism = "masked_counts" if is_masked_sum else "resampling"
         if self.mechanism not in (None, mechanism):
@@ -166,7 +167,7 @@ class Policy:
                 bounds both releases together, and every limit is compared with it.
             adversary: The adversary that the roster names.
         """
-        return _against_roster(self, size, holding_minimum, flip_probability, num_classes, again, adversary)
+        return _roster_objection(self, size, holding_minimum, flip_probability, num_classes, again, adversary)
 
     def against_all_releases(self, local_epsilon: float) -> str | None:
         """Returns why the peer refuses a release that would bring its label's total to ``local_epsilon``, or None."""
@@ -221,7 +222,7 @@ def _describe_class_difference(theirs: tuple[str, ...], ours: tuple[str, ...]) -
 
 
 @lru_cache(maxsize=4096)
-def _against_roster(
+def _roster_objection(
     policy: Policy,
     size: int,
     holding_minimum: int,

@@ -23,8 +23,8 @@ from p2p_labeldp.runtime.retries import GROWTH, WAIT_SECONDS
 from p2p_labeldp.runtime.waiting import FIRST_PAUSE_SECONDS
 
 ALARM = "poll"
-OVERDUE = 3.0  # multiple of the time of the last reply, after which a poll is probably lost
-LEAST_SILENCE_SECONDS = 1.25
+OVERDUE_FACTOR = 3.0  # multiple of the time of the last reply, after which a poll is probably lost
+MIN_RETRY_TIMEOUT_SECONDS = 1.25
 
 
 class Polls:
@@ -55,16 +55,16 @@ class Polls:
         self._reply_seconds = reply_seconds
         self._request = request
         self._on_reply = on_reply
-        self._kinds = kinds
+        self._count_request_kinds = kinds
         self._on_return = on_return
 
         # The pauses between polls
         pause_that_fits = (ends.report - ends.closing) / waiting.POLLS_LEFT
-        self._longest_pause = max(first_pause, min(waiting.PAUSE_SECONDS, pause_that_fits))
+        self._max_pause = max(first_pause, min(waiting.PAUSE_SECONDS, pause_that_fits))
         self._first_pause = first_pause
         self._pause = first_pause
         self._asked_pause = 0.0  # by the learner
-        self._silence = 0.0  # until the last poll is repeated, if it has no reply
+        self._retry_timeout = 0.0  # until the last poll is repeated, if it has no reply
 
         # What has happened so far
         self._latest_poll: GetPool | None = None
@@ -79,14 +79,14 @@ class Polls:
         self._reply_due = now
         self._out.set_alarm(ALARM, now + max(self._pause, self._reply_seconds()), self._send)
 
-    def at_once(self, now: float) -> None:
+    def poll_now(self, now: float) -> None:
         """Polls now, and starts the pauses again."""
         self._pause = self._first_pause
         self._progress_at = now
         self._reply_due = min(self._reply_due, now)
         self._send(now)
 
-    def soon(self, now: float) -> None:
+    def poll_soon(self, now: float) -> None:
         """Polls after the shortest pause, because other members wait for this peer's letters."""
         self._pause = self._first_pause
         self._progress_at = now
@@ -95,11 +95,11 @@ class Polls:
     def note_progress(self, now: float) -> None:
         """Ends a grown pause, because the peer has news that can wait for the next usual poll."""
         if self._idle_pause(now):
-            self._out.hasten_alarm(ALARM, now + max(self._longest_pause, self._asked_pause))
+            self._out.hasten_alarm(ALARM, now + max(self._max_pause, self._asked_pause))
         self._progress_at = now
 
     def _idle_pause(self, now: float) -> float:
-        return waiting.pause_after(now - self._progress_at, kinds=self._kinds())
+        return waiting.pause_after(now - self._progress_at, kinds=self._count_request_kinds())
 
     def stop(self) -> None:
         """Stops polling. Later replies are ignored."""
@@ -107,10 +107,10 @@ class Polls:
         self._out.clear_alarm(ALARM)
 
     def _send(self, now: float) -> None:
-        grown_silence = min(GROWTH * self._silence, max(waiting.PAUSE_SECONDS, self._asked_pause))
-        overdue_after = min(OVERDUE * self._reply_seconds(), WAIT_SECONDS)
-        self._silence = max(LEAST_SILENCE_SECONDS, grown_silence, overdue_after)
-        self._out.set_alarm(ALARM, now + max(self._silence, self._idle_pause(now)), self._send)
+        grown_timeout = min(GROWTH * self._retry_timeout, max(waiting.PAUSE_SECONDS, self._asked_pause))
+        overdue_after = min(OVERDUE_FACTOR * self._reply_seconds(), WAIT_SECONDS)
+        self._retry_timeout = max(MIN_RETRY_TIMEOUT_SECONDS, grown_timeout, overdue_after)
+        self._out.set_alarm(ALARM, now + max(self._retry_timeout, self._idle_pause(now)), self._send)
         poll = self._request()
         self._latest_poll = poll
         self.confirmed = None
@@ -130,7 +130,7 @@ class Polls:
 
     def _notice_return(self, now: float) -> None:
         """Calls ``on_return`` if a reply of a patient round ends a long gap."""
-        if self._kinds() and now > self._reply_due + waiting.QUIET_SECONDS:
+        if self._count_request_kinds() and now > self._reply_due + waiting.QUIET_SECONDS:
             self._progress_at = now
             self._reply_due = now
             self._on_return(now)
@@ -138,11 +138,11 @@ class Polls:
     def _schedule_next_poll(self, poll: GetPool, reply: PoolReply, now: float) -> None:
         if poll != self._latest_poll:
             # This reply does not show that the learner has the newer poll, so it must not start a long pause.
-            self._out.hasten_alarm(ALARM, now + max(LEAST_SILENCE_SECONDS, self._silence))
+            self._out.hasten_alarm(ALARM, now + max(MIN_RETRY_TIMEOUT_SECONDS, self._retry_timeout))
             return
         self._asked_pause = reply.pause
-        self._silence = 0.0
+        self._retry_timeout = 0.0
         self.confirmed = poll
         self._reply_due = now + max(self._pause, reply.pause, self._reply_seconds(), self._idle_pause(now))
         self._out.set_alarm(ALARM, self._reply_due)
-        self._pause = min(2 * self._pause, self._longest_pause)
+        self._pause = min(2 * self._pause, self._max_pause)

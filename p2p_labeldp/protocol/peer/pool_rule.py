@@ -69,8 +69,8 @@ from p2p_labeldp.runtime.retries import is_final
 
 # Parts of the exchange phase in which peers begin to call against a curious learner. Without a timetable, the members
 # fetch their rosters in its first half. A timetable is signed when they have them.
-CALL_SHARES = (0.5, 0.75)
-TIMED_CALL_SHARES = (0.0, 0.25)
+CALL_WINDOW = (0.5, 0.75)
+TIMETABLE_CALL_WINDOW = (0.0, 0.25)
 # Shortest pause between polls that carry letters. Each step then needs a poll of every other member, so a peer that
 # asked as often as usual would mostly ask in vain.
 LETTER_PAUSE_SECONDS = 1.0
@@ -127,7 +127,7 @@ class PoolRule:
         self.exchange = exchange
         self.roster = exchange.roster
         self._size = len(self.roster.members)
-        self._against_malicious = self.roster.roster.adversary == "malicious"
+        self._against_malicious = self.roster.adversary == "malicious"
 
         # The parts
         keys = channel_keys or cast(MemberKeys, context.keys)
@@ -151,7 +151,7 @@ class PoolRule:
         # The progress of the agreement
         self._answering_since = since  # from when the peer has answered calls without a break
         self._suspended = False
-        self._took: TookPool | None = None
+        self._accepted_pool: TookPool | None = None
         self._endorsement = b""
         self._saw_invalid_certificate = False
         self._abstention_reason: Reason | None = None  # set when the peer is cleared
@@ -166,7 +166,7 @@ class PoolRule:
 
     @property
     def takes_timetable(self) -> bool:
-        return not self._against_malicious and not self.calls.begun and self._phase.state is PeerState.EXCHANGING
+        return not self._against_malicious and not self.calls.has_begun and self._phase.state is PeerState.EXCHANGING
 
     def on_news(self, now: float) -> None:
         """Repeats the open calls soon, because a member has moved. Each try of a call looks up the member's address."""
@@ -189,18 +189,18 @@ class PoolRule:
         if self._end_visit is None:
             self._polls.begin(now)
         else:
-            self._polls.at_once(now)
+            self._polls.poll_now(now)
 
     def _schedule_calls_and_polls(self, now: float) -> None:
         deadlines = self._schedule.deadlines
         exchange_seconds = deadlines.exchange - deadlines.join
-        first_share, last_share = TIMED_CALL_SHARES if self._schedule.timetable else CALL_SHARES
-        share = first_share + (last_share - first_share) * self._rng.random()
-        call_at = deadlines.join + exchange_seconds * share
-        last_quarter = deadlines.exchange - self._schedule.silence_seconds
+        window_start, window_end = TIMETABLE_CALL_WINDOW if self._schedule.timetable else CALL_WINDOW
+        fraction = window_start + (window_end - window_start) * self._rng.random()
+        call_at = deadlines.join + exchange_seconds * fraction
+        last_quarter = deadlines.exchange - self._schedule.retry_timeout
         self._out.set_alarm(Timer.FIRST_ASK, max(now, call_at), self.calls.begin)
         self._out.set_alarm(Timer.LAST_QUARTER, last_quarter, self._on_last_quarter)
-        self._out.set_alarm(Timer.EXCHANGE, max(now, deadlines.exchange), self._polls.at_once)
+        self._out.set_alarm(Timer.EXCHANGE, max(now, deadlines.exchange), self._polls.poll_now)
 
     def _spend_and_select(self, now: float) -> None:
         """Stores the flipped label and the selection, unless that was done before."""
@@ -218,12 +218,12 @@ class PoolRule:
         if not self._against_malicious:  # the time of the next poll would show how long the selected member took
             return
         if self.calls.complete:
-            self._polls.at_once(now)
+            self._polls.poll_now(now)
         else:
             self._polls.note_progress(now)
 
     def _on_return(self, now: float) -> None:
-        if self._against_malicious and self._took is None:
+        if self._against_malicious and self._accepted_pool is None:
             self.calls.announce_return(now)
 
     def _count_request_kinds(self) -> int:
@@ -234,7 +234,7 @@ class PoolRule:
         """
         if self._context.is_attended or not self._schedule.is_patient:
             return 0
-        calling = self._took is None and (self.calls.awaits_direct_replies or not self._against_malicious)
+        calling = self._accepted_pool is None and (self.calls.awaits_direct_replies or not self._against_malicious)
         return 2 if calling else 1
 
     def reply(self, message: Call, sender: bytes, now: float) -> Message:
@@ -248,9 +248,9 @@ class PoolRule:
         if past.took is None:
             self.begin(now)
             return
-        self._hold(past.took)
+        self._adopt_pool(past.took)
         if past.reported is None:
-            self._polls.at_once(now)
+            self._polls.poll_now(now)
         else:
             self._phase.go(Transition.MAY_REPORT)
             stored = Report(self._context.opened.round_id, self.roster.digest, past.reported.sealed)
@@ -260,24 +260,24 @@ class PoolRule:
 
     @property
     def _is_ready(self) -> bool:
-        return self.calls.begun and not self._suspended and self._answering_since <= self._schedule.able_until
+        return self.calls.has_begun and not self._suspended and self._answering_since <= self._schedule.able_until
 
     def _make_poll(self) -> GetPool:
         if not self._against_malicious:
             reach = pool.bitmap(pool.everyone(self._size) if self._is_ready else 0, self._size)
-        elif self._took is None:
+        elif self._accepted_pool is None:
             reach = pool.bitmap(self.calls.reach, self._size)
         else:
-            reach = self._took.reach
+            reach = self._accepted_pool.reach
         poll = GetPool(self.roster.digest, reach, self._endorsement)
-        return self._letters.added_to(poll)
+        return self._letters.attach_letters(poll)
 
     def _on_pool_reply(self, reply: PoolReply | Refusal, now: float) -> None:
         if isinstance(reply, Refusal):
             self._end(Outcome.ABSTAINED, Reason.NO_POOL, now)
             return
         if isinstance(reply, Mail) and self.calls.by_letter:  # before the pool, after which no answer counts
-            self._letters.take(reply, now, calling=self._took is None)
+            self._letters.take(reply, now, calling=self._accepted_pool is None)
         self._take_agreement(reply, now)
         if self.calls.by_letter and self._phase.state is not PeerState.REPORTING:
             self._follow_up(now)
@@ -300,75 +300,75 @@ class PoolRule:
                 self._polls.stop()
                 self._end_visit(now)
         elif self._end_visit is not None or has_just_reached_all:
-            self._polls.at_once(now)
+            self._polls.poll_now(now)
         elif self._letters.has_answers_to_post:
-            self._polls.soon(now)
+            self._polls.poll_soon(now)
         else:
             self._polls.note_progress(now)
 
     def _take_agreement(self, reply: PoolReply, now: float) -> None:
         """Takes the pool and its certificate, as far as the reply has them."""
-        had_no_pool = self._took is None
+        had_no_pool = self._accepted_pool is None
         if had_no_pool and reply.pool:
             self._take_pool(reply.pool, now)
-        if self._took is None:
+        if self._accepted_pool is None:
             return
         is_cleared = not self._against_malicious or pool.is_certificate(
-            reply.endorsements, self.roster, self._took.pool, keys=self._context.keys
+            reply.endorsements, self.roster, self._accepted_pool.pool, keys=self._context.keys
         )
         if is_cleared:
-            self._on_cleared(self._took, now)
+            self._on_cleared(self._accepted_pool, now)
             return
         if reply.endorsements and not self._saw_invalid_certificate:
             self._saw_invalid_certificate = True  # said once, because every later poll can get the same list
             self._out.reject("PoolReply.endorsements: they are no certificate of this peer's pool", now)
         if had_no_pool:
-            self._polls.at_once(now)
+            self._polls.poll_now(now)
 
     def _take_pool(self, pool_bitmap: bytes, now: float) -> None:
         """Stores the first pool, whatever it contains. A peer that judged pools would show which ones suit it."""
         out = self._out
         calls = self.calls
         try:
-            pool.members_of(pool_bitmap, self._size)
+            pool.decode_bitmap(pool_bitmap, self._size)
         except ProtocolError as exc:
             out.reject(cause(exc), now)
             return
         claims_reach = self._against_malicious or self._is_ready
         reach = pool.bitmap(calls.reach if claims_reach else 0, self._size)
-        took = TookPool(peer=out.name, at=now, pool=pool_bitmap, reach=reach, sealed_label=calls.sealed_label)
-        out.persist(took)
+        accepted = TookPool(peer=out.name, at=now, pool=pool_bitmap, reach=reach, sealed_label=calls.sealed_label)
+        out.persist(accepted)
         if self._context.seeded:  # programs expect these events in a seeded run; the peer counts its pool's members
             out.observe(Ready(peer=out.name, at=now, holding=calls.holding))
             out.observe(Tallied(peer=out.name, at=now, ready=pool_bitmap, holding=pool_bitmap))
-        self._hold(took)
+        self._adopt_pool(accepted)
 
-    def _hold(self, took: TookPool) -> None:
+    def _adopt_pool(self, accepted: TookPool) -> None:
         self._phase.go(Transition.POOL_TAKEN)
         self.calls.stop()
-        self._took = took
+        self._accepted_pool = accepted
         if self._against_malicious:
-            self._endorsement = pool.endorse(self.roster.digest, took.pool, keys=self._context.keys)
+            self._endorsement = pool.endorse(self.roster.digest, accepted.pool, keys=self._context.keys)
 
     # -- the report ------------------------------------------------------------------------------------------------
 
-    def _on_cleared(self, took: TookPool, now: float) -> None:
+    def _on_cleared(self, accepted: TookPool, now: float) -> None:
         roster = self.roster
         selected = self.exchange.selected
         assert selected is not None
         self._phase.go(Transition.MAY_REPORT)
         self._polls.stop()
-        members = pool.members_of(took.pool, self._size)
-        minimum = roster.roster.holding_minimum
+        members = pool.decode_bitmap(accepted.pool, self._size)
+        minimum = roster.holding_minimum
         may_report = pool.may_report(
             pool=members,
-            reach=pool.members_of(took.reach, self._size),
+            reach=pool.decode_bitmap(accepted.reach, self._size),
             me=roster.places[self._context.keys.peer_id],
             selected=roster.places[selected],
             minimum=minimum,
         )
         if may_report:
-            self._delivery.send(took.sealed_label, roster, now)
+            self._delivery.send(accepted.sealed_label, roster, now)
         elif members.bit_count() >= minimum:
             self._abstain(Reason.NOT_IN_POOL, now)
         else:
@@ -379,7 +379,7 @@ class PoolRule:
         self._abstention_reason = reason
         notice = Report(self._context.opened.round_id, self.roster.digest, b"")
         until = self._context.opened.manifest.limit
-        retries = self._schedule.learner_retries(self._out, report_delivery.ALARM, now, until)
+        retries = self._schedule.make_learner_retries(self._out, report_delivery.ALARM, now, until)
         retries.add(lambda: (self._context.learner, notice, self._on_abstained), now)
 
     def _on_abstained(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
@@ -397,4 +397,4 @@ class PoolRule:
         self.calls.erase()
         self._letters.erase()
         self._delivery.erase()
-        self._took = None
+        self._accepted_pool = None

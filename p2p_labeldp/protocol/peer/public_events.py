@@ -20,7 +20,7 @@ _ABOUT_THE_SELECTED = Reason.MATE_TIMEOUT, Reason.MATE_UNREACHABLE, Reason.MATE_
 """Reasons under the rule of 0.2.0. The last one is given only if the selected member has answered."""
 
 
-def of_real_peer(event: Event) -> Event | None:
+def redact_selection(event: Event) -> Event | None:
     """Returns an exported event without all that depends on a selection; None if the whole event does."""
     if isinstance(event, Asked):
         return replace(event, mate="")

@@ -55,7 +55,7 @@ class ReportDelivery:
         """Sends a report that is stored already, perhaps before a restart, until the learner replies."""
         self.sent = stored
         until = self._context.opened.manifest.limit  # whatever a timetable says
-        retries = self._timeouts.learner_retries(self._out, ALARM, now, until)
+        retries = self._timeouts.make_learner_retries(self._out, ALARM, now, until)
         retries.add(lambda: (self._context.learner, stored, self._take_receipt), now)
 
     def erase(self) -> None:

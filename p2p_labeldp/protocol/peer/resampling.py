@@ -107,7 +107,7 @@ class Exchange:
     def flip(self) -> int:
         """Returns the flipped label. The first call draws it, and later calls return the same."""
         if self._flipped is None:
-            probability = self.roster.roster.flip_probability
+            probability = self.roster.flip_probability
             word = self._randomness.flip_word(label_id=self._example.label_id, flip_probability=probability)
             self._flipped = randomized_response.flip(
                 self._example.label,
@@ -123,9 +123,9 @@ class Exchange:
             peer=peer,
             at=now,
             label_id=self._example.label_id,
-            flip_probability=self.roster.roster.flip_probability,
+            flip_probability=self.roster.flip_probability,
             flipped_label=self.flip(),
-            round_id=self.roster.roster.round_id.hex(),
+            round_id=self.roster.round_id.hex(),
             roster=self.roster.digest.hex(),
             label_space=label_space,
         )
@@ -175,12 +175,12 @@ class Exchange:
         self.may_select = False
         self.selected = member
 
-    def wants(self, member: bytes) -> bytearray:
+    def selection_byte_for(self, member: bytes) -> bytearray:
         """Returns the content of the call to a member: one byte, which is 1 if it is selected and otherwise 0."""
         place = self.roster.places[member]
         return bytearray(self._selection[place : place + 1].data)
 
-    def of_selected(self, sealed_labels: Sequence[bytes]) -> bytes:
+    def select_in_constant_time(self, sealed_labels: Sequence[bytes]) -> bytes:
         """Returns the selected member's entry of a list that has one of equal length for each member. It reads all."""
         zeros_but_selected = _as_byte_matrix(sealed_labels) * self._selection[:, None]
         return bytes(np.bitwise_or.reduce(zeros_but_selected, axis=0).data)
@@ -210,7 +210,7 @@ def seal_label(
     label: npt.NDArray[np.uint8], asker: bytes, *, roster: OpenedRoster, keys: KeyRing, round_key: bytes
 ) -> bytes:
     """Seals an array of one byte for the learner, bound to the member that asked. Only the cipher reads the byte."""
-    info = answer_info(roster.roster.round_id, roster.digest, asker)
+    info = answer_info(roster.round_id, roster.digest, asker)
     return keys.seal(round_key, bytearray(label.data), info=info)
 
 

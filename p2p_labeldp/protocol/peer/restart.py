@@ -20,7 +20,7 @@ the round like a peer that crashed, if it is started again in time.
 
 A restart checks the peer's options as its first start did. If one of them does not fit the unfinished round, the peer
 can neither go on, which would ignore the option, nor refuse the round, which could waste the labels of its whole
-cluster for a typing error. So it exits with an error and stores nothing (``conflict``).
+cluster for a typing error. So it exits with an error and stores nothing (``conflict_error``).
 
 The peer keeps its earlier random choices and its flipped label. It skips the steps of phases that ended before its
 restart.
@@ -116,9 +116,9 @@ class Past:
         Each member decides from the records whether it calls this peer directly or by letter, and they must agree.
         """
         if has_port(host) and not has_port(self.joined.host):
-            raise conflict("it joined without a port, so leave out this option", field="--listen")
+            raise conflict_error("it joined without a port, so leave out this option", field="--listen")
         if has_port(self.joined.host) and not has_port(host):
-            raise conflict("it joined with a port, so give this option", field="--listen")
+            raise conflict_error("it joined with a port, so give this option", field="--listen")
 
     def sequence(self, *, round_id: bytes, host: str, port: int, fresh: int) -> int:
         """Returns the sequence number of the peer's next record: the same for the same content, otherwise a higher one.
@@ -131,7 +131,7 @@ class Past:
         return max(fresh, joined.sequence + 1)
 
 
-def conflict(about: str, *, field: str | None = None) -> ConfigurationError:
+def conflict_error(about: str, *, field: str | None = None) -> ConfigurationError:
     """Returns the error for a peer whose options do not fit its unfinished round. ``about`` says what differs."""
     return ConfigurationError(
         f"this peer's unfinished round does not fit its options: {about.removeprefix('policy: ')}. The round is kept;"
@@ -205,9 +205,9 @@ def end(
     if past.committed is None:
         return [how]
     accepted = roster.reopen(past.committed.roster, keys=keys)
-    if accepted.roster.is_for_sum:  # its label is spent only if it sent a vector, and the ledger has that already
+    if accepted.is_for_sum:  # its label is spent only if it sent a vector, and the ledger has that already
         return [how]
-    if ledger.holds(example.label_id, round_id=accepted.roster.round_id, roster=accepted.digest):
+    if ledger.holds(example.label_id, round_id=accepted.round_id, roster=accepted.digest):
         return [how]
     exchange = Exchange(
         roster=accepted,

@@ -57,10 +57,10 @@ class RosterCheck:
         """Checks a signed roster against the ``known`` records. Returns None while that of a member is missing."""
         if self._me not in pending.member_set:
             return Objection(Reason.ROSTER_MISMATCH, "roster: this peer is not in it")
-        if self._opened.manifest.mail and pending.roster.adversary != "malicious":
+        if self._opened.manifest.mail and pending.adversary != "malicious":
             # Under any other rule a peer calls only its selected member, and the learner could carry that one call.
             return Objection(Reason.ROSTER_MISMATCH, "roster: a round with mail needs the adversary malicious")
-        if pending.roster.states and pending.state_of(self._me) != self._state_id:
+        if pending.roster.states and pending.listed_state_id(self._me) != self._state_id:
             # With its old state file, this peer may have endorsed a pool. It must not endorse a second one.
             return Objection(Reason.ROSTER_MISMATCH, "roster: it was signed for another state file of this peer")
         if not all(map(known.has_struck, must_list - pending.member_set)):
@@ -68,7 +68,7 @@ class RosterCheck:
         entries = [entry for entry in map(known.get, pending.members) if entry is not None]
         if len(entries) < len(pending.members):
             return None
-        if len(entries) > letters.MAX_MEMBERS and any(map(self._context.writes_to, pending.members)):
+        if len(entries) > letters.MAX_MEMBERS and any(map(self._context.needs_relay_to, pending.members)):
             about = f"roster: it has members without a port, and more than {letters.MAX_MEMBERS} members"
             return Objection(Reason.ROSTER_MISMATCH, about)
         sort_keys = [entry.content.sort_key(entry.signer) for entry in entries]
@@ -113,9 +113,9 @@ class RosterCheck:
         unrecorded_flip = None if ledger.holds(label_id, **place) else flip_probability
         spent = ledger.spent(label_id, num_classes=num_classes, flip_probability=unrecorded_flip)
         local_epsilon = randomized_response.local_epsilon(flip_probability, num_classes)
-        return self._within_total(Approval(spent, local_epsilon))
+        return self._check_total_epsilon(Approval(spent, local_epsilon))
 
-    def _within_total(self, approval: Approval) -> Approval | Objection:
+    def _check_total_epsilon(self, approval: Approval) -> Approval | Objection:
         """Returns the approval, unless this release together with all earlier ones exceeds a limit."""
         spent = approval.spent
         if spent.releases <= 1:
@@ -125,10 +125,10 @@ class RosterCheck:
             return Objection(Reason.POLICY, about)
         return approval
 
-    def approval_of(self, accepted: OpenedRoster) -> Approval:
+    def restore_approval(self, accepted: OpenedRoster) -> Approval:
         """Returns what a roster of resampling has cost, whose release is in the ledger already."""
         num_classes = len(self._opened.label_space)
-        local_epsilon = randomized_response.local_epsilon(accepted.roster.flip_probability, num_classes)
+        local_epsilon = randomized_response.local_epsilon(accepted.flip_probability, num_classes)
         return Approval(self._ledger.spent(self._label_id, num_classes=num_classes), local_epsilon)
 
     def guarantee(self, accepted: OpenedRoster, approval: Approval, *, peer: Name, now: float) -> Guaranteed:
@@ -156,6 +156,6 @@ class RosterCheck:
             total_epsilon=approval.spent.epsilon,
             total_local_epsilon=approval.spent.local_epsilon,
             adversary=signed.adversary,
-            by_letter=sum(map(self._context.writes_to, accepted.members)),
+            by_letter=sum(map(self._context.needs_relay_to, accepted.members)),
             has_port=self._context.has_port,
         )

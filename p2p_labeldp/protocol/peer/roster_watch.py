@@ -68,13 +68,13 @@ class RosterWatch:
             if isinstance(reply, RosterReply) and self._phase.state is PeerState.EXCHANGING:
                 then(reply.records, now)
 
-        def make_try() -> Try | None:
+        def make_attempt() -> Try | None:
             if self._phase.state is not PeerState.EXCHANGING:
                 return None
             return self._context.learner, self._request, on_reply
 
-        retries = schedule.learner_retries(self._out, "records", now, self._context.opened.manifest.limit)
-        retries.add(make_try, now)
+        retries = schedule.make_learner_retries(self._out, "records", now, self._context.opened.manifest.limit)
+        retries.add(make_attempt, now)
 
     def _next_pause(self, now: float) -> float:
         waited = now - self._signed_at if now >= self._signed_at else math.inf

@@ -9,17 +9,17 @@ from p2p_labeldp.runtime.retries import Retries
 
 ASK_TRIES = 4  # tries of a call without a reply that fit into the exchange phase
 TIMED_TRIES = 2  # the same for the shorter phase of a timetable; more would leave too little time for a reply
-REPEATS = 2  # every version repeats a refused call at least this often within ``silence_seconds``
+REPEATS = 2  # every version repeats a refused call at least this often within ``retry_timeout``
 # The long pause of a request to the learner is a third of the time that is left. Below 5 s, it would fill its queue.
-_LEARNER_TRIES = 3
-_LEARNER_SECONDS = 5.0
+_LEARNER_ATTEMPTS = 3
+_MIN_LEARNER_TIMEOUT_SECONDS = 5.0
 # Members of version 0.1.0 reply more slowly to the call that wants their label, because they store only that reply.
-# So no call starts in the last quarter of ``silence_seconds``, and in a deployment this margin is at least 0.1 s.
+# So no call starts in the last quarter of ``retry_timeout``, and in a deployment this margin is at least 0.1 s.
 _MARGIN = 0.25
-_LEAST_SILENCE_SECONDS = 0.4
-LEAST_EXCHANGE_SECONDS = ASK_TRIES * _LEAST_SILENCE_SECONDS
+_MIN_RETRY_TIMEOUT_SECONDS = 0.4
+LEAST_EXCHANGE_SECONDS = ASK_TRIES * _MIN_RETRY_TIMEOUT_SECONDS
 """Shortest exchange phase in the manifest of a deployed round of resampling."""
-LEAST_TIMED_SECONDS = TIMED_TRIES * _LEAST_SILENCE_SECONDS
+LEAST_TIMED_SECONDS = TIMED_TRIES * _MIN_RETRY_TIMEOUT_SECONDS
 """The same for a timetable."""
 
 
@@ -42,32 +42,32 @@ class Timeouts:
         return min(self.period, (self.deadlines.exchange - self.deadlines.join) / ASK_TRIES)
 
     @property
-    def silence_seconds(self) -> float:
+    def retry_timeout(self) -> float:
         """Seconds after which a call is repeated although no other call has a reply."""
-        tries = TIMED_TRIES if self.timetable else ASK_TRIES
-        return (self.deadlines.exchange - self.deadlines.join) / tries
+        attempts = TIMED_TRIES if self.timetable else ASK_TRIES
+        return (self.deadlines.exchange - self.deadlines.join) / attempts
 
     @property
     def between_tries(self) -> float:
         """Longest time until a member repeats a call that was refused for now."""
-        return self.silence_seconds / REPEATS
+        return self.retry_timeout / REPEATS
 
     @property
     def last_try(self) -> float:
         """Time after which no call is sent."""
-        return self.deadlines.exchange - _MARGIN * self.silence_seconds
+        return self.deadlines.exchange - _MARGIN * self.retry_timeout
 
     @property
     def able_until(self) -> float:
         """Latest time at which a peer can accept its roster and still get a try of every call to it."""
         return min(self.deadlines.exchange - self.repeat_seconds, self.last_try - self.between_tries)
 
-    def learner_retries(self, out: Outbox, alarm: str, now: float, until: float) -> Retries:
+    def make_learner_retries(self, out: Outbox, alarm: str, now: float, until: float) -> Retries:
         """Returns the retries of a request to the learner, which go on up to ``until``."""
-        silence = max(_LEARNER_SECONDS, (until - now) / _LEARNER_TRIES)
-        beat = self.repeat_seconds / 2
+        retry_timeout = max(_MIN_LEARNER_TIMEOUT_SECONDS, (until - now) / _LEARNER_ATTEMPTS)
+        retry_interval = self.repeat_seconds / 2
         kinds = 1 if self.is_patient else 0
-        return Retries(out, alarm, beat=beat, patience=silence, until=until, kinds=kinds)
+        return Retries(out, alarm, beat=retry_interval, patience=retry_timeout, until=until, kinds=kinds)
 
 
 class PeerSchedule(Timeouts):

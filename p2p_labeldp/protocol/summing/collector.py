@@ -56,9 +56,11 @@ class SumCollector(Collector):
         self.ended: dict[int, SumEnded] = {}  # by group
         self._sums: dict[int, GroupSum] = {}  # in progress
         self._to_notify: list[bytes] = []  # members that do not know yet how their sum ended
-        self._beat = TICK_PERIODS * self._period
-        silence = max(1.0, NOTICE_PERIODS * self._period)
-        self._notices = Retries(self, "notices", beat=self._beat, patience=silence, kinds=bool(self._patience))
+        self._retry_interval = TICK_PERIODS * self._period
+        retry_timeout = max(1.0, NOTICE_PERIODS * self._period)
+        self._notices = Retries(
+            self, "notices", beat=self._retry_interval, patience=retry_timeout, kinds=bool(self._patience)
+        )
         self._handlers |= {ALARM: self._on_tick, early_endings.TIMETABLE_ALARM: self._on_rosters_delivered}
 
     @property
@@ -130,9 +132,9 @@ class SumCollector(Collector):
         missing = sum(group_sum.missing_replies for group_sum in self._sums.values())
         return PhaseProgress("sums", total - missing, total)
 
-    def awaited(self, now: float) -> dict[int, list[bytes]]:
+    def find_blocking_members(self, now: float) -> dict[int, list[bytes]]:
         """Returns the members for which each group waits, if that group has made no progress for a while."""
-        missing_by_group = {group: group_sum.awaited(now) for group, group_sum in self._sums.items()}
+        missing_by_group = {group: group_sum.find_blocking_members(now) for group, group_sum in self._sums.items()}
         return {group: missing for group, missing in missing_by_group.items() if missing}
 
     def _on_refusal(self, member: bytes, now: float) -> None:
@@ -148,17 +150,17 @@ class SumCollector(Collector):
         if group_sum is not None:
             group_sum.note_leaver(member, is_gone=is_gone)
 
-    def _still_waiting(self) -> list[Address]:
+    def _list_waiting_peers(self) -> list[Address]:
         unfinished = (roster for group, roster in self.rosters.items() if group not in self.ended)
         members = (member for roster in unfinished for member in roster.members)
-        return [*super()._still_waiting(), *(self.addresses[member] for member in members)]
+        return [*super()._list_waiting_peers(), *(self.addresses[member] for member in members)]
 
     def _on_rosters_delivered(self, now: float) -> None:
         """Starts the masked sums at once. They need no timetable: each step ends when its replies have arrived."""
         self.set_alarm(ALARM, now)
 
-    def _enter(self, roster: ClusterRoster, signed_at: float) -> None:
-        super()._enter(roster, signed_at)
+    def _set_up_cluster(self, roster: ClusterRoster, signed_at: float) -> None:
+        super()._set_up_cluster(roster, signed_at)
         group = roster.cluster
         ends = self._deadlines
         try:
@@ -174,7 +176,7 @@ class SumCollector(Collector):
             addresses=self.addresses,
             deadlines=(ends.exchange, (ends.exchange + ends.closing) / 2, ends.closing, ends.report),
             ended=partial(self._on_sum, group),
-            beat=self._beat,
+            beat=self._retry_interval,
             patient=bool(self._patience),
         )
 
@@ -189,8 +191,8 @@ class SumCollector(Collector):
         to_notify = self._to_notify
         self._to_notify = []
         for member in to_notify:
-            self._notices.add(partial(self._make_notice_try, member), now)
-        self.set_alarm(ALARM, now + self._beat)
+            self._notices.add(partial(self._make_notice_attempt, member), now)
+        self.set_alarm(ALARM, now + self._retry_interval)
 
     def _on_sum(self, group: int, now: float) -> None:
         adder = self._sums[group].adder
@@ -226,7 +228,7 @@ class SumCollector(Collector):
                     self._accept(adder.reports[place], content, sender=member, cluster=cluster, now=now)
         return None
 
-    def _make_notice_try(self, member: bytes) -> Try:
+    def _make_notice_attempt(self, member: bytes) -> Try:
         """Returns the request that tells a member its receipt, or the reason why it gets none."""
         failure = self.ended[self._cluster_of[member]].failure or Reason.NOT_SUMMED
         notice = Receipt(self.receipt_of(member)) if member in self.reports else NoSum(failure)

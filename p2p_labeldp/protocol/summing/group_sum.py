@@ -58,17 +58,17 @@ class GroupSum:
         self._group = group
         self._addresses = addresses
         self._deadlines = deadlines
-        self._ended = ended
-        patience = min(end - start for start, end in pairwise(deadlines)) / TRIES
+        self._on_ended = ended
+        retry_timeout = min(end - start for start, end in pairwise(deadlines)) / TRIES
         self._new_retries = partial(
-            Retries, machine, f"sum {group}", beat=beat, patience=patience, at_once=AT_ONCE, kinds=patient
+            Retries, machine, f"sum {group}", beat=beat, patience=retry_timeout, at_once=AT_ONCE, kinds=patient
         )
         self._patient = patient
-        self._beat = beat
+        self._retry_interval = beat
         self._left_places: set[int] = set()
 
         # The current step
-        self._began = 0.0
+        self._started_at = 0.0
         self._news_at = 0.0
         self._ticked_at = 0.0
         self._retries: Retries | None = None  # None until the step has begun
@@ -90,24 +90,24 @@ class GroupSum:
                 self._retries.stop()
             self._retries = None
         if adder.step is Step.ENDED:
-            self._ended(now)
+            self._on_ended(now)
         elif self._retries is None:
             self._retries = self._new_retries()
-            self._began = now
+            self._started_at = now
             self._news_at = now
             self._ticked_at = now
             for place in sorted(adder.waiting):
-                self._retries.add(partial(self._make_try, place), now)
+                self._retries.add(partial(self._make_attempt, place), now)
 
     def _is_overdue(self, now: float) -> bool:
         if self.adder.waiting <= self._left_places:
             return True
         if not self._patient:
             return now >= self._deadlines[self.adder.step]
-        if self._retries is None or now > self._ticked_at + self._beat + waiting.PAUSE_SECONDS:
+        if self._retries is None or now > self._ticked_at + self._retry_interval + waiting.PAUSE_SECONDS:
             self._news_at = now  # the learner itself was down or frozen
         self._ticked_at = now
-        return self.adder.has_enough and now >= self._news_at + waiting.quiet_after(self._news_at - self._began)
+        return self.adder.has_enough and now >= self._news_at + waiting.quiet_after(self._news_at - self._started_at)
 
     def note_return(self, now: float) -> None:
         """Repeats the open requests soon, because a member has asked for the manifest or its roster."""
@@ -131,14 +131,14 @@ class GroupSum:
         later_steps = Step.OPENING - adder.step
         return len(adder.waiting) + later_steps * len(adder.parameters.members)
 
-    def awaited(self, now: float) -> list[bytes]:
+    def find_blocking_members(self, now: float) -> list[bytes]:
         """Returns the members whose reply is missing, if no other has come for a while."""
         is_stalled = self._retries is not None and now >= self._news_at + waiting.QUIET_SECONDS
         if not is_stalled:
             return []
         return [self.adder.parameters.members[place] for place in sorted(self.adder.waiting)]
 
-    def _make_try(self, place: int) -> Try:
+    def _make_attempt(self, place: int) -> Try:
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
             if reply is not None and is_final(reply) and not self._out.over:
                 self._take_reply(place, reply, now)

@@ -67,7 +67,7 @@ class Member:
 
         # What it has accepted from the learner
         self._accepted: dict[str, bytes] = {}  # digest of the one list of each kind
-        self._held: dict[int, bytes] = {}  # two shares of each dealer
+        self._held_shares: dict[int, bytes] = {}  # two shares of each dealer
         self._summed: tuple[int, ...] = ()
 
     @cached_property
@@ -115,12 +115,12 @@ class Member:
                 raise AuthenticationFailed(f"the shares or the mask key of member {name} are not authentic") from exc
         self._masks = self._masks + parameters.pair_masks(self._place, self._mask_key, mask_keys, dealers=digest)
         self._accepted[lists.DEALERS] = digest
-        self._held = held
+        self._held_shares = held
         return True
 
     def report(self, values: npt.NDArray[np.int64], features: tuple[float, ...] = ()) -> Report:
         """Masks and seals the member's vector. Send only one vector per sum: two would reveal their difference."""
-        assert self._held  # otherwise there are no pair masks
+        assert self._held_shares  # otherwise there are no pair masks
         parameters = self.parameters
         numbers = (values.astype(np.uint32) + self._masks).astype("<u4").tobytes()
         content = msgspec.msgpack.encode(MaskedVector(features, numbers))
@@ -132,13 +132,13 @@ class Member:
         if self._accepted.get(lists.SUMMED) == digest:
             return False
         dealers = self._accepted.get(lists.DEALERS, b"")
-        self._summed = self._open(lists.SUMMED, message.listed, part_of=dealers, among=self._held).places
+        self._summed = self._open(lists.SUMMED, message.listed, part_of=dealers, among=self._held_shares).places
         self._accepted[lists.SUMMED] = digest
         return True
 
     def confirm(self) -> Confirmations:
         """Returns an authentication tag for each summed member, which confirms the accepted list of summed members."""
-        return Confirmations(b"".join(self._tags(outgoing=True)))
+        return Confirmations(b"".join(self._compute_tags(outgoing=True)))
 
     def open(self, message: Confirmations) -> Shares:
         """Reveals the secret shares that unmask the sum, if a quorum has confirmed the same list of summed members.
@@ -149,12 +149,13 @@ class Member:
         lists.check_length(message.tags, size=TAG_BYTES, count=len(self._summed))
         confirmed = sum(
             hmac.compare_digest(expected_tag, piece(message.tags, index, TAG_BYTES))
-            for index, expected_tag in enumerate(self._tags(outgoing=False))
+            for index, expected_tag in enumerate(self._compute_tags(outgoing=False))
         )
         self._check_quorum(confirmed)
         summed = set(self._summed)
         shares = (
-            piece(both, SEED if dealer in summed else MASK_KEY, SHARE_BYTES) for dealer, both in self._held.items()
+            piece(both, SEED if dealer in summed else MASK_KEY, SHARE_BYTES)
+            for dealer, both in self._held_shares.items()
         )
         return Shares(self._seal("opened shares", b"".join(shares)))
 
@@ -183,7 +184,7 @@ class Member:
         if confirmed < self.parameters.group.quorum:
             raise RosterMismatch(f"{confirmed} members confirmed the list; {self.parameters.group.quorum} are needed")
 
-    def _tags(self, *, outgoing: bool) -> list[bytes]:
+    def _compute_tags(self, *, outgoing: bool) -> list[bytes]:
         """Returns the confirmation tags that this member sends to (``outgoing``) or expects from each summed member. A
         tag depends on its direction, so the learner cannot pass a member's own tag back to it as a confirmation."""
         me = self._keys.peer_id

@@ -50,7 +50,7 @@ class GroupCheck(RosterCheck):
 
     def _check_guarantee(self, pending: OpenedRoster) -> None:
         group = counts.terms_of(self._opened, roster=pending.digest, members=pending.members).group
-        if not pending.roster.is_for_sum or pending.roster.holding_minimum != group.minimum:
+        if not pending.is_for_sum or pending.holding_minimum != group.minimum:
             raise PrivacyError("the roster's parameters are not those of a masked sum")
 
     def check_limits(self, pending: OpenedRoster) -> Approval | Objection:
@@ -67,7 +67,7 @@ class GroupCheck(RosterCheck):
             epsilon=total(spent_before.epsilon, opened.manifest.target_epsilon),
             local_epsilon=total(spent_before.local_epsilon, local_epsilon),
         )
-        return self._within_total(Approval(spent, local_epsilon, group.colluders))
+        return self._check_total_epsilon(Approval(spent, local_epsilon, group.colluders))
 
 
 class SummingPeer(Peer):
@@ -164,7 +164,7 @@ class SummingPeer(Peer):
         if self.ledger.enter(release):
             self.persist(release)
         words = randomness.own_share_words(
-            self._choices(), label_id=example.label_id, round_id=parameters.round_id, roster=parameters.roster
+            self._round_randomness(), label_id=example.label_id, round_id=parameters.round_id, roster=parameters.roster
         )
         values = mechanism.vector(
             example.label,
@@ -179,15 +179,15 @@ class SummingPeer(Peer):
 
     # -- in place of the exchange of labels ------------------------------------------------------------------------
 
-    def _record_key(self) -> bytes:
+    def _set_up_channel_key(self) -> bytes:
         """Draws or restores the secret of the round, and returns the public channel key."""
         if self._past is not None and self._past.joined.round_id == self.opened.round_id:
             self.round_secret = self._past.joined.round_secret
         else:
             self.round_secret = randomness.new_round_secret(self.randomness)
-        return channel_key(self._choices().identity(), self.opened.round_id).public
+        return channel_key(self._round_randomness().identity(), self.opened.round_id).public
 
-    def _choices(self) -> randomness.Randomness:
+    def _round_randomness(self) -> randomness.Randomness:
         return randomness.within_round(self.randomness, self.round_secret)
 
     def _on_exchange_deadline(self, now: float) -> None:
@@ -198,7 +198,7 @@ class SummingPeer(Peer):
         """Does nothing, because the learner starts each step of a masked sum."""
 
     def _take_part(self, accepted: OpenedRoster, since: float) -> None:
-        secret = self._choices().identity()
+        secret = self._round_randomness().identity()
         records = map(self.directory.find, accepted.members)
         channel_keys = [b"" if entry is None else entry.content.sealing_key for entry in records]
         self._member = Member(

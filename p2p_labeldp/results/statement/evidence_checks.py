@@ -130,9 +130,8 @@ def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
         raise Refused(f"the manifest's colluders is {parameters.masking.colluders}, which differs from the statement")
     stated_key = (statement.policy.enrolment_key or "").lower()
     if statement.open_to_all is not None and (parameters.enrolment_key or b"").hex() != stated_key:
-        raise Refused(
-            f"the manifest has {admission.described(parameters.enrolment_key)}, which differs from the statement"
-        )
+        signed_admission = admission.describe_admission(parameters.enrolment_key)
+        raise Refused(f"the manifest has {signed_admission}, which differs from the statement")
     if len(parameters.classes) != statement.num_classes:
         raise Refused(f"the manifest has {len(parameters.classes)} classes, not {statement.num_classes}")
     if parameters.study != (statement.engine is not Engine.DEPLOYMENT):

@@ -69,7 +69,7 @@ class SiteCalls:
         # By cluster, the flipped label of each of this site's rows. It is 0 for a row of another cluster.
         self._labels = {cluster: np.zeros(len(members), np.uint8) for cluster in rosters.rosters}
         for place, member in enumerate(members):
-            self._labels[member.roster.roster.cluster][place] = member.exchange.flip()
+            self._labels[member.roster.cluster][place] = member.exchange.flip()
         self._own_place = rosters.places[keys.peer_id]
         # The key is the place of the answering site.
         self._sealed_labels = {self._own_place: self._seal(self._own_place, self._rows_wanted_from(self._own_place))}
@@ -119,7 +119,7 @@ class SiteCalls:
         selections = np.frombuffer(wanted, np.uint8)[:, None] == np.arange(len(self._selected), dtype=np.uint8)
         for row, selection in zip(self._rosters.rows[caller], selections.view(np.uint8), strict=True):
             roster = self._rosters.roster_of[row]
-            label = np.bitwise_or.reduce(selection * self._labels[roster.roster.cluster], keepdims=True)
+            label = np.bitwise_or.reduce(selection * self._labels[roster.cluster], keepdims=True)
             sealed_labels.append(seal_label(label, row, roster=roster, keys=self._keys, round_key=round_key))
         return b"".join(sealed_labels)
 

@@ -87,13 +87,13 @@ class SiteCollector(Collector):
         self._listens_since = now
         self._on_tick(now)
 
-    def _enter(self, roster: ClusterRoster, signed_at: float) -> None:
+    def _set_up_cluster(self, roster: ClusterRoster, signed_at: float) -> None:
         """Prepares no pool for the cluster, because all share the pool of sites."""
 
     def _recall(self, event: Event) -> None:
         match event:
             case Proposed():
-                self.pool = pool.members_of(event.pool, self._size)
+                self.pool = pool.decode_bitmap(event.pool, self._size)
             case HeardVote():
                 self.votes.add(event.vote)
                 if self.decision:
@@ -128,7 +128,7 @@ class SiteCollector(Collector):
     def _take_poll(self, poll: GetPool, place: int, now: float) -> Message:
         if self.over:
             return Refusal("too_late")
-        reach = pool.members_of(poll.reach, self._size)
+        reach = pool.decode_bitmap(poll.reach, self._size)
         before = self._reaches.get(place, 0)
         if reach & ~before:
             self._news_at = now
@@ -184,7 +184,7 @@ class SiteCollector(Collector):
             if sealed and (self.pool or 0) >> place & 1 and row not in self._abstained:
                 reply = self._take_report(Report(self.opened.round_id, roster.digest, sealed), row, now)
             if not (row in self.reports or row in self._abstained or self.over):
-                self._store(Abstained(peer=self.name, at=now, cluster=roster.roster.cluster, member=row))
+                self._store(Abstained(peer=self.name, at=now, cluster=roster.cluster, member=row))
             receipts.append(reply.receipt if isinstance(reply, Receipt) else b"")
         return SiteReceipts(tuple(receipts))
 
@@ -203,7 +203,7 @@ class SiteCollector(Collector):
                     cluster=cluster,
                     present=pool.bitmap(self.sites.members(cluster, present), size),
                     finished=pool.bitmap(self.sites.members(cluster, finished), size),
-                    agreed=bool(self.decision) and pooled >= roster.roster.holding_minimum,
+                    agreed=bool(self.decision) and pooled >= roster.holding_minimum,
                     best_pool=pooled,
                 )
             )

@@ -45,7 +45,7 @@ class SiteRosters:
             place = self.places[site_of[row]]
             self.location[row] = place, len(self.rows[place])
             self.rows[place].append(row)
-            self._counts[roster.roster.cluster][place] += 1
+            self._counts[roster.cluster][place] += 1
 
     @cached_property
     def digest(self) -> bytes:
@@ -74,9 +74,7 @@ class SiteRosters:
     def kept(self, pool: int) -> list[int]:
         """Returns the clusters of which the sites of ``pool`` have enough rows to report."""
         return [
-            cluster
-            for cluster, roster in self.rosters.items()
-            if self.count(cluster, pool) >= roster.roster.holding_minimum
+            cluster for cluster, roster in self.rosters.items() if self.count(cluster, pool) >= roster.holding_minimum
         ]
 
     def sites_in(self, clusters: list[int]) -> int:

@@ -57,7 +57,7 @@ class RowMember:
         A site that has lost its state has also forgotten its vote, and could sign a second one. Its new state has
         another id than the one in the roster.
         """
-        if self.roster.roster.adversary != "malicious" or self.roster.state_of(self._row.keys.peer_id) != state_id:
+        if self.roster.adversary != "malicious" or self.roster.listed_state_id(self._row.keys.peer_id) != state_id:
             return "the roster was made for another state of this site, which may have voted already"
         allowed = {round_id.hex() for round_id in void}
         if self.released_here:
@@ -65,7 +65,7 @@ class RowMember:
         if self._row.ledger.rounds(self._label_id) - allowed:
             return "this site has exchanged labels in another round, and has no proof that the sites voted to cancel it"
         earlier = self._row.ledger.flip_probability(self._label_id)
-        flip = self.roster.roster.flip_probability
+        flip = self.roster.flip_probability
         if earlier not in (None, flip):
             return f"this site has flipped its labels with probability {earlier:g}, but the round has {flip:g}"
         return None
@@ -78,7 +78,7 @@ class RowMember:
         yield JoinedAs(
             peer=self.name,
             at=now,
-            cluster=self.roster.roster.cluster,
+            cluster=self.roster.cluster,
             id=self.name[:SHORT_ID],
             round_id=self._opened.round_id,
             label_id=self._label_id,

@@ -152,7 +152,7 @@ class SiteMachine(StateMachine):
             keys=self._keys,
             members=self._members,
             selected=self._selected,
-            on_complete=self._polls.at_once,
+            on_complete=self._polls.poll_now,
         )
         self.set_alarm("end", self.opened.manifest.deadlines.report + GRACE_SECONDS, self.close)
         for event in log:
@@ -220,7 +220,7 @@ class SiteMachine(StateMachine):
             self.reject(f"the learner refused to name the pool: {reply.reason}", now)
             return
         try:
-            proposed = pool.members_of(reply.pool, self._size) if reply.pool else None
+            proposed = pool.decode_bitmap(reply.pool, self._size) if reply.pool else None
             for envelope in reply.endorsements[: self._size]:
                 self.votes.add(envelope)
         except ProtocolError as exc:
@@ -230,8 +230,8 @@ class SiteMachine(StateMachine):
             self._end(Reason.NO_POOL, now, void=True)
         elif self.voted is None and proposed is not None:
             self._vote(proposed, now)
-            self._polls.at_once(now)
-        elif self.voted is not None and self.votes.certify(taken := pool.members_of(self.voted.pool, self._size)):
+            self._polls.poll_now(now)
+        elif self.voted is not None and self.votes.certify(taken := pool.decode_bitmap(self.voted.pool, self._size)):
             self._on_cleared(taken, now)
 
     def _can_use(self, sites: int) -> bool:
@@ -254,7 +254,7 @@ class SiteMachine(StateMachine):
         kept = self.rosters.kept(taken)
         sealed = tuple(
             member.report(self.calls.sealed_label(row))
-            if able and member.roster.roster.cluster in kept and taken >> self._selected[row][0] & 1
+            if able and member.roster.cluster in kept and taken >> self._selected[row][0] & 1
             else b""
             for row, member in enumerate(self._members)
         )

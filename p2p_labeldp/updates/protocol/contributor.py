@@ -188,9 +188,9 @@ class Contributor(StateMachine):
 
         earlier = self.ledger.entries(self.opened.run_id)
         if earlier and refusal:
-            raise restart.conflict(refusal)
+            raise restart.conflict_error(refusal)
         if earlier and earlier[-1].data_id != self._data_id:  # a new name would begin with a new budget
-            raise restart.conflict(f"the example was called {earlier[-1].data_id[:64]!r}", field="--label-id")
+            raise restart.conflict_error(f"the example was called {earlier[-1].data_id[:64]!r}", field="--label-id")
         if refusal:
             self.reject(refusal, now)
             self._end(Outcome.REFUSED, Reason.POLICY if objection else Reason.NOT_ADMITTED, now)

@@ -61,7 +61,7 @@ class UpdatePolicy:
         is_local = study
         manifest = opened.manifest
         epsilon = opened.mechanism.epsilon
-        expected_admission = admission.described(self.enrolment_key)
+        expected_admission = admission.describe_admission(self.enrolment_key)
         if manifest.study != is_local:
             kinds = {True: "a local run", False: "a deployment"}
             return f"policy: the run is {kinds[manifest.study]}, this peer belongs to {kinds[is_local]}"
@@ -76,7 +76,7 @@ class UpdatePolicy:
         if exceeds(epsilon, self.budget):
             return f"policy: epsilon {epsilon:g} of a report above the limit of {self.budget:g} for all reports"
         if manifest.enrolment_key != self.enrolment_key:
-            return f"policy: {admission.described(manifest.enrolment_key)} instead of {expected_admission}"
+            return f"policy: {admission.describe_admission(manifest.enrolment_key)} instead of {expected_admission}"
         if not is_local and manifest.local_steps > MOST_LOCAL_STEPS:
             return f"policy: {manifest.local_steps} local steps; at most {MOST_LOCAL_STEPS} are accepted"
         return None

@@ -295,7 +295,7 @@ def test_the_number_of_proofs_is_limited(monkeypatch):
     monkeypatch.setattr(record_set, "MAX_PROOFS", 3)
     found = merged([entry(s, 0, v) for s in range(9) for v in (0, 1)])
     assert says(found) == {}
-    assert len(found._contradicted) == 6
+    assert len(found._equivocation_proofs) == 6
 
 
 def test_an_excluded_signer_stays_excluded():

@@ -44,7 +44,7 @@ def records_from_the_learner(scene):
 def test_each_member_but_the_root_gets_the_records_once_and_none_sends_them_more_often_than_it_has_children():
     scene = scene_of().play()
     assert Counter(Counter(row[2] for row in handed_down(scene)).values()) == {1: PEERS - len(SIZES)}
-    assert max(Counter(row[1] for row in handed_down(scene)).values()) == tree.CHILDREN
+    assert max(Counter(row[1] for row in handed_down(scene)).values()) == tree.MAX_CHILDREN
     assert Counter(one.records for one in scene.facts(events.Gathered)) == {size: size for size in SIZES}
     assert records_from_the_learner(scene) == 0
 
@@ -56,7 +56,7 @@ def test_every_member_accepts_its_first_roster_because_two_members_have_told_it_
 
 
 def test_members_fetch_a_set_that_is_too_large_to_hand_down(monkeypatch):
-    monkeypatch.setattr(tree, "MOST_UNASKED", 5)
+    monkeypatch.setattr(tree, "MAX_PUSHED_RECORDS", 5)
     monkeypatch.setattr("p2p_labeldp.protocol.gossip.record_set.MAX_OFFER_RECORDS", 8)
     scene = scene_of().play()
     assert {len(row[3].records) for row in handed_down(scene)} == {1}
@@ -91,7 +91,7 @@ def silent_root(scene, root):
 @pytest.mark.parametrize("defence", [True, False])
 def test_a_root_that_keeps_all_records_only_delays_gossip_without_a_learner(defence, monkeypatch):
     if not defence:
-        monkeypatch.setattr(dissemination.PeerGossip, "_next_random_exchange", math.inf)
+        monkeypatch.setattr(dissemination.PeerGossip, "_next_random_exchange_at", math.inf)
     scene = scene_of()
     root, *others = members_of(scene)
     silent_root(scene, root)

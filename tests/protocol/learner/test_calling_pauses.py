@@ -22,37 +22,37 @@ def reach_of(count, size=100):
 )
 def test_the_pause_follows_the_answers_of_a_minute(reached, pause):
     pauses = CallingPauses(100)
-    assert pauses.pause_of(b"a", reach_of(1), 0.0, usual=USUAL) == USUAL
-    assert pauses.pause_of(b"a", reach_of(reached), 60.0, usual=USUAL) == pause
+    assert pauses.choose_pause(b"a", reach_of(1), 0.0, usual=USUAL) == USUAL
+    assert pauses.choose_pause(b"a", reach_of(reached), 60.0, usual=USUAL) == pause
 
 
 def test_a_member_that_was_held_up_gets_the_pause_of_its_cluster():
     pauses = CallingPauses(100)
-    pauses.pause_of(b"a", reach_of(1), 0.0, usual=USUAL)
-    pauses.pause_of(b"b", reach_of(58), 60.0, usual=USUAL)
-    assert pauses.pause_of(b"a", reach_of(2), 60.0, usual=USUAL) == 20.0
+    pauses.choose_pause(b"a", reach_of(1), 0.0, usual=USUAL)
+    pauses.choose_pause(b"b", reach_of(58), 60.0, usual=USUAL)
+    assert pauses.choose_pause(b"a", reach_of(2), 60.0, usual=USUAL) == 20.0
 
 
 def test_the_last_calls_get_a_poll_for_every_three_answers():
     pauses = CallingPauses(100)
-    pauses.pause_of(b"a", reach_of(1), 0.0, usual=USUAL)
-    assert pauses.pause_of(b"a", reach_of(90), 900.0, usual=USUAL) == 30.0
+    pauses.choose_pause(b"a", reach_of(1), 0.0, usual=USUAL)
+    assert pauses.choose_pause(b"a", reach_of(90), 900.0, usual=USUAL) == 30.0
 
 
 def test_a_reach_that_was_claimed_before_excuses_no_further_silence():
     pauses = CallingPauses(100)
     for now, reached in [(0.0, 1), (60.0, 5), (120.0, 1), (180.0, 5)]:
-        pauses.pause_of(b"a", reach_of(reached), now, usual=USUAL)
+        pauses.choose_pause(b"a", reach_of(reached), now, usual=USUAL)
     assert pauses.excused_until == 0.0
 
 
 def test_a_cluster_does_not_count_as_waiting_during_the_pause_that_the_learner_asked_for(monkeypatch):
-    monkeypatch.setattr(pools, "POLLS_A_SECOND", SIZE / USUAL)
+    monkeypatch.setattr(pools, "MAX_POLLS_PER_SECOND", SIZE / USUAL)
     learner = Cluster(crash=crash_after_roster(0, 1, 2), quorum=SIZE, patience=86_400).play(200).learner
-    assert learner.awaited(200.0)
+    assert learner.find_blocking_members(200.0)
 
     poll = GetPool(learner.rosters[0].digest, reach_of(SIZE - 1, SIZE), b"")
     pause = learner.receive(poll, IDS[-1], 200.0).pause
     assert pause > 5 * USUAL
-    assert not learner.awaited(200.0 + pause + 29)
-    assert learner.awaited(200.0 + pause + 31)
+    assert not learner.find_blocking_members(200.0 + pause + 29)
+    assert learner.find_blocking_members(200.0 + pause + 31)

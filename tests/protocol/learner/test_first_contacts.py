@@ -68,7 +68,7 @@ def test_the_memory_for_tries_is_limited(monkeypatch):
     found = contacts()
     for i in range(100):
         found.unheard(place(i))
-        assert len(found._tries) <= 20
+        assert len(found._failed_attempts) <= 20
         assert len(found) <= 20
 
 

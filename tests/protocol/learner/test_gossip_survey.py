@@ -13,7 +13,7 @@ from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.learner import peer_discovery
-from p2p_labeldp.protocol.learner.gossip_survey import MAX_PERIODS, SAMPLE
+from p2p_labeldp.protocol.learner.gossip_survey import MAX_PERIODS, SAMPLE_SIZE
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import (
     MAX_FAN_OUT,
@@ -90,7 +90,7 @@ def test_members_notice_that_a_roster_leaves_somebody_out_only_after_gossip(fan_
 def test_the_learner_asks_only_the_root_of_each_cluster_and_a_sample():
     scene = Scene(local(), fan_out=1).play()
     asked = {to for _, sender, to, one, _ in scene.traffic if sender == scene.learner and getattr(one, "root", b"")}
-    assert len(asked) == len(SIZES) * (1 + SAMPLE)
+    assert len(asked) == len(SIZES) * (1 + SAMPLE_SIZE)
     assert scene.facts(events.Surveyed)[0].knew_cluster == PEERS
 
 

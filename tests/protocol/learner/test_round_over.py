@@ -6,7 +6,7 @@ import pytest
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.protocol import report
-from p2p_labeldp.protocol.learner.round_over import LAST_SECONDS, RoundOver
+from p2p_labeldp.protocol.learner.round_over import LINGER_SECONDS, RoundOver
 from p2p_labeldp.protocol.messages import GetManifest, GetRound, Receipt, Refusal, Report
 from p2p_labeldp.runtime.effects import Send
 
@@ -49,6 +49,6 @@ def test_it_ends_soon_after_the_last_missing_member_has_asked():
     machine.receive(SENT, STRANGER, 1.0)
     assert machine.wake_at() == 1000.0
     machine.receive(SENT, MISSING, 2.0)
-    assert machine.wake_at() == 2.0 + LAST_SECONDS
+    assert machine.wake_at() == 2.0 + LINGER_SECONDS
     machine.wake(math.inf)
     assert machine.over

@@ -152,7 +152,7 @@ def test_the_comparison_finds_a_peer_that_reacts_to_the_wanted_answer(visits, mo
             self._polls.stop()
             self._end_visit(now)
         else:
-            self._polls.soon(now)
+            self._polls.poll_soon(now)
 
     monkeypatch.setattr(PoolRule, "_follow_up", follow_up)
     cheat = "delivers one letter at a time"
@@ -223,7 +223,7 @@ def test_no_secret_byte_becomes_an_object_that_python_shares(monkeypatch):
 
         monkeypatch.setattr(owner, name, watched)
 
-    watching(Exchange, "wants", lambda _arguments, _named, result: [result])
+    watching(Exchange, "selection_byte_for", lambda _arguments, _named, result: [result])
     watching(Channel, "call", lambda _arguments, named, _result: [named["wanted"]])
     watching(Channel, "open_call", lambda _arguments, _named, result: [result])
     watching(type(ROUND_KEYS), "seal", lambda arguments, _named, _result: [arguments[2]] * (len(arguments[2]) == 1))

@@ -60,7 +60,7 @@ def test_hours_in_which_nobody_gets_through_lose_no_report(is_mended, restarts, 
 @MENDED
 def test_those_who_are_first_after_an_outage_do_not_go_on_without_the_last(is_mended, monkeypatch):
     if not is_mended:
-        monkeypatch.setattr(mail_pool, "LATE_RETURNS", 0)
+        monkeypatch.setattr(mail_pool, "MAX_LATE_RETURNS", 0)
     played = hourly_round().visit(*ALL, *[*range(1, 8)] * 3)
     assert (len(on_the_hour(played, range(2, 8), ALL[::-1]).reports) == 8) == is_mended
 
@@ -127,7 +127,7 @@ def test_a_peer_that_says_that_it_leaves_is_left_out_at_once(is_back):
 @MENDED
 def test_an_outage_at_the_join_deadline_leaves_nobody_out(is_mended, monkeypatch):
     if not is_mended:
-        monkeypatch.setattr(Outages, "ends_with", lambda *_: False)
+        monkeypatch.setattr(Outages, "detect_recovery", lambda *_: False)
     played = on_the_hour(hourly_round(quorum=0), [0, *range(5, 12)])
     assert (len(played.reports) == 8) == is_mended
 
@@ -171,7 +171,7 @@ def test_absent_peers_take_no_room_in_a_full_cluster(monkeypatch):
 
 def test_the_rosters_are_put_off_only_while_members_could_still_accept_them():
     played = hourly_round(quorum=0).visit(*ALL).wait(30 * HOUR)
-    assert played.events_of(None, Rostered)[0].at == played.opened.manifest.last_roster - MAIL
+    assert played.events_of(None, Rostered)[0].at == played.opened.manifest.last_roster_at - MAIL
 
 
 @pytest.mark.parametrize("restarts", [False, True])
@@ -203,7 +203,7 @@ def test_a_cluster_waits_a_whole_day_for_members_that_have_no_roster_yet(is_mend
 def test_a_peer_without_a_roster_is_told_to_return_while_it_can_accept_one():
     played = hourly_round().visit(*ALL)
     played.change = lambda _sender, to, one: Refusal("not_yet", retry=True) if hasattr(one, "proofs") else one
-    last = played.opened.manifest.last_roster
+    last = played.opened.manifest.last_roster_at
     away = played.wait(last - 600 - played.network.now).visit(0).events_of(0, Away)[-1]
     assert away.at + away.seconds == pytest.approx(last)
 

@@ -128,7 +128,7 @@ def test_a_label_that_was_released_in_another_label_space_is_refused(classes, an
 
 def test_without_the_check_of_the_label_space_the_same_label_is_released_again(monkeypatch):
     """Control."""
-    monkeypatch.setattr(Ledger, "_against_label_space", lambda *_: None)
+    monkeypatch.setattr(Ledger, "_label_space_objection", lambda *_: None)
     ledger = Ledger([release(label_space=LabelSpace(classes=("yes", "no")).digest)])
     driver = peer_given_roster(roster(), driver=peer_awaiting_roster(ledger=ledger))
     assert asked(driver) == 1  # the index of "no" there, and of "yes" here

@@ -24,7 +24,7 @@ def foreign_assignments(source):
 
 
 def test_an_assignment_to_another_object_is_found():
-    assert foreign_assignments("self._took, self._phase.state = None, 1; out.name += 1") == [
+    assert foreign_assignments("self._accepted_pool, self._phase.state = None, 1; out.name += 1") == [
         "out.name",
         "self._phase.state",
     ]

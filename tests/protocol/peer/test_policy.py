@@ -41,7 +41,7 @@ def test_a_peer_refuses_a_roster_that_exceeds_a_limit_and_says_why(view):
 
 
 def test_without_the_check_the_same_roster_is_accepted(monkeypatch):
-    monkeypatch.setattr(policies, "_against_roster", lambda *_: None)
+    monkeypatch.setattr(policies, "_roster_objection", lambda *_: None)
     for strict, _, _ in LIMITS.values():
         assert wanting(strict).machine.state is PeerState.EXCHANGING
 
@@ -101,7 +101,7 @@ def test_limits_for_more_classes_use_the_certified_bound(adversary):
 
 
 def test_a_roster_is_checked_once_for_all_peers_of_a_process(monkeypatch):
-    policies._against_roster.cache_clear()
+    policies._roster_objection.cache_clear()
     asked = []
 
     def counted(*arguments, **named):
@@ -113,7 +113,7 @@ def test_a_roster_is_checked_once_for_all_peers_of_a_process(monkeypatch):
     for _ in range(10):
         assert Policy(epsilon=0.5, classes=("a", "b"), learner=bytes(32)).against_roster(**judged) is None
     assert asked == [(5, 5, 0.123, 0.5, 1 / 25)]
-    policies._against_roster.cache_clear()
+    policies._roster_objection.cache_clear()
 
 
 def test_explicit_limits_are_not_replaced_by_defaults():

@@ -137,7 +137,7 @@ def test_a_member_that_was_down_finds_one_that_has_moved_twice_meanwhile():
 @pytest.mark.parametrize("change", [{"port": 9}, {"sequence": 10**9, "sealing_key": bytes(32)}])
 def test_a_member_cannot_spoil_the_roster_with_a_later_record(change):
     played = waiting()
-    record = sign_record(replace(played.machines[0]._own.content, **change), played.keys[0])
+    record = sign_record(replace(played.machines[0]._own_record.content, **change), played.keys[0])
     push = Push(played.opened.round_id, Topic.DIRECTORY, (record,))
     assert played.network.reached(played.id(LEARNER), push, played.id(0)) == Done()
     assert played.start(*FEW).play(60).reported == ALL

@@ -43,7 +43,7 @@ def the_selected_member_is_called_first(patch):
 
 
 def the_selection_is_published(patch):
-    patch.setattr(public_events, "of_real_peer", lambda event: event)
+    patch.setattr(public_events, "redact_selection", lambda event: event)
 
 
 @pytest.mark.parametrize(

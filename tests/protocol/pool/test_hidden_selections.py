@@ -65,7 +65,7 @@ def logs_its_answer(patch):
 
 
 def publishes_its_selection(patch):
-    patch.setattr(public_events, "of_real_peer", lambda event: event)
+    patch.setattr(public_events, "redact_selection", lambda event: event)
 
 
 def stores_only_a_real_box(patch):
@@ -85,14 +85,14 @@ def seals_nothing_for_the_others(patch):
 
 
 def gives_up_on_a_pool_without_its_member(patch):
-    usual = PoolRule._hold
+    usual = PoolRule._adopt_pool
 
     def hold(self, took):
         usual(self, took)
         if not int.from_bytes(took.pool, "little") >> self.roster.places[self.exchange.selected] & 1:
             self._endorsement = b""
 
-    patch.setattr(PoolRule, "_hold", hold)
+    patch.setattr(PoolRule, "_adopt_pool", hold)
 
 
 @pytest.mark.slow

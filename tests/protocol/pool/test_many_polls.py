@@ -119,8 +119,8 @@ def test_ten_thousand_polling_peers_finish():
 
 
 def test_peers_that_wait_for_a_missing_member_poll_at_half_of_the_learners_rate(monkeypatch):
-    monkeypatch.setattr(pools, "POLLS_A_SECOND", 2)  # a hundredth of the peers, and of the rate
+    monkeypatch.setattr(pools, "MAX_POLLS_PER_SECOND", 2)  # a hundredth of the peers, and of the rate
     _, paced = play(100, gone=1)
-    monkeypatch.setattr(pools, "POLLS_A_SECOND", 1e9)
+    monkeypatch.setattr(pools, "MAX_POLLS_PER_SECOND", 1e9)
     _, unpaced = play(100, gone=1)
     assert paced.total() < unpaced.total() / 4

@@ -104,9 +104,9 @@ def test_the_learner_does_not_wait_for_a_member_whose_box_it_could_not_open(monk
 def test_members_that_could_not_certify_a_pool_get_no_roster_that_needs_one():
     choice = RuleChoice(machine=Cluster().learner, adversary="malicious", tolerated_loss=0.5)
     for number, member in enumerate(IDS[:5]):
-        assert choice.of(IDS)[0] is None
+        assert choice.choose(IDS)[0] is None
         choice.note(GetManifest("peer", 1, bytes(8), insist=number == 0), member, 0.0)
-    assert choice.of(IDS)[0] == "malicious"
+    assert choice.choose(IDS)[0] == "malicious"
 
 
 def test_no_minimum_helps_if_half_of_the_members_cannot_endorse():

@@ -82,9 +82,9 @@ def test_counting_envelopes_instead_would_clear_everyone(monkeypatch):
 
 @pytest.mark.parametrize("bits", [b"", b"\xff", b"\xff\x03", b"\xff\x01\x00"])
 def test_a_set_of_nine_members_has_one_encoding(bits):
-    assert pool.members_of(pool.bitmap(0x1FF, 9), 9) == 0x1FF
+    assert pool.decode_bitmap(pool.bitmap(0x1FF, 9), 9) == 0x1FF
     with pytest.raises(MalformedMessage):
-        pool.members_of(bits, 9)
+        pool.decode_bitmap(bits, 9)
 
 
 def with_fixed_pool(bits, **options):

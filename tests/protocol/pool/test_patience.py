@@ -156,7 +156,7 @@ def test_so_does_a_peer_that_waits_for_the_quorum():
 
 def test_the_learner_knows_for_whom_it_waits():
     cluster = frozen(MANY).play(2 * waiting.QUIET_SECONDS)
-    assert cluster.learner.awaited(cluster.network.now) == {0: [IDS[member] for member in MANY]}
+    assert cluster.learner.find_blocking_members(cluster.network.now) == {0: [IDS[member] for member in MANY]}
 
 
 def test_the_limit_is_told_before_the_label_is_spent_and_ends_the_round():

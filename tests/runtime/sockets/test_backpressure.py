@@ -38,9 +38,9 @@ class Caller(StateMachine):
     def start(self, now):
         retries = Retries(self, "calls", beat=1.0, at_once=8, slowest=4.0)
         for member in self._members:
-            retries.add(partial(self._make_try, member), now)
+            retries.add(partial(self._make_attempt, member), now)
 
-    def _make_try(self, member):
+    def _make_attempt(self, member):
         self.tries[member] += 1
         return member, Done(), partial(self._on_reply, member)
 

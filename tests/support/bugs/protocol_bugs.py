@@ -327,7 +327,9 @@ def count_votes(patch, enough):
     """Replaces the check of a certificate. ``enough`` gets the signers of the right endorsements, and the roster."""
 
     def is_certificate(endorsements, roster, bits, *, keys):
-        return enough([pool.endorser(one, roster.digest, bits, verify=keys.verify) for one in endorsements], roster)
+        return enough(
+            [pool.verify_endorsement(one, roster.digest, bits, verify=keys.verify) for one in endorsements], roster
+        )
 
     def or_false(*given, keys):
         try:
@@ -367,8 +369,13 @@ def second_pool_taken(patch):
     on_reply = PoolRule._on_pool_reply
 
     def takes_the_latest(self, reply, now):
-        if isinstance(reply, PoolReply) and reply.pool and self._took is not None and reply.pool != self._took.pool:
-            self._took, self._phase.state = None, PeerState.EXCHANGING
+        if (
+            isinstance(reply, PoolReply)
+            and reply.pool
+            and self._accepted_pool is not None
+            and reply.pool != self._accepted_pool.pool
+        ):
+            self._accepted_pool, self._phase.state = None, PeerState.EXCHANGING
         on_reply(self, reply, now)
 
     patch.setattr(PoolRule, "_on_pool_reply", takes_the_latest)
@@ -402,7 +409,7 @@ def state_id_not_checked(patch):
     def any_state(self, now):
         me = self._peer.keys.peer_id
         if self._pending is not None and me in self._pending.member_set:
-            self._peer.state_id = self._pending.state_of(me)
+            self._peer.state_id = self._pending.listed_state_id(me)
         try_to_commit(self, now)
 
     patch.setattr(JoinPhase, "_try_to_commit", any_state)

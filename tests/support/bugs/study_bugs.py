@@ -108,7 +108,7 @@ def the_state_id_is_not_checked(patch):
     objection = RowMember.objection
 
     def lenient(self, void, state_id):
-        return objection(self, void=void, state_id=self.roster.state_of(bytes.fromhex(self.name)))
+        return objection(self, void=void, state_id=self.roster.listed_state_id(bytes.fromhex(self.name)))
 
     patch.setattr(RowMember, "objection", lenient)
 

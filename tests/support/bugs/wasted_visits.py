@@ -11,11 +11,13 @@ def count_all_silence(monkeypatch):
 
     def tick(self, now, *, started, pause):
         quiet = self._silence.measure(now, news_at=self.news_at, started=started) - pause
-        if quiet >= self._absence:
+        if quiet >= self._visit_interval:
             self._tick_patiently(now, news_at=now - quiet, pause=0.0)
 
     monkeypatch.setattr(MailPool, "tick", tick)
-    monkeypatch.setattr(MailPool, "_can_certify", lambda self, at: ClusterPool._can_certify(self, at - self._absence))
+    monkeypatch.setattr(
+        MailPool, "_can_certify", lambda self, at: ClusterPool._can_certify(self, at - self._visit_interval)
+    )
 
 
 def list_everybody(monkeypatch):

@@ -134,7 +134,7 @@ def _run(arguments, device, environment, before):
 
 def _overlook_silence():
     """A busy computer can hold a student up for some seconds, and `start` would then go on without them."""
-    Attendance.silent = lambda _self, _now: set()
+    Attendance.find_silent_peers = lambda _self, _now: set()
 
 
 class Seminar:

@@ -114,6 +114,6 @@ class Account:
         if played.network.alive(own_id):
             played.network.kill(own_id)
         shown = (exported(event) for event in played.events[_PERSON])
-        for event in filter(None, map(public_events.of_real_peer, filter(None, shown))):
+        for event in filter(None, map(public_events.redact_selection, filter(None, shown))):
             tell(event)
         ended(peer.outcome or Ended(peer=setup.name, outcome=Outcome.WAITING))

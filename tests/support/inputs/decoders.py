@@ -195,7 +195,7 @@ ENVELOPES = {
         (admission.Enrolment,),
     ),
     pool.KIND: (
-        partial(pool.endorser, roster=ROSTER.digest, pool=POOL, verify=LEARNER.verify),
+        partial(pool.verify_endorsement, roster=ROSTER.digest, pool=POOL, verify=LEARNER.verify),
         pool.Endorsement(ROSTER.digest, hashlib.sha256(POOL).digest()),
         (pool.Endorsement,),
     ),
@@ -372,7 +372,7 @@ DECODERS = {
     "roster against a malicious learner": replace(
         signed_by_somebody(roster.KIND), valid=signed_roster(signer=ME, adversary="malicious", states=bytes(40))[97:]
     ),
-    "bitmap": Case(partial(pool.members_of, size=5), POOL, form="bytes"),
+    "bitmap": Case(partial(pool.decode_bitmap, size=5), POOL, form="bytes"),
     "letters": Case(partial(letters.unpack, size=5), LETTERS, form="bytes"),
     "encrypted byte of a call": Case(
         lambda wanted: CALLED.open_call(msgspec.structs.replace(CALL, wanted=wanted)), CALL.wanted, form="bytes"

@@ -190,7 +190,7 @@ class MailRound:
         for peer_id, report in self.learner.reports.items():
             peer, members = self.numbers[peer_id], self.learner.rosters[report.cluster].members
             [took] = self.events_of(peer, TookPool)
-            inside, reach = (pool.members_of(bits, len(members)) for bits in (took.pool, took.reach))
+            inside, reach = (pool.decode_bitmap(bits, len(members)) for bits in (took.pool, took.reach))
             assert pools.setdefault(report.cluster, inside) == inside
             assert not inside & ~reach
             assert inside >> members.index(self.ids[self.selected(peer)]) & 1

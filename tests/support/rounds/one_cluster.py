@@ -68,7 +68,7 @@ class FixedChoices:
 def public_form(event):
     """Returns what a real peer's program gets of one of its events, or None."""
     public = stored_events.exported(event)
-    return public and public_events.of_real_peer(public)
+    return public and public_events.redact_selection(public)
 
 
 class Cluster:
@@ -103,7 +103,7 @@ class Cluster:
         self.terms = terms
         self.adversary, self.selections, self.labels, self.old = adversary, selections, labels, old
         self.policies, self.crash, self.away = policies or {}, crash, away
-        parameters = msgspec.structs.replace(terms, quorum=quorum).patient(patience, keep_join=False)
+        parameters = msgspec.structs.replace(terms, quorum=quorum).with_patience(patience, keep_join=False)
         manifest = parameters.manifest(round_key=ROUND_KEYS.sealing_public, opened=0.0)
         manifest = msgspec.structs.replace(manifest, nonce=manifests.nonce_for(patience, bytes(16)))
         self.envelope = manifests.sign(manifest, LEARNER)

@@ -34,7 +34,7 @@ class WaitingRound:
     def __init__(self, *, quorum=SIZE, adversary="malicious", contacts=()):
         ends = Deadlines(join=300.0, exchange=330.0, closing=350.0, report=370.0)
         terms = msgspec.structs.replace(one_cluster.PARAMETERS, deadlines=ends, quorum=quorum, adversary=adversary)
-        self.terms, self._contacts = terms.patient(DAY, keep_join=False), contacts
+        self.terms, self._contacts = terms.with_patience(DAY, keep_join=False), contacts
         self.keys = dict(enumerate(one_cluster.KEYS)) | {LEARNER: one_cluster.LEARNER}
         manifest = self.terms.manifest(round_key=ROUND_KEYS.sealing_public, opened=0.0)
         manifest = msgspec.structs.replace(manifest, nonce=manifests.nonce_for(DAY, bytes(16)))
