@@ -368,7 +368,7 @@ async def with_a_port(store: Store, *, sockets: int, memory: int) -> dict[str, t
     peer, host = setup.peer(opened), Host(key=OWN.signing_key, client=Silent(), sink=lambda _: None, store=store)
     host.start(peer, elapsed=0.0)
     channel = give_roster(peer, store)
-    host._settle()
+    host._run_effects_and_set_timer()
     control = await on_sockets(CONTROL_PAIRS, host, channel, leaks=True)
     found = {"socket": (await on_sockets(sockets, host, channel), control)}
     found |= {name: with_control(memory, *step) for name, step in direct_steps(host, peer, channel).items()}

@@ -29,7 +29,7 @@ import msgspec
 import numpy as np
 
 from p2p_labeldp.runtime.node import Node
-from p2p_labeldp.runtime.node_own_names import code_in, functions_of
+from p2p_labeldp.runtime.node_own_names import iter_own_functions, list_code_objects
 
 _Generator: TypeAlias = random.Random | np.random.RandomState | np.random.Generator | np.random.BitGenerator
 _RandomSource: TypeAlias = random.Random | np.random.BitGenerator | np.random.SeedSequence
@@ -110,11 +110,13 @@ def _places(node: type[Node]) -> dict[str, tuple[Any, str]]:
         if kind is Node or kind.__module__.partition(".")[0] in sys.stdlib_module_names:
             continue
         places += [(kind, name) for name in vars(kind) if not name.startswith(("__", "_abc_"))]
-        functions = list(functions_of(kind))
+        functions = list(iter_own_functions(kind))
         for function in functions:  # it grows by the helper functions of the same file
             if (module := sys.modules.get(function.__module__)) is None or function.__module__ != kind.__module__:
                 continue
-            for name in (name for code in code_in(function) for name in code.co_names if not name.startswith("__")):
+            for name in (
+                name for code in list_code_objects(function) for name in code.co_names if not name.startswith("__")
+            ):
                 places.append((module, name))
                 if inspect.isfunction(helper := vars(module).get(name)) and helper not in functions:
                     functions.append(helper)

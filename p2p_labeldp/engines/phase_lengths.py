@@ -21,7 +21,7 @@ from p2p_labeldp.engines.processes import sharing
 from p2p_labeldp.protocol.learner import gossip_survey
 from p2p_labeldp.protocol.learner.pools import MAX_POLLS_PER_SECOND
 from p2p_labeldp.protocol.manifest import Deadlines
-from p2p_labeldp.runtime.waiting import POLLS_LEFT
+from p2p_labeldp.runtime.waiting import MIN_POLLS_LEFT
 
 VIRTUAL_PERIOD_SECONDS = 1.0
 LEAST_PERIOD_SECONDS = 0.5  # with a shorter period, waking up a process costs more than its gossip
@@ -107,7 +107,7 @@ def phases(
     processes = peers if table.named(engine).has_processes else 0  # with the virtual clock, work takes no time
     join, exchange, closing, report = _LOSSY_SECONDS if lossy else (0.0,) * 4
     calling, pausing = (
-        (calls / CALLS_A_SECOND, POLLS_LEFT * peers / MAX_POLLS_PER_SECOND) if calls and processes else (0.0, 0.0)
+        (calls / CALLS_A_SECOND, MIN_POLLS_LEFT * peers / MAX_POLLS_PER_SECOND) if calls and processes else (0.0, 0.0)
     )
     periods = JOIN_PERIODS + max(0, clusters - FEW_CLUSTERS) / CLUSTERS_A_PERIOD
     return Pace(

@@ -68,9 +68,9 @@ def deliver(self: VirtualNetwork, to: bytes, message: Message, sender: bytes) ->
 
 def hasten(self: Host, alarm: str) -> None:
     """Makes a timer of the running state machine due now."""
-    if self._machine is not None and self._broken is None:
+    if self._machine is not None and self._fatal_error is None:
         self._machine.hasten_alarm(alarm, self.now)
-        self._settle()
+        self._run_effects_and_set_timer()
 
 
 def on_deliver(self: EarlyEndings, now: float) -> None:

@@ -143,7 +143,7 @@ async def _run_round(
     await context.unless_stopped(host.released(lambda: peer.needed_until))
     host.stop()
     if peer.has_left:
-        await host.sent_all(FINISH_SECONDS)
+        await host.wait_for_open_requests(FINISH_SECONDS)
     return None
 
 

@@ -34,7 +34,7 @@ from p2p_labeldp.runtime.address import Address, format_address
 from p2p_labeldp.runtime.outgoing import Transit
 from p2p_labeldp.runtime.sockets.http import HttpClient
 from p2p_labeldp.runtime.sockets.http.client import Refused, reports_transit
-from p2p_labeldp.runtime.waiting import GONE_SECONDS, QUIET_SECONDS, pause_after
+from p2p_labeldp.runtime.waiting import GONE_SECONDS, QUIET_SECONDS, idle_backoff
 
 RETRY_SECONDS = 0.5, 4.0  # first and longest pause between manifest requests; hundreds of peers can wait for a round
 RETRY_GROWTH = 2.0
@@ -152,7 +152,7 @@ async def fetch_manifest(
             last_error = None  # an earlier request may have been lost, but now the learner answers
         tell(str(last_error or _NO_ROUND))
         spread = pause * (0.5 + random.random())  # noqa: S311  spreads the requests of many peers
-        await asyncio.sleep(spread + pause_after(loop.time() - slow_from + QUIET_SECONDS))
+        await asyncio.sleep(spread + idle_backoff(loop.time() - slow_from + QUIET_SECONDS))
         pause = min(RETRY_GROWTH * pause, longest)
     raise PeerUnreachable(f"the learner sent no manifest in {patience:g} s: {last_error or _NO_ROUND}") from last_error
 
@@ -201,5 +201,5 @@ async def _retry_until_final_reply(
                 return None
         except TransportError:
             pass
-        await asyncio.sleep(RETRY_SECONDS[0] + pause_after(loop.time() - began))
+        await asyncio.sleep(RETRY_SECONDS[0] + idle_backoff(loop.time() - began))
     raise PeerUnreachable("the learner did not describe its features")

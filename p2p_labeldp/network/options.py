@@ -152,7 +152,7 @@ def load_peer_tls(
     if not has_port and certificate is None and key is None and (is_secure or authority is not None):
         from p2p_labeldp.runtime.sockets import tls
 
-        return tls.for_requests(authority)
+        return tls.load_client_only(authority)
     tls_settings = tls_of(certificate, key, authority)
     if is_secure and tls_settings is None:
         problem = "missing; with an https:// learner, a peer with a port needs its own certificate; or leave out {}"

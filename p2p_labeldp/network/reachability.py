@@ -22,7 +22,7 @@ from p2p_labeldp.protocol.messages import CallBack, Done
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address, authority
 from p2p_labeldp.runtime.sockets.host import Host
-from p2p_labeldp.runtime.sockets.http.client import HttpClient, Refused, fault_in, reports_transit
+from p2p_labeldp.runtime.sockets.http.client import HttpClient, Refused, describe_remote_fault, reports_transit
 from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
 
 PAUSE_SECONDS = 1.0, 4.0  # first and longest pause between two requests for a call
@@ -75,10 +75,10 @@ async def is_reached(
         except Refused:
             break
         except (TransportError, ProtocolError) as exc:  # the learner may be restarting
-            if (fault := fault_in(exc)) is not None:
+            if (fault := describe_remote_fault(exc)) is not None:
                 faults.say(f"CallBack to the learner failed: {fault}")
         with suppress(TimeoutError):
-            await asyncio.wait_for(host.reached.wait(), max(pause, waiting.pause_after(loop.time() - began)))
+            await asyncio.wait_for(host.reached.wait(), max(pause, waiting.idle_backoff(loop.time() - began)))
         pause = min(2 * pause, longest)
         if promised_at is None or host.reached.is_set():
             continue

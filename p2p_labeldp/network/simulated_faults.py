@@ -29,7 +29,7 @@ async def fetch_manifest(
         TransportError: The peer got no manifest within ``patience`` seconds.
     """
     request = wire.encode(setup.manifest_request())
-    body = await sender.first_reply(key, setup.learner, request, patience=timeout_seconds)
+    body = await sender.retry_until_reply(key, setup.learner, request, timeout=timeout_seconds)
     reply = wire.decode(body)
     if not isinstance(reply, ManifestReply):
         raise PeerUnreachable("the learner has no round open")

@@ -6,7 +6,7 @@ import msgspec
 
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.protocol.messages import AnyMessage
-from p2p_labeldp.runtime.codec import Codec, explained
+from p2p_labeldp.runtime.codec import Codec, explain_decode_error
 from p2p_labeldp.runtime.codec import encode as encode
 
 CODEC = Codec(AnyMessage)
@@ -25,4 +25,5 @@ def decode_payload(payload: bytes, decoder: msgspec.msgpack.Decoder[T]) -> T:
     try:
         return decoder.decode(payload)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as exc:
-        raise MalformedMessage(f"the content of the signed record is invalid: {explained(exc, decoder.type)}") from exc
+        problem = explain_decode_error(exc, decoder.type)
+        raise MalformedMessage(f"the content of the signed record is invalid: {problem}") from exc

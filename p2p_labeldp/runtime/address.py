@@ -89,14 +89,14 @@ def is_loopback(host: str) -> bool:
     return host == "localhost"
 
 
-def bracketed(host: str) -> str:
+def bracket_ipv6(host: str) -> str:
     """Returns a host as it is written before a port: an IPv6 address in brackets."""
     return f"[{host}]" if ":" in host else host
 
 
 def format_place(host: str, port: int) -> str:
     """Returns ``host:port``, which ``parse_place`` reads."""
-    return f"{bracketed(host)}:{port}"
+    return f"{bracket_ipv6(host)}:{port}"
 
 
 def format_address(place: Address) -> str:
@@ -128,7 +128,7 @@ def parse_address(text: str) -> tuple[bytes, str, int]:
     match = _ADDRESS.fullmatch(text)
     if match is None:
         needed = f"id@host:port is needed, with an id of {2 * ID_BYTES} hex digits"
-        raise ConfigurationError(f"{text[:200]!r} given; {needed}{_about_brackets(text)}", field="address")
+        raise ConfigurationError(f"{text[:200]!r} given; {needed}{_bracket_hint(text)}", field="address")
     host, port = parse_host(match[2] or match[3]), int(match[4])
     authority(host, port)
     return bytes.fromhex(match[1]), host, port
@@ -141,10 +141,10 @@ def parse_place(text: str, *, field: str = "address") -> tuple[str, int]:
     has_port = colon and port.isascii() and port.isdigit() and 1 <= int(port) <= 65535
     if not has_port or not host or (host.endswith(":") and not host.endswith("::")):  # "::1" is not ":" and the port 1
         needed = "host:port is needed, with a port from 1 to 65535"
-        raise ConfigurationError(f"{text[:200]!r} given; {needed}{_about_brackets(text)}", field=field)
+        raise ConfigurationError(f"{text[:200]!r} given; {needed}{_bracket_hint(text)}", field=field)
     with renaming_field({"address": field}):
         return parse_host(host), int(port)
 
 
-def _about_brackets(text: str) -> str:
+def _bracket_hint(text: str) -> str:
     return "; write an IPv6 address as in [::1]:7800" if text.count(":") > 1 and "://" not in text else ""

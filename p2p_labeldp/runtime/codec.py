@@ -17,7 +17,9 @@ MAX_MESSAGE_BYTES = 1 << 20  # checked before parsing; a manifest with 100 centr
 
 _encoder = msgspec.msgpack.Encoder()
 _TAG = re.compile(rb"[\x91-\x9f][\xa1-\xbf]")  # a short array that begins with a short text
-_PLACE = re.compile(r"(.*) - at `\$(?:\[(\d+)\])?([^`]*)`", re.DOTALL)  # how msgspec ends an error, such as `$[2][0]`
+_ERROR_LOCATION = re.compile(
+    r"(.*) - at `\$(?:\[(\d+)\])?([^`]*)`", re.DOTALL
+)  # how msgspec ends an error, such as `$[2][0]`
 
 
 @dataclass_transform(frozen_default=True)  # otherwise a type checker wants frozen=True in every subclass
@@ -81,7 +83,7 @@ class Codec:
         try:
             return self._decoder.decode(data)
         except (msgspec.DecodeError, ValueError, RecursionError) as exc:  # ValueError: of a hook, or invalid UTF-8
-            cause = explained(exc, self.kind_of(data))
+            cause = explain_decode_error(exc, self.kind_of(data))
             raise MalformedMessage(f"the data is not a message of this protocol: {cause}") from exc
 
     def kind_of(self, data: bytes) -> type[Message] | None:
@@ -89,13 +91,13 @@ class Codec:
         return self._kinds.get(data[2 : 2 + (data[1] & 0x1F)].decode("latin-1")) if _TAG.match(data) else None
 
 
-def explained(error: Exception, kind: object) -> str:
+def explain_decode_error(error: Exception, kind: object) -> str:
     """Returns the text of a decoder's error, with the name of the field in place of its index in the array."""
     text = str(error)
     if not (isinstance(kind, type) and issubclass(kind, msgspec.Struct)):
         return printable(text)
     field = ""
-    if match := _PLACE.fullmatch(text):
+    if match := _ERROR_LOCATION.fullmatch(text):
         text, index, field = match.groups()
         names = kind.__struct_fields__
         if kind.__struct_config__.tag is not None:

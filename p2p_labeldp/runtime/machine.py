@@ -30,16 +30,18 @@ class StateMachine(ABC):
 
     name: Name  # of the peer or learner, in events
     refusal_detail = ""  # what was wrong with the request that ``receive`` has just refused, for its sender and the log
-    queue_share = math.inf  # its part of the process' queue, in requests; a host that applies backpressure sets it
+    queue_quota = math.inf  # its part of the process' queue, in requests; a host that applies backpressure sets it
 
     def __init__(self) -> None:
         self._effects: list[Effect] = []
-        self._sent: dict[int, Outgoing] = {}
+        self._pending_requests: dict[int, Outgoing] = {}
         self._next_send = 0
         self._alarms: dict[str, tuple[float, str]] = {}  # name -> time and name
-        self._next: tuple[float, str] = NEVER  # the earliest timer, cached because every message needs it
+        self._next_alarm: tuple[float, str] = NEVER  # the earliest timer, cached because every message needs it
         self._handlers: dict[str, Callable[[float], None]] = {}
-        self._held: dict[str, tuple[Outgoing, float]] = {}  # timers that wait for a request to leave, and their pauses
+        self._held_alarms: dict[
+            str, tuple[Outgoing, float]
+        ] = {}  # timers that wait for a request to leave, and their pauses
 
     # -- implemented by each state machine -------------------------------------------------------------------------
 
@@ -83,7 +85,7 @@ class StateMachine(ABC):
 
     def moved(self, send_id: int, transit: Transit, now: float) -> None:
         """Notes that a queued ``Send`` was set aside, or has left the process."""
-        request = self._sent[send_id]
+        request = self._pending_requests[send_id]
         request.transit = transit
         if transit is Transit.SENT:
             self._restart_held_alarm(request, now)
@@ -92,17 +94,17 @@ class StateMachine(ABC):
 
     def answered(self, send_id: int, reply: Message, now: float) -> None:
         """Handles the reply to an earlier ``Send``."""
-        self._hear(send_id, reply, "", now)
+        self._handle_result(send_id, reply, "", now)
 
     def failed(self, send_id: int, reason: str, now: float) -> None:
         """Handles an earlier ``Send`` that got no reply. ``reason`` is ``timeout`` or ``unreachable``."""
-        self._hear(send_id, None, reason, now)
+        self._handle_result(send_id, None, reason, now)
 
     def wake(self, now: float) -> None:
         """Calls the handlers of all timers that are due, the earliest first."""
-        while self._next[0] <= now and not self.over:
-            name = self._next[1]
-            if name in self._held:
+        while self._next_alarm[0] <= now and not self.over:
+            name = self._next_alarm[1]
+            if name in self._held_alarms:
                 self.set_alarm(name, math.inf)
             else:
                 self.clear_alarm(name)
@@ -110,7 +112,7 @@ class StateMachine(ABC):
 
     def wake_at(self) -> float | None:
         """Returns when ``wake`` must be called next, or None."""
-        at = self._next[0]
+        at = self._next_alarm[0]
         return None if at == math.inf or self.over else at
 
     def effects(self) -> list[Effect]:
@@ -126,9 +128,9 @@ class StateMachine(ABC):
         if handler is not None:
             self._handlers[name] = handler
         self._alarms[name] = alarm = (at, name)
-        if alarm <= self._next:
-            self._next = alarm
-        elif self._next[1] == name:
+        if alarm <= self._next_alarm:
+            self._next_alarm = alarm
+        elif self._next_alarm[1] == name:
             self._find_next_alarm()
 
     def on_alarm(self, name: str, handler: Callable[[float], None]) -> None:
@@ -144,24 +146,24 @@ class StateMachine(ABC):
         """Stops a timer that was just set to repeat ``request``. It starts again when that has left the process."""
         if request.transit is not Transit.SENT:
             due_at, _ = self._alarms[name]
-            self._held[name] = request, due_at - request.made_at
+            self._held_alarms[name] = request, due_at - request.made_at
 
     def _restart_held_alarm(self, request: Outgoing, now: float) -> None:
-        for name, (holder, pause) in self._held.items():
+        for name, (holder, pause) in self._held_alarms.items():
             if holder is request:
-                del self._held[name]
+                del self._held_alarms[name]
                 self.set_alarm(name, now + pause)
                 return
 
     def clear_alarm(self, name: str) -> None:
         """Cancels a timer, if it is set."""
         self._alarms.pop(name, None)
-        self._held.pop(name, None)
-        if self._next[1] == name:
+        self._held_alarms.pop(name, None)
+        if self._next_alarm[1] == name:
             self._find_next_alarm()
 
     def _find_next_alarm(self) -> None:
-        self._next = min(self._alarms.values()) if self._alarms else NEVER
+        self._next_alarm = min(self._alarms.values()) if self._alarms else NEVER
 
     def observe(self, fact: Event) -> None:
         """Publishes an event that a restart does not need."""
@@ -206,18 +208,18 @@ class StateMachine(ABC):
         """
         send_id = self._next_send
         self._next_send += 1
-        is_queued = may_queue and self.queue_share < math.inf
+        is_queued = may_queue and self.queue_quota < math.inf
         transit = Transit.QUEUED if is_queued else Transit.SENT
         request = Outgoing(to, message, then, made_at=now, transit=transit)
-        self._sent[send_id] = request
+        self._pending_requests[send_id] = request
         timeout = min(longest, max(until - now, MIN_SECONDS_A_SEND))
         counted = not self.hides(type(message))
         self._effects.append(Send(send_id, to, message, timeout, counted, is_queued))
         return request
 
-    def _hear(self, send_id: int, reply: Message | None, reason: str, now: float) -> None:
+    def _handle_result(self, send_id: int, reply: Message | None, reason: str, now: float) -> None:
         try:
-            request = self._sent.pop(send_id)
+            request = self._pending_requests.pop(send_id)
         except KeyError:
             raise LocalProtocolError(f"there is no pending request {send_id}") from None
         if request.transit is not Transit.SENT:

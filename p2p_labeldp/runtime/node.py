@@ -23,8 +23,8 @@ from p2p_labeldp.runtime.codec import Done, Message, Refusal
 from p2p_labeldp.runtime.effects import Send
 from p2p_labeldp.runtime.machine import MIN_SECONDS_A_SEND, Continuation, StateMachine
 from p2p_labeldp.runtime.node_alarms import Alarms
-from p2p_labeldp.runtime.node_checks import Callback, codec_of, misspelling_of
-from p2p_labeldp.runtime.node_own_names import give_way, unless_inherited
+from p2p_labeldp.runtime.node_checks import Callback, build_codec, find_misspelling
+from p2p_labeldp.runtime.node_own_names import hide_clashing_methods, unless_inherited
 
 # A failed request is reported after this pause. A node that repeated it at once would stop a simulated clock for ever.
 FAILURE_PAUSE_SECONDS = 0.1
@@ -76,7 +76,7 @@ class Node:
 
     def __init_subclass__(cls, **keywords: Any) -> None:
         super().__init_subclass__(**keywords)
-        give_way(cls, Node)
+        hide_clashing_methods(cls, Node)
 
     @cached_property
     def others(self) -> list[int]:
@@ -88,7 +88,7 @@ class Node:
 
     def on_message(self, message: Any, sender: int, now: float) -> Message | None:
         """Called with each request, and the verified number of its sender. Returns the reply, or None to confirm."""
-        similar = misspelling_of("on_message", type(self))
+        similar = find_misspelling("on_message", type(self))
         remedy = f"; rename {similar}" if similar else ""
         raise NotImplementedError(f"{type(self).__name__} got a request, but has no method on_message{remedy}")
 
@@ -166,7 +166,7 @@ class Group:
         self, node: type[Node], addresses: Sequence[Address], neighbours: Sequence[Sequence[int]] | None = None
     ) -> None:
         check_class(node)
-        self.codec = codec_of(node)
+        self.codec = build_codec(node)
         self.addresses = addresses
         self._neighbours = neighbours
         self._numbers = list(range(len(addresses)))
@@ -174,7 +174,7 @@ class Group:
 
         self.then = Callback("then", "reply", "reason", "now")
         self.handler = Callback("handler", "now")
-        self.mistake_in_on_message = _mistake_in(node, "on_message", "message", "sender", "now")
+        self.mistake_in_on_message = _find_signature_error(node, "on_message", "message", "sender", "now")
         self.hides_others = inspect.getattr_static(node, "others") is not vars(Node)["others"]
 
     def others(self, index: int) -> list[int]:
@@ -190,20 +190,20 @@ def check_class(node: type[Node]) -> None:
     """Raises ``ConfigurationError`` if a user's class, its ``on_start`` or its messages have a mistake."""
     if not (isinstance(node, type) and issubclass(node, Node)):
         raise ConfigurationError(f"{reprlib.repr(node)} given; a subclass of Node is needed", field="node")
-    if mistake := _mistake_in(node, "on_start", "now"):
+    if mistake := _find_signature_error(node, "on_start", "now"):
         raise mistake
-    codec_of(node)
+    build_codec(node)
 
 
 def warn_of_misspelling(node: type[Node]) -> None:
     """Warns if a class has no ``on_start``, but a method that may be meant as it. That can also be a helper."""
-    similar = misspelling_of("on_start", node) if node.on_start is Node.on_start else None
+    similar = find_misspelling("on_start", node) if node.on_start is Node.on_start else None
     if similar and getattr(node, similar).__code__.co_argcount <= 2:  # with more, it handles a message or a reply
         advice = f"{node.__name__}.{similar} is not called at the start; if it should be, rename it to on_start"
         warn_caller([advice], UserWarning)
 
 
-def _mistake_in(node: type[Node], name: str, *parameters: str) -> ConfigurationError | None:
+def _find_signature_error(node: type[Node], name: str, *parameters: str) -> ConfigurationError | None:
     """Returns the error that a call of a method deserves, or None."""
     try:
         if inspect.isfunction(method := inspect.getattr_static(node, name)):
@@ -254,7 +254,7 @@ class NodeMachine(StateMachine):
 
         self._over = False
         self._own_alarms = Alarms()
-        self._awaited: dict[int, Continuation] = {}  # by the number of the request
+        self._reply_handlers: dict[int, Continuation] = {}  # by the number of the request
         self._failures: list[Callable[[float], None]] = []
         self._now = 0.0  # of the handler that runs
 
@@ -302,12 +302,12 @@ class NodeMachine(StateMachine):
             return
         if self._own_alarms.next <= now:  # after a pause of the process, a reply can come before a timer that is due
             self.wake(now)
-        if (then := self._awaited.pop(send_id, None)) is not None:
+        if (then := self._reply_handlers.pop(send_id, None)) is not None:
             self._call_handler(then, now, reply)
 
     def failed(self, send_id: int, reason: str, now: float) -> None:
         self.wake(now)
-        if (then := self._awaited.pop(send_id, None)) is not None:
+        if (then := self._reply_handlers.pop(send_id, None)) is not None:
             if not self._failures:
                 self._own_alarms.set(_FAILURES, now + FAILURE_PAUSE_SECONDS, self._report_failures)
             self._failures.append(partial(then, None, reason))
@@ -341,10 +341,10 @@ class NodeMachine(StateMachine):
         if not (type(to) is int and 0 <= to < len(addresses)):
             to = check_integer(to, "to", least=0, most=len(addresses) - 1)
         if then is not None:
-            then = self.group.then.usable(then)
+            then = self.group.then.check_deferred(then)
         copy = self._copy_message(message, is_reply=False)
         if then is not None:
-            self._awaited[send_id] = then
+            self._reply_handlers[send_id] = then
         self._next_send += 1
         rounded = now + timeout - now  # as in `StateMachine.send`; seeded runs depend on the last bit
         if rounded < timeout:
@@ -356,7 +356,7 @@ class NodeMachine(StateMachine):
         if not (type(at) is float and self._now < at < math.inf) and (at := check_number(at, "at")) <= self._now:
             # An alarm that sets itself again would never let the time pass.
             raise ConfigurationError(f"{at:g} given; it must be later than now, which is {self._now:g}", field="at")
-        self._own_alarms.set(f"user {name}", at, self.group.handler.usable(handler))
+        self._own_alarms.set(f"user {name}", at, self.group.handler.check_deferred(handler))
 
     def save(self, state: Any) -> None:
         """Does the work of ``Node.save``. Messages leave only when the handler has returned, and so after this."""

@@ -16,11 +16,13 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.runtime.codec import Done, Message, Refusal
 from p2p_labeldp.runtime.node_codec import NodeCodec
 
-_LIKENESS = 0.75  # of two names, from which one counts as a misspelling of the other; "start" and "on_start" have 0.77
+_MIN_SIMILARITY = (
+    0.75  # of two names, from which one counts as a misspelling of the other; "start" and "on_start" have 0.77
+)
 _MAX_REMEMBERED = 4096
 
 
-def codec_of(node: Any) -> NodeCodec:
+def build_codec(node: Any) -> NodeCodec:
     """Checks the ``messages`` of a class of nodes, and returns their codec."""
     field = f"{node.__name__}.messages"
     kinds = get_args(node.messages) or (node.messages,)
@@ -44,11 +46,11 @@ def codec_of(node: Any) -> NodeCodec:
         raise ConfigurationError(str(exc), field=field) from exc
 
 
-def misspelling_of(name: str, node: type) -> str | None:
+def find_misspelling(name: str, node: type) -> str | None:
     """Returns the method of a class that was probably meant to be ``name``, or None."""
     functions = (one for one in dir(node) if inspect.isfunction(inspect.getattr_static(node, one, None)))
     methods = {one.lower(): one for one in functions if one != name}
-    return next((methods[one] for one in difflib.get_close_matches(name, methods, 1, _LIKENESS)), None)
+    return next((methods[one] for one in difflib.get_close_matches(name, methods, 1, _MIN_SIMILARITY)), None)
 
 
 class Callback:
@@ -72,18 +74,18 @@ class Callback:
         if type(function) is MethodType and type(function.__func__) is FunctionType:
             form: object = function.__func__  # the usual case, without a further call
         else:
-            form = _form_of(function)
+            form = _signature_cache_key(function)
         if form in self._passed:
             return
         if not callable(function):
             remedy = f"pass a function of ({', '.join(self._parameters)}), without calling it"
             raise ConfigurationError(f"{reprlib.repr(function)} given; {remedy}", field=self._field)
-        if problem := _never_runs(function) or self._wrong_parameters(function):
-            raise ConfigurationError(f"{name or _name_of(function)} {problem}", field=self._field)
+        if problem := _why_never_runs(function) or self._why_parameters_differ(function):
+            raise ConfigurationError(f"{name or _describe_function(function)} {problem}", field=self._field)
         if form is not None and len(self._passed) < _MAX_REMEMBERED:
             self._passed.add(form)
 
-    def usable(self, function: Any) -> Any:
+    def check_deferred(self, function: Any) -> Any:
         """Returns the function, or one that raises the error of ``check`` when it is called.
 
         The call may never come: a node can cancel an alarm by setting it to a late time, with None as its handler.
@@ -98,7 +100,7 @@ class Callback:
             return partial(_raise, mistake)
         return function
 
-    def _wrong_parameters(self, function: Callable[..., object]) -> str | None:
+    def _why_parameters_differ(self, function: Callable[..., object]) -> str | None:
         is_method = isinstance(function, MethodType) and isinstance(function.__func__, FunctionType)
         try:
             inspect.signature(function, follow_wrapped=False).bind(*self._parameters)
@@ -117,14 +119,14 @@ def _raise(error: Exception, *_arguments: object) -> None:
     raise error
 
 
-def _never_runs(function: object) -> str | None:
+def _why_never_runs(function: object) -> str | None:
     is_async = inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)
     if is_async or inspect.isgeneratorfunction(function):
         return f"has `{'async' if is_async else 'yield'}`, so a call would not run it; write a plain function"
     return None
 
 
-def _form_of(function: Any) -> object:
+def _signature_cache_key(function: Any) -> object:
     """Returns a value that is equal for all functions with the same parameters and code, or None if there is none."""
     kind = type(function)
     if kind is MethodType:
@@ -134,12 +136,12 @@ def _form_of(function: Any) -> object:
     if kind is BuiltinFunctionType:
         return function.__module__, function.__qualname__
     if kind is partial:
-        form = _form_of(function.func)
+        form = _signature_cache_key(function.func)
         return form and (form, len(function.args), *function.keywords)
     return kind if isinstance(inspect.getattr_static(kind, "__call__", None), FunctionType) else None
 
 
-def _name_of(function: Any) -> str:
+def _describe_function(function: Any) -> str:
     while isinstance(function, partial):
         function = function.func
     name = str(getattr(function, "__qualname__", type(function).__name__)).rpartition("<locals>.")[2]

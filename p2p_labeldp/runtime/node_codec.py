@@ -32,8 +32,8 @@ class NodeCodec(Codec):
     """The codec of the messages ``kinds``, whose fields may also hold NumPy's numbers and arrays."""
 
     def __init__(self, kinds: Any) -> None:
-        super().__init__(kinds, ext_hook=_array_in, dec_hook=_as_declared)
-        self.encode = self._pack = msgpack.Encoder(enc_hook=_from_numpy).encode
+        super().__init__(kinds, ext_hook=_decode_array, dec_hook=_check_declared_dtype)
+        self.encode = self._pack = msgpack.Encoder(enc_hook=_encode_numpy).encode
 
     def encode_state(self, state: Any) -> bytes:
         """Returns the bytes of plain data, from which ``decode_state`` makes an equal copy.
@@ -95,7 +95,7 @@ class NodeCodec(Codec):
             return node_arrays.from_bytes(data)[()]
         if code == _MESSAGE:
             return self.decode(bytes(data))
-        return _array_in(code, data)
+        return _decode_array(code, data)
 
 
 def _warn_of_type(value: object, plain: type) -> None:
@@ -104,7 +104,7 @@ def _warn_of_type(value: object, plain: type) -> None:
     warn_caller([f"save got a {kind}, but load returns a plain {plain.__name__}; convert it after load"], UserWarning)
 
 
-def _from_numpy(value: Any) -> object:
+def _encode_numpy(value: Any) -> object:
     """Returns what the encoder writes in place of a value whose type it does not know."""
     if isinstance(value, np.ndarray):
         return msgpack.Ext(_ARRAY, node_arrays.to_bytes(value))
@@ -113,13 +113,13 @@ def _from_numpy(value: Any) -> object:
     raise TypeError(f"the type {type(value).__name__} is not supported")
 
 
-def _array_in(code: int, data: memoryview) -> Any:
+def _decode_array(code: int, data: memoryview) -> Any:
     if code != _ARRAY:
         raise ValueError(f"the extension {code} of MessagePack is not supported")
     return node_arrays.from_bytes(data)
 
 
-def _as_declared(declared: Any, value: Any) -> Any:
+def _check_declared_dtype(declared: Any, value: Any) -> Any:
     """Checks the elements of a field such as ``NDArray[np.float32]``. The decoder itself checks only the class."""
     if isinstance(declared, type) and issubclass(declared, np.generic):
         raise TypeError("declare a single number as float, int or bool")

@@ -28,7 +28,7 @@ class _Skipping:
         return getattr(super(self._base, owner if instance is None else instance), self._name)
 
 
-def give_way(kind: type, base: type) -> None:
+def hide_clashing_methods(kind: type, base: type) -> None:
     """Hides those of the methods of ``base`` from its new subclass ``kind`` whose names the user has taken."""
     for name in NAMES:
         first, *later = (vars(one)[name] for one in kind.__mro__ if name in vars(one))
@@ -55,13 +55,15 @@ def unless_inherited(method: F) -> F:
 
 def _is_created_on_demand(kind: type, name: str) -> bool:
     """Whether the methods of a class both ask if an attribute exists, and assign it."""
-    codes = [code for one in kind.__mro__ for function in functions_of(one) for code in code_in(function)]
+    codes = [
+        code for one in kind.__mro__ for function in iter_own_functions(one) for code in list_code_objects(function)
+    ]
     if not any(name in code.co_consts and {"hasattr", "getattr"} & {*code.co_names} for code in codes):
         return False
     return any((step.opname, step.argval) == ("STORE_ATTR", name) for code in codes for step in dis.Bytecode(code))
 
 
-def functions_of(kind: type) -> Iterator[FunctionType]:
+def iter_own_functions(kind: type) -> Iterator[FunctionType]:
     """Yields the functions that a class itself defines, without their decorators."""
     for value in list(vars(kind).values()):
         function = value.fget if isinstance(value, property) else value
@@ -70,7 +72,7 @@ def functions_of(kind: type) -> Iterator[FunctionType]:
             yield plain
 
 
-def code_in(function: FunctionType) -> list[CodeType]:
+def list_code_objects(function: FunctionType) -> list[CodeType]:
     """Returns the code of a function, and that of the lambdas and functions inside it."""
     codes = [function.__code__]
     for code in codes:

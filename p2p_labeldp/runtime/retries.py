@@ -35,10 +35,10 @@ from p2p_labeldp.runtime.outgoing import Transit
 
 LEAST_BEAT_SECONDS = 0.2  # a server allows each sender twice this rate
 WAIT_SECONDS = 2 * MAX_SECONDS_A_SEND  # longest timeout of a try; a late reply spares a busy party the next try
-_OVERDUE = 1.5  # multiple of the time of the latest replies; a reply that is only a little slower is not lost
-_OPEN_TRIES = 3  # a try times out after this many pauses, because each open try holds a connection
-GROWTH = 1.25  # of the pause after a lost try; slow, because a lossy link needs a dozen tries in one phase
-_QUICK_TRIES = 12  # silent tries after which the other party is probably gone; at 20 % loss, 1 in 200,000 needs more
+_OVERDUE_FACTOR = 1.5  # multiple of the time of the latest replies; a reply that is only a little slower is not lost
+_MAX_OPEN_ATTEMPTS = 3  # a try times out after this many pauses, because each open try holds a connection
+BACKOFF_FACTOR = 1.25  # of the pause after a lost try; slow, because a lossy link needs a dozen tries in one phase
+_QUICK_ATTEMPTS = 12  # silent tries after which the other party is probably gone; at 20 % loss, 1 in 200,000 needs more
 
 Try: TypeAlias = tuple[Address, Message, Continuation]
 """Recipient and message of a try, and the function that gets its result unless the request has a final reply."""
@@ -49,28 +49,28 @@ def silence(tries: int, patience: float = MAX_SECONDS_A_SEND) -> float:
 
     The first pause is long, so that a busy party can work off its queue.
     """
-    return patience / _OPEN_TRIES if 1 < tries <= _QUICK_TRIES else patience
+    return patience / _MAX_OPEN_ATTEMPTS if 1 < tries <= _QUICK_ATTEMPTS else patience
 
 
 def timeout(pause: float) -> float:
     """Returns the seconds for which a try waits for its reply, if the next try is due after ``pause`` seconds."""
-    return min(WAIT_SECONDS, _OPEN_TRIES * pause)
+    return min(WAIT_SECONDS, _MAX_OPEN_ATTEMPTS * pause)
 
 
 @dataclass(slots=True, eq=False)
 class _Request:
     make: Callable[[], Try | None]
-    tries: int = 0  # since its last reply
+    attempts: int = 0  # since its last reply
     first_at: float = 0.0  # when the first of these tries left
     last_at: float = 0.0
-    rest: float = 0.0  # pause after its latest failure or refusal
+    backoff: float = 0.0  # pause after its latest failure or refusal
     not_before: float = 0.0
     hurried_at: float = -math.inf  # when a try last left between two beats
     transit: Transit = Transit.SENT  # of its last try, until that has a result
 
 
 @dataclass(slots=True)
-class _OpenTry:
+class _OpenAttempt:
     request: _Request
     then: Continuation
     sent_at: float
@@ -89,7 +89,7 @@ class Retries:
         last: Time after which no try leaves; by default ``until``. On the last beat, every request is repeated.
             If it is given, tries time out in the queue too, because they could otherwise leave much later.
         at_once: Number of requests that wait for a reply, without those whose next try is due.
-        slowest: Seconds up to which the pauses grow after failed, refused and overtaken tries. Default: they stay.
+        max_backoff: Seconds up to which the pauses grow after failed, refused and overtaken tries. Default: they stay.
         kinds: In a patient round, the number of kinds of requests that the sender repeats. With 0, beats stay frequent.
     """
 
@@ -103,26 +103,26 @@ class Retries:
         until: float = math.inf,
         last: float = math.inf,
         at_once: float = math.inf,
-        slowest: float = 0.0,
+        max_backoff: float = 0.0,
         kinds: int = 0,
     ) -> None:
         self._machine = machine
         self._alarm = alarm
-        self._beat = max(LEAST_BEAT_SECONDS, beat)
-        self._patience = min(MAX_SECONDS_A_SEND, patience)
+        self._retry_interval = max(LEAST_BEAT_SECONDS, beat)
+        self._retry_timeout = min(MAX_SECONDS_A_SEND, patience)
         self._until = until
-        self._last = min(last, until)
+        self._last_attempt_at = min(last, until)
         self._may_queue = last == math.inf
-        self._at_once = at_once
-        self._slowest = slowest
-        self._kinds = kinds
+        self._max_in_flight = at_once
+        self._max_backoff = max_backoff
+        self._request_kinds = kinds
 
         self._open: dict[_Request, bool] = {}  # requests without a final reply, and whether each is in `_due`
         self._due: deque[_Request] = deque()
-        self._awaited: set[_Request] = set()  # requests whose last try can still be answered in time
+        self._in_flight: set[_Request] = set()  # requests whose last try can still be answered in time
         self._queued: set[_Request] = set()  # requests whose last try waits for its turn in the process
-        self._beats_rest = False  # whether the timer is off until there is room in that queue
-        self._answered_try_at = -math.inf  # when the latest try that has a reply left
+        self._timer_is_paused = False  # whether the timer is off until there is room in that queue
+        self._answered_attempt_at = -math.inf  # when the latest try that has a reply left
         self._reply_seconds = 0.0  # time of the latest replies, on average
         self._progress_at = 0.0
 
@@ -132,38 +132,38 @@ class Retries:
         Returns a function of ``now`` that cancels a grown pause, for when the other party has shown itself.
         """
         if not self._open:
-            self._machine.set_alarm(self._alarm, now + self._beat, self.on_beat)
+            self._machine.set_alarm(self._alarm, now + self._retry_interval, self.on_beat)
         request = _Request(make)
         self._open[request] = True
         self._due.append(request)
         self.note_progress(now)
         self._send_due(now)
-        return partial(self._hurry, request)
+        return partial(self._cancel_backoff, request)
 
     def note_progress(self, now: float) -> None:
         """Returns to the usual beat, because parties that were silent may be back."""
         self._progress_at = now
-        self._machine.hasten_alarm(self._alarm, now + self._beat)
+        self._machine.hasten_alarm(self._alarm, now + self._retry_interval)
 
-    def _pause_without_progress(self, now: float) -> float:
-        return waiting.pause_after(now - self._progress_at, kinds=self._kinds)
+    def _idle_backoff(self, now: float) -> float:
+        return waiting.idle_backoff(now - self._progress_at, kinds=self._request_kinds)
 
-    def _hurry(self, request: _Request, now: float) -> None:
+    def _cancel_backoff(self, request: _Request, now: float) -> None:
         """Cancels a request's pause. If the next beat is far away, a try leaves at once, but only one for each beat.
 
         That try hurries the other party in turn. Without the limit, two parties whose replies are lost would send each
         other requests as fast as the network carries them.
         """
-        request.rest = request.not_before = 0.0
+        request.backoff = request.not_before = 0.0
         if request.transit is not Transit.SENT:
             return
-        if 0 < self._pause_without_progress(now) <= now - request.hurried_at and self._open.get(request) is False:
+        if 0 < self._idle_backoff(now) <= now - request.hurried_at and self._open.get(request) is False:
             request.hurried_at = now
             self._make_due(request)
             self._send_due(now)
 
     def _make_due(self, request: _Request) -> None:
-        self._awaited.discard(request)
+        self._in_flight.discard(request)
         self._open[request] = True
         self._due.append(request)
 
@@ -171,123 +171,130 @@ class Retries:
         """Gives up all requests. Their replies are ignored."""
         self._open.clear()
         self._due.clear()
-        self._awaited.clear()
+        self._in_flight.clear()
         self._queued.clear()
         self._machine.clear_alarm(self._alarm)
 
     def on_beat(self, now: float) -> None:
         """Repeats the requests that are due. A timer that fires late makes one beat, not all that it missed."""
-        if now > self._last or not self._open:
+        if now > self._last_attempt_at or not self._open:
             return
-        self._beats_rest = not self._has_room_in_queue
-        if self._beats_rest:
+        self._timer_is_paused = not self._has_room_in_queue
+        if self._timer_is_paused:
             return
-        self._machine.set_alarm(self._alarm, now + max(self._beat, self._pause_without_progress(now)))
-        is_last = now + self._beat > self._last
-        overdue = [one for one, due in self._open.items() if not due and (is_last or now >= self._next_try(one))]
+        self._machine.set_alarm(self._alarm, now + max(self._retry_interval, self._idle_backoff(now)))
+        is_last = now + self._retry_interval > self._last_attempt_at
+        overdue = [one for one, due in self._open.items() if not due and (is_last or now >= self._next_attempt_at(one))]
         # A try that is set aside makes room for others like a lost one, so that a dead host cannot stall the sender.
-        self._awaited.difference_update(one for one in overdue if one.transit is Transit.SET_ASIDE)
+        self._in_flight.difference_update(one for one in overdue if one.transit is Transit.SET_ASIDE)
         overdue = [one for one in overdue if one.transit is Transit.SENT]
-        if self._kinds and now >= self._progress_at + waiting.SLOW_SECONDS:
+        if self._request_kinds and now >= self._progress_at + waiting.SLOW_SECONDS:
             overdue = sorted(overdue, key=lambda request: request.last_at)[:1]
         for request in overdue:
             self._make_due(request)
         self._send_due(now)
 
-    def _next_try(self, request: _Request) -> float:
-        return request.last_at + self._pause_after_try(request) if request in self._awaited else request.not_before
+    def _next_attempt_at(self, request: _Request) -> float:
+        return (
+            request.last_at + self._delay_after_attempt(request) if request in self._in_flight else request.not_before
+        )
 
-    def _pause_after_try(self, request: _Request) -> float:
-        if self._answered_try_at >= request.first_at and request.tries <= _QUICK_TRIES:
-            grown = min(self._slowest, self._beat * GROWTH ** (request.tries - 1))
-            return max(self._beat, grown, _OVERDUE * self._reply_seconds)
-        return silence(request.tries, self._patience)
+    def _delay_after_attempt(self, request: _Request) -> float:
+        if self._answered_attempt_at >= request.first_at and request.attempts <= _QUICK_ATTEMPTS:
+            grown = min(self._max_backoff, self._retry_interval * BACKOFF_FACTOR ** (request.attempts - 1))
+            return max(self._retry_interval, grown, _OVERDUE_FACTOR * self._reply_seconds)
+        return silence(request.attempts, self._retry_timeout)
 
     @property
     def _has_room_in_queue(self) -> bool:
-        return len(self._queued) < self._machine.queue_share
+        return len(self._queued) < self._machine.queue_quota
 
     def _send_due(self, now: float) -> None:
-        while self._due and len(self._awaited) < self._at_once and self._has_room_in_queue and now <= self._last:
+        while (
+            self._due
+            and len(self._in_flight) < self._max_in_flight
+            and self._has_room_in_queue
+            and now <= self._last_attempt_at
+        ):
             request = self._due.popleft()
             attempt = request.make() if request in self._open else None
             if attempt is None:
-                self._settle(request)
+                self._close_request(request)
             else:
-                self._send_try(request, attempt, now)
-        if self._beats_rest and self._has_room_in_queue:
-            self._beats_rest = False
-            self._machine.set_alarm(self._alarm, now + self._beat)
+                self._send_attempt(request, attempt, now)
+        if self._timer_is_paused and self._has_room_in_queue:
+            self._timer_is_paused = False
+            self._machine.set_alarm(self._alarm, now + self._retry_interval)
 
-    def _send_try(self, request: _Request, attempt: Try, now: float) -> None:
-        if not request.tries:
+    def _send_attempt(self, request: _Request, attempt: Try, now: float) -> None:
+        if not request.attempts:
             request.first_at = now
-        request.tries += 1
+        request.attempts += 1
         request.last_at = now
         self._open[request] = False
-        self._awaited.add(request)
+        self._in_flight.add(request)
 
         to, message, then = attempt
-        pause = self._patience if request.tries == 1 else self._pause_after_try(request)
+        pause = self._retry_timeout if request.attempts == 1 else self._delay_after_attempt(request)
         until = min(self._until, now + timeout(pause))
-        open_try = _OpenTry(request, then, sent_at=now)
-        on_result = partial(self._handle_result, open_try)
+        open_attempt = _OpenAttempt(request, then, sent_at=now)
+        on_result = partial(self._handle_result, open_attempt)
         outgoing = self._machine.send(to, message, on_result, now, until, WAIT_SECONDS, may_queue=self._may_queue)
         if outgoing.transit is Transit.QUEUED:
-            outgoing.on_move = partial(self._handle_move, open_try)
-            open_try.has_left = False
+            outgoing.on_move = partial(self._handle_move, open_attempt)
+            open_attempt.has_left = False
             request.transit = Transit.QUEUED
             self._queued.add(request)
 
-    def _handle_move(self, open_try: _OpenTry, transit: Transit, now: float) -> None:
+    def _handle_move(self, open_attempt: _OpenAttempt, transit: Transit, now: float) -> None:
         """Starts the time of a try anew, and gives its place in the queue to the next one."""
-        request = open_try.request
+        request = open_attempt.request
         if request not in self._open:
             return
-        open_try.sent_at = now
-        open_try.has_left = transit is Transit.SENT
+        open_attempt.sent_at = now
+        open_attempt.has_left = transit is Transit.SENT
         request.transit = transit
         request.last_at = now
-        if request.tries <= 1:
+        if request.attempts <= 1:
             request.first_at = now
         self._queued.discard(request)
-        self._awaited.add(request)
+        self._in_flight.add(request)
         self._send_due(now)
 
-    def _forget_unsent_try(self, request: _Request, now: float) -> None:
+    def _forget_unsent_attempt(self, request: _Request, now: float) -> None:
         """Takes back a try that has failed within its process. The next one would fare no better for a while."""
         request.transit = Transit.SENT
-        request.tries = max(request.tries - 1, 0)
-        request.not_before = now + self._patience
+        request.attempts = max(request.attempts - 1, 0)
+        request.not_before = now + self._retry_timeout
         self._queued.discard(request)
 
-    def _handle_result(self, open_try: _OpenTry, reply: Message | None, reason: str, now: float) -> None:
-        request = open_try.request
-        sent_at = open_try.sent_at
+    def _handle_result(self, open_attempt: _OpenAttempt, reply: Message | None, reason: str, now: float) -> None:
+        request = open_attempt.request
+        sent_at = open_attempt.sent_at
         if request not in self._open:
             return
-        if not open_try.has_left:
-            self._forget_unsent_try(request, now)
+        if not open_attempt.has_left:
+            self._forget_unsent_attempt(request, now)
         if sent_at == request.last_at:
-            self._awaited.discard(request)
+            self._in_flight.discard(request)
             if reason != "timeout":
-                request.rest = min(self._slowest, 2 * request.rest or self._beat)
-                request.not_before = now + request.rest
+                request.backoff = min(self._max_backoff, 2 * request.backoff or self._retry_interval)
+                request.not_before = now + request.backoff
         if reply is not None:
             self._reply_seconds = ((self._reply_seconds or now - sent_at) + now - sent_at) / 2
-            self._answered_try_at = max(self._answered_try_at, sent_at)
-            request.tries = 0
+            self._answered_attempt_at = max(self._answered_attempt_at, sent_at)
+            request.attempts = 0
             if is_final(reply):
-                self._settle(request)
+                self._close_request(request)
                 self.note_progress(now)
-        open_try.then(reply, reason, now)
+        open_attempt.then(reply, reason, now)
         if not self._machine.over:
             self._send_due(now)
 
-    def _settle(self, request: _Request) -> None:
+    def _close_request(self, request: _Request) -> None:
         self._open.pop(request, None)
         self._queued.discard(request)
-        self._awaited.discard(request)
+        self._in_flight.discard(request)
         if not self._open:
             self._machine.clear_alarm(self._alarm)
 

@@ -25,11 +25,11 @@ PATIENCE_SECONDS = 86_400  # of real parties by default, so that a person can re
 FIRST_PAUSE_SECONDS = 0.25
 PAUSE_SECONDS = 4.0
 """Shortest and longest pause between two calls or polls, until pauses grow and in a round without patience."""
-POLLS_LEFT = 4
+MIN_POLLS_LEFT = 4
 """Polls that must fit into the time that is left, because a peer needs three replies after the pool is fixed."""
 
 
-def pause_after(waited: float, *, kinds: int = 1) -> float:
+def idle_backoff(waited: float, *, kinds: int = 1) -> float:
     """Returns the shortest pause between two requests, after ``waited`` seconds without progress.
 
     A peer that repeats several ``kinds`` of requests, such as polls and calls, divides its requests among them.
@@ -38,15 +38,15 @@ def pause_after(waited: float, *, kinds: int = 1) -> float:
     return kinds * QUIET_SECONDS * min(max(grown, 0.0), 1.0)
 
 
-def quiet_after(waited: float) -> float:
+def quiet_timeout(waited: float) -> float:
     """Returns how long the learner waits for further news, if the last ones came after ``waited`` seconds.
 
     After a long wait, the peers need longer to notice that something has changed.
     """
-    return QUIET_SECONDS + pause_after(waited)
+    return QUIET_SECONDS + idle_backoff(waited)
 
 
-def late_after(told: float) -> float:
+def late_timeout(told: float) -> float:
     """Returns the seconds after which a peer is late, if it was ``told`` to return within so many.
 
     A peer that stays online ignores that time, and can make its longest pause between two requests.
@@ -54,6 +54,6 @@ def late_after(told: float) -> float:
     return max(told, 2 * QUIET_SECONDS + PAUSE_SECONDS)
 
 
-def gone_after(patience: float) -> float:
+def gone_timeout(patience: float) -> float:
     """Returns the seconds without news after which missing peers count as gone. The rest still need time to report."""
     return min(GONE_SECONDS, patience / 2)

@@ -17,7 +17,7 @@ from p2p_labeldp.errors import (
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.http import proxy as proxies
 from p2p_labeldp.runtime.sockets.http.client import HttpClient, Refused
-from p2p_labeldp.runtime.sockets.tls import trusting_the_system
+from p2p_labeldp.runtime.sockets.tls import create_system_context
 from p2p_labeldp.sites import messages
 from p2p_labeldp.sites.messages import R, Record
 from p2p_labeldp.sites.study import Service
@@ -47,7 +47,7 @@ class ServiceClient(HttpClient):
             wall_clock=lambda: time.time() - self.ahead,
             max_connections=CONNECTIONS,
             to_one=CONNECTIONS,
-            tls=trusting_the_system() if service.secure else None,
+            tls=create_system_context() if service.secure else None,
             proxy=None if proxy is None else str(proxy),
         )
         self.ahead = 0.0  # seconds; the service's time is `time.time() - self.ahead`

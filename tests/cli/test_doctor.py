@@ -13,7 +13,7 @@ from p2p_labeldp.runtime.processes import SPAWNED_BYTES, machine_limits
 @pytest.fixture(params=["forked", "spawned"])
 def room_for_fifty(request, monkeypatch):
     spawned = request.param == "spawned"
-    monkeypatch.setattr(capacity, "spawns", lambda: spawned)
+    monkeypatch.setattr(capacity, "uses_spawn", lambda: spawned)
     needed = sharing.default_processes() * SPAWNED_BYTES + 50 * SHARING_PEER_BYTES if spawned else 50 * PEER_BYTES
     found = machine_limits.read()
     values = {name: getattr(found, name) for name in found.__dataclass_fields__}
@@ -35,7 +35,7 @@ def test_exit_status_says_whether_so_many_peers_can_run(room_for_fifty, capsys, 
     assert main(["doctor", "--peers", str(peers)]) == status
     out, err = capsys.readouterr()
     assert "largest      50 peers, limited by memory" in out
-    remedy = "" if capacity.spawns() else " with a process each; they fit if they share processes"
+    remedy = "" if capacity.uses_spawn() else " with a process each; they fit if they share processes"
     assert err == (f"p2p-labeldp: 51 peers can't run here: the limit on memory allows 50{remedy}\n" if status else "")
 
 

@@ -53,7 +53,7 @@ EXCEPTIONS = {
         ("api.saved_classifier._about_lost_categories", "keep_default_na=", ANYONE),
         ("api.simulation._TEXT_WARNING", "labels=", "open_round()"),
         ("data.user_tables.file_kinds._NO_TABLE", "index=", ANYONE),
-        ("runtime.node_checks.codec_of", "tag=", ANYONE),
+        ("runtime.node_checks.build_codec", "tag=", ANYONE),
     ],
     "it is part of the next command": [
         ("cli.deploy._note_losses", "--adversary --cluster-size", "deploy"),

@@ -41,13 +41,13 @@ def test_members_whose_answers_are_blocked_do_not_keep_each_other_calling(monkey
     scenario = search.draw(5987, "pauses", mechanism="resampling", early_endings=False)
     monkeypatch.setattr(storms, "MESSAGES_A_PARTY", 3000)  # so that the control ends soon
     assert search.play(scenario).broken == []
-    hurry = Retries._hurry
+    hurry = Retries._cancel_backoff
 
     def hurry_every_time(self, request, now):
         request.hurried_at = -math.inf
         hurry(self, request, now)
 
-    monkeypatch.setattr(Retries, "_hurry", hurry_every_time)
+    monkeypatch.setattr(Retries, "_cancel_backoff", hurry_every_time)
     assert "a storm of more than" in search.play(scenario).broken[0]
 
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from p2p_labeldp.defaults import MAX_LEARNER_CONNECTIONS
 from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.engines.processes import sharing
-from p2p_labeldp.runtime.processes import SPAWNED_BYTES, spawns
+from p2p_labeldp.runtime.processes import SPAWNED_BYTES, uses_spawn
 from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
 
 # Private memory and page tables take up to 11.6 MB, at the root of a cluster, and the kernel's other data 0.2 MB. The
@@ -48,9 +48,9 @@ class Capacity:
 def of(limits: MachineLimits, *, shared: int | None = None) -> Capacity:
     """Computes the maximum number of peers within these limits, if they share ``shared`` processes or as by default."""
     by = {"addresses": max(limits.addresses, 0)}
-    if shared is None and spawns():
+    if shared is None and uses_spawn():
         shared = sharing.default_processes()
-    process_bytes, threads = (SPAWNED_BYTES, SPAWNED_THREADS) if spawns() else (PEER_BYTES, PEER_PROCESSES)
+    process_bytes, threads = (SPAWNED_BYTES, SPAWNED_THREADS) if uses_spawn() else (PEER_BYTES, PEER_PROCESSES)
     if limits.memory is not None:
         left = limits.memory - SHARED_BYTES - (shared or 0) * process_bytes
         by["memory"] = max(left // (SHARING_PEER_BYTES if shared else PEER_BYTES), 0)

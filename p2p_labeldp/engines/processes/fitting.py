@@ -14,7 +14,7 @@ from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import capacity, sharing
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.remedies import Wording, with_options
-from p2p_labeldp.runtime.processes import machine_limits, spawns
+from p2p_labeldp.runtime.processes import machine_limits, uses_spawn
 from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
 
 _RESOURCES = {
@@ -46,7 +46,7 @@ def peers_per_process(peers: int, setting: int) -> int:
             shortage(limits, peers, wanted),
         )
     resource = shortage(limits, peers, packed)
-    if resource and not spawns():  # spawned processes have a warning of their own
+    if resource and not uses_spawn():  # spawned processes have a warning of their own
         sharing_helps = shortage(limits, peers, Default.ONE) is None
         remedy = "leave network.peers_per_process out" if sharing_helps else "lower data.peers, or use another engine"
         _log.warning(
@@ -107,6 +107,6 @@ def _packed(limits: MachineLimits, peers: int, setting: int) -> int:
 
 def _scarce(limits: MachineLimits, peers: int, packed: int) -> list[str]:
     """Returns the resources that do not suffice with ``packed`` peers in each process."""
-    has_own_forks = packed == 1 and not spawns()
+    has_own_forks = packed == 1 and not uses_spawn()
     fits = capacity.of(limits, shared=None if has_own_forks else math.ceil(peers / packed))
     return [resource for resource, most in fits.by.items() if most < peers]

@@ -46,7 +46,7 @@ class Attendance:
 
     def __init__(self, out: Outbox, *, mail: float, absent: set[bytes]) -> None:
         self._out = out
-        self._interval = waiting.late_after(mail)
+        self._interval = waiting.late_timeout(mail)
         self._absent = absent
 
         # Both are sorted by time, so that a request costs the same however many peers there are.

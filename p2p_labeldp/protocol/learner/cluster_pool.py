@@ -349,16 +349,16 @@ class ClusterPool:
             self._give_up(now)
             return
 
-        gone_after = waiting.gone_after(times.patience)
-        quiet_after = min(waiting.quiet_after(news_at - times.signed_at), max(gone_after, times.quiet))
-        if now < times.for_all or quiet_seconds < quiet_after:
+        gone_timeout = waiting.gone_timeout(times.patience)
+        quiet_timeout = min(waiting.quiet_timeout(news_at - times.signed_at), max(gone_timeout, times.quiet))
+        if now < times.for_all or quiet_seconds < quiet_timeout:
             return
         if self.agreed:
             enough_have_ended = (self._finished | self._leavers).bit_count() >= self._minimum
             if enough_have_ended and quiet_seconds >= times.for_reports:
                 self._give_up(now)
         elif not self._pool:
-            is_overdue = quiet_seconds >= gone_after and now >= times.for_most
+            is_overdue = quiet_seconds >= gone_timeout and now >= times.for_most
             self._fix_pool_if_good_enough(now, is_overdue=is_overdue, pause=pause)
 
     def _fix_pool_if_good_enough(self, now: float, *, is_overdue: bool, pause: float) -> None:

@@ -273,9 +273,9 @@ class EarlyEndings:
         if now > self._timetable_due + waiting.PAUSE_SECONDS:
             self._news_at = now  # the learner itself was frozen
         if for_many:
-            quiet_seconds = waiting.gone_after(self._patience)
+            quiet_seconds = waiting.gone_timeout(self._patience)
         else:
-            quiet_seconds = waiting.quiet_after(self._news_at - self._started_at)
+            quiet_seconds = waiting.quiet_timeout(self._news_at - self._started_at)
         last_signing = self._opened.manifest.deadlines.join - waiting.QUIET_SECONDS
         return bool(self._to_deliver) and now < min(self._news_at + quiet_seconds, last_signing)
 

@@ -154,7 +154,7 @@ class MailPool(ClusterPool):
             self._recall_poll(event)
         elif last_poll is not None and not self.agreed:
             seconds_away = now - max(last_poll, self._recalled_at)
-            if ends_outage or seconds_away > waiting.late_after(self._visit_interval) + pause:
+            if ends_outage or seconds_away > waiting.late_timeout(self._visit_interval) + pause:
                 self._note_late_return(place, now)
             self._note_poll_without_news(now, last_poll=last_poll, pause=pause)
             reply = replace(reply, pool=self._pool)

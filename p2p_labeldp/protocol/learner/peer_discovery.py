@@ -172,7 +172,7 @@ class PeerDiscovery:
             self._news_at = now  # the learner itself was down or frozen
         self._pulled_at = now
 
-        idle_pause = waiting.pause_after(now - self._news_at, kinds=bool(self._manifest.patience))
+        idle_pause = waiting.idle_backoff(now - self._news_at, kinds=bool(self._manifest.patience))
         self._pull_from_contacts(now)
         self._pull_from_members(now, idle_pause=idle_pause)
         self._plan_ahead()

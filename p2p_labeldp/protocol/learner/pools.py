@@ -135,12 +135,12 @@ class Pools:
         """Returns a pause that keeps the polls within the server's rate, but leaves each member enough of them."""
         polling_members = sum(agreement.unfinished for agreement in unfinished)
         seconds_left = max(self._manifest.deadlines.report + self._manifest.patience - now, 0.0)
-        return min(polling_members / MAX_POLLS_PER_SECOND, seconds_left / waiting.POLLS_LEFT)
+        return min(polling_members / MAX_POLLS_PER_SECOND, seconds_left / waiting.MIN_POLLS_LEFT)
 
     def _time_of_next_tick(self, unfinished: list[ClusterPool], now: float) -> float:
         news_at = max(agreement.news_at for agreement in unfinished)
         quiet_seconds = now - max(self._listens_since, news_at)
-        pause = waiting.pause_after(quiet_seconds - waiting.SLOW_SECONDS, kinds=bool(self._manifest.patience))
+        pause = waiting.idle_backoff(quiet_seconds - waiting.SLOW_SECONDS, kinds=bool(self._manifest.patience))
         next_tick = now + max(TICK_SECONDS, pause)
         if not self._manifest.study:
             return next_tick

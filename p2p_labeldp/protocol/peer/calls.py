@@ -161,7 +161,7 @@ class Calls:
             beat=waiting.FIRST_PAUSE_SECONDS,
             patience=timeout_fraction * (schedule.deadlines.exchange - schedule.deadlines.join),
             at_once=max(MIN_IN_FLIGHT, math.ceil(IN_FLIGHT_FRACTION * len(self._roster.members))),
-            slowest=max(0.0, max_backoff),
+            max_backoff=max(0.0, max_backoff),
             kinds=2 if schedule.is_patient else 0,  # it polls too
         )
 

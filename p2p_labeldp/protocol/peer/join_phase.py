@@ -86,7 +86,7 @@ class JoinPhase:
             self._hurry_gossip(now, until=self._schedule.deadlines.closing)
         if self._gossip.is_searching_root(now):  # in a large round, a minute without news is only a few periods
             return
-        idle_pause = waiting.pause_after(now - self._news_at, kinds=2)
+        idle_pause = waiting.idle_backoff(now - self._news_at, kinds=2)
         if self._schedule.is_patient and idle_pause > self._schedule.period:
             self._peer.set_alarm(Timer.GOSSIP, now + idle_pause)  # it asks for its roster too
 

@@ -50,7 +50,7 @@ class JoiningByMail:
             request = GetRoster(round_id, self._context.cluster)
         else:
             request = Push(round_id, Topic.DIRECTORY, (self._record,))
-        grown_pause = 0.0 if self._context.is_attended else waiting.pause_after(now - self._started_at)
+        grown_pause = 0.0 if self._context.is_attended else waiting.idle_backoff(now - self._started_at)
         self._peer.set_alarm(ALARM, now + max(waiting.PAUSE_SECONDS, grown_pause), self._ask)
         learner = self._context.learner
         outgoing = self._peer.send(learner, request, self._on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)

@@ -107,7 +107,7 @@ class OwnRecord:
             if is_final(reply):
                 self.confirm(now, in_time=reply != Refusal("too_late"))
             elif reason != "timeout":
-                pause = max(_RETRY_SECONDS, waiting.pause_after(now - began))
+                pause = max(_RETRY_SECONDS, waiting.idle_backoff(now - began))
                 self._peer.hasten_alarm(_REGISTER_ALARM, now + pause)
 
         def send(now: float) -> None:
@@ -148,7 +148,7 @@ class OwnRecord:
             _ANNOUNCE_ALARM,
             beat=waiting.FIRST_PAUSE_SECONDS,
             patience=waiting.PAUSE_SECONDS,
-            slowest=waiting.PAUSE_SECONDS,
+            max_backoff=waiting.PAUSE_SECONDS,
             kinds=request_kinds,
         )
 

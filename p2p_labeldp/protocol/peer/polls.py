@@ -19,7 +19,7 @@ from p2p_labeldp.protocol.messages import AnyMessage, GetPool, PoolReply, Refusa
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.outbox import Outbox
-from p2p_labeldp.runtime.retries import GROWTH, WAIT_SECONDS
+from p2p_labeldp.runtime.retries import BACKOFF_FACTOR, WAIT_SECONDS
 from p2p_labeldp.runtime.waiting import FIRST_PAUSE_SECONDS
 
 ALARM = "poll"
@@ -59,7 +59,7 @@ class Polls:
         self._on_return = on_return
 
         # The pauses between polls
-        pause_that_fits = (ends.report - ends.closing) / waiting.POLLS_LEFT
+        pause_that_fits = (ends.report - ends.closing) / waiting.MIN_POLLS_LEFT
         self._max_pause = max(first_pause, min(waiting.PAUSE_SECONDS, pause_that_fits))
         self._first_pause = first_pause
         self._pause = first_pause
@@ -99,7 +99,7 @@ class Polls:
         self._progress_at = now
 
     def _idle_pause(self, now: float) -> float:
-        return waiting.pause_after(now - self._progress_at, kinds=self._count_request_kinds())
+        return waiting.idle_backoff(now - self._progress_at, kinds=self._count_request_kinds())
 
     def stop(self) -> None:
         """Stops polling. Later replies are ignored."""
@@ -107,7 +107,7 @@ class Polls:
         self._out.clear_alarm(ALARM)
 
     def _send(self, now: float) -> None:
-        grown_timeout = min(GROWTH * self._retry_timeout, max(waiting.PAUSE_SECONDS, self._asked_pause))
+        grown_timeout = min(BACKOFF_FACTOR * self._retry_timeout, max(waiting.PAUSE_SECONDS, self._asked_pause))
         overdue_after = min(OVERDUE_FACTOR * self._reply_seconds(), WAIT_SECONDS)
         self._retry_timeout = max(MIN_RETRY_TIMEOUT_SECONDS, grown_timeout, overdue_after)
         self._out.set_alarm(ALARM, now + max(self._retry_timeout, self._idle_pause(now)), self._send)

@@ -78,7 +78,7 @@ class RosterWatch:
 
     def _next_pause(self, now: float) -> float:
         waited = now - self._signed_at if now >= self._signed_at else math.inf
-        return max(waiting.PAUSE_SECONDS, waiting.pause_after(waited, kinds=2))  # it gossips too
+        return max(waiting.PAUSE_SECONDS, waiting.idle_backoff(waited, kinds=2))  # it gossips too
 
     @property
     def _is_needed(self) -> bool:

@@ -107,7 +107,7 @@ class GroupSum:
         if self._retries is None or now > self._ticked_at + self._retry_interval + waiting.PAUSE_SECONDS:
             self._news_at = now  # the learner itself was down or frozen
         self._ticked_at = now
-        return self.adder.has_enough and now >= self._news_at + waiting.quiet_after(self._news_at - self._started_at)
+        return self.adder.has_enough and now >= self._news_at + waiting.quiet_timeout(self._news_at - self._started_at)
 
     def note_return(self, now: float) -> None:
         """Repeats the open requests soon, because a member has asked for the manifest or its roster."""

@@ -13,6 +13,6 @@ SPAWN_VARIABLE = "P2P_LABELDP_SPAWN"
 SPAWNED_BYTES = 130_000_000  # memory of a new interpreter with its imports, before it has peers
 
 
-def spawns() -> bool:
+def uses_spawn() -> bool:
     """Whether the launcher spawns the processes of a round, instead of forking them."""
     return sys.platform != "linux" or os.environ.get(SPAWN_VARIABLE, "") not in ("", "0")

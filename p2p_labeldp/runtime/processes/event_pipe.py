@@ -19,8 +19,8 @@ DELAYED = (Exchanged, Met)
 FIRST = b"<"
 MIDDLE = b"-"
 LAST = b">"
-_WHOLE_BYTES: int = getattr(select, "PIPE_BUF", 4096)  # Windows has no such number, and there no pipe is shared
-PIECE_BYTES = _WHOLE_BYTES - 32  # process ids have 10 digits or fewer
+_ATOMIC_WRITE_BYTES: int = getattr(select, "PIPE_BUF", 4096)  # Windows has no such number, and there no pipe is shared
+PIECE_BYTES = _ATOMIC_WRITE_BYTES - 32  # process ids have 10 digits or fewer
 
 
 class EventPipe:
@@ -38,12 +38,12 @@ class EventPipe:
 
     def __call__(self, fact: Event) -> None:
         line = events.encode(fact) + b"\n"
-        if len(line) > _WHOLE_BYTES:
+        if len(line) > _ATOMIC_WRITE_BYTES:
             self.flush()
             for piece in _split_line(line[:-1]):
                 os.write(self._fd, piece)
             return
-        if len(self._waiting) + len(line) > _WHOLE_BYTES:
+        if len(self._waiting) + len(line) > _ATOMIC_WRITE_BYTES:
             self.flush()
         self._waiting += line
         if not isinstance(fact, DELAYED):

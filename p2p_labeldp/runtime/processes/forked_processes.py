@@ -54,7 +54,7 @@ class ForkedProcesses(Processes):
     def _send_specs(self, prepared: msgspec.Struct | None, specs: Sequence[msgspec.Struct], packed: int) -> None:
         send_all(self._batches, prepared, specs, packed)
 
-    def _tell_opening(self) -> None:
+    def _announce_opening(self) -> None:
         self._opened.close()
 
     def stop_peers(self) -> None:

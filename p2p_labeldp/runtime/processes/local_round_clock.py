@@ -13,8 +13,8 @@ moves, the launcher wakes all processes, and judges those that do not respond:
     unknown, on a system without /proc       killed after ``UNKNOWN_SECONDS``
 
 If most are silent, the whole run is stopped or starved, and the launcher waits. Only a process that sleeps for
-``UNKNOWN_SECONDS`` is killed then, and one of unknown state after ``LAST_SECONDS``. The launcher counts only the time
-in which it runs itself, so Ctrl-Z and a sleeping computer count for nothing.
+``UNKNOWN_SECONDS`` is killed then, and one of unknown state after ``MAX_UNRESPONSIVE_SECONDS``. The launcher counts
+only the time in which it runs itself, so Ctrl-Z and a sleeping computer count for nothing.
 """
 
 import logging
@@ -37,12 +37,12 @@ from p2p_labeldp.runtime.sockets.shared_clock import BUSY, CHANGES, DUE, NOW, PE
 ASLEEP_SECONDS = 5.0
 STOPPED_SECONDS = 30.0
 UNKNOWN_SECONDS = 120.0
-LAST_SECONDS = 600.0
+MAX_UNRESPONSIVE_SECONDS = 600.0
 _ASK_SECONDS = 1.0  # without progress, until the launcher wakes all processes
 _POLL_SECONDS = 0.002  # between two looks at the table
-_POLL_SECONDS_A_PEER = 1e-6  # many peers need long for a step
+_POLL_SECONDS_PER_PEER = 1e-6  # many peers need long for a step
 _CHECK_SECONDS = 0.1  # between searches for dead and hung processes; a longer gap between two polls counts as this long
-_STEPS_A_PERIOD = 10
+_STEPS_PER_PERIOD = 10
 _MAX_STEP_SECONDS = 0.1
 _READ_BYTES = 1 << 16
 
@@ -51,7 +51,7 @@ _log = logging.getLogger("p2p_labeldp.engines.processes.local_round_clock")  # t
 
 def step_seconds(period: float) -> float:
     """Returns the step of the simulated clock, for a protocol whose shortest period or phase is so many seconds."""
-    return min(period / _STEPS_A_PERIOD, _MAX_STEP_SECONDS)
+    return min(period / _STEPS_PER_PERIOD, _MAX_STEP_SECONDS)
 
 
 class Signals:
@@ -117,7 +117,7 @@ class Timekeeper:
         partial_lines = dict.fromkeys((fd, *more), b"")
         previous_poll = time.monotonic()
         checked_at = 0.0
-        pause = max(_POLL_SECONDS, _POLL_SECONDS_A_PEER * self._table.head[PEERS])
+        pause = max(_POLL_SECONDS, _POLL_SECONDS_PER_PEER * self._table.head[PEERS])
         with closing(pipes.Incoming(partial_lines)) as incoming:
             while True:
                 time.sleep(pause)  # if the launcher waited for the pipes instead, each event would have to wake it
@@ -192,14 +192,16 @@ class Timekeeper:
         now = self._awake_seconds
         most_are_silent = 2 * silent.sum() > alive.sum()
         most_peers_are_silent = 2 * silent[FIRST_PEER:].sum() > max(alive[FIRST_PEER:].sum(), 2)
-        paused = bool(most_are_silent or most_peers_are_silent or _state(int(rows[ZYGOTE, PID])) == "T")
+        paused = bool(most_are_silent or most_peers_are_silent or _read_process_state(int(rows[ZYGOTE, PID])) == "T")
         if paused and now - self._changed_at >= STOPPED_SECONDS and not self._warned:
             self._warned = True
             _log.warning("the round waits: its processes are stopped, or get no CPU time")
         limits = {"S": ASLEEP_SECONDS, "T": STOPPED_SECONDS, "t": STOPPED_SECONDS, "": UNKNOWN_SECONDS}
         if paused:
-            limits = {"S": UNKNOWN_SECONDS, "": LAST_SECONDS}
-        silent_keys = [(row, _state(int(rows[row, PID])), paused) for row in np.flatnonzero(silent).tolist()]
+            limits = {"S": UNKNOWN_SECONDS, "": MAX_UNRESPONSIVE_SECONDS}
+        silent_keys = [
+            (row, _read_process_state(int(rows[row, PID])), paused) for row in np.flatnonzero(silent).tolist()
+        ]
         self._silent = {key: self._silent.get(key, now) for key in silent_keys}
         hung = [row for (row, state, _), since in self._silent.items() if now - since >= limits.get(state, math.inf)]
         self._all_respond_at = now if silent_keys or paused else max(self._all_respond_at, self._changed_at)
@@ -216,7 +218,7 @@ class Timekeeper:
         self._wakings = None
 
 
-def _state(pid: int) -> str:
+def _read_process_state(pid: int) -> str:
     """Returns the state of a process: R runs, D waits for the disk, S sleeps, T is stopped. Empty if unknown."""
     with suppress(OSError):
         if sys.platform == "linux":

@@ -59,8 +59,8 @@ class MachineLimits:
 
 def read(root: Path = _ROOT) -> MachineLimits:
     """Reads the current limits."""
-    memory = [(_available_memory(root), "machine"), *_memory_of_groups(root)]
-    processes = [(_startable_processes(root), "machine"), *_processes_of_groups(root)]
+    memory = [(_available_memory(root), "machine"), *_read_cgroup_memory(root)]
+    processes = [(_startable_processes(root), "machine"), *_read_cgroup_processes(root)]
     least, of = min(((n, of) for n, of in memory if n is not None), default=(None, "unknown"))
     fewest, fewest_of = min(((n, of) for n, of in processes if n is not None), default=(None, "unknown"))
     return MachineLimits(
@@ -125,11 +125,11 @@ def _startable_processes(root: Path) -> int | None:
     ]
     soft = resource.getrlimit(resource.RLIMIT_NPROC)[0]
     if os.geteuid() != 0 and soft != resource.RLIM_INFINITY:
-        left.append(soft - _threads_of(root, os.getuid()))
+        left.append(soft - _count_user_threads(root, os.getuid()))
     return max(min(left), 0) if left else None
 
 
-def _threads_of(root: Path, uid: int) -> int:
+def _count_user_threads(root: Path, uid: int) -> int:
     own = [process for process in root.glob("proc/[0-9]*") if _read_number(process / "status", r"^Uid:\t(\d+)") == uid]
     return sum(_read_number(process / "status", r"^Threads:\t(\d+)") or 0 for process in own)
 
@@ -150,7 +150,7 @@ def _control_groups(root: Path, controller: str) -> Iterator[Path]:
             yield from (top / part for part in (inner, *inner.parents) if (top / part).is_dir())
 
 
-def _memory_of_groups(root: Path) -> list[tuple[int, str]]:
+def _read_cgroup_memory(root: Path) -> list[tuple[int, str]]:
     available = []
     for group in dict.fromkeys(_control_groups(root, "memory")):
         for limit, used in _MEMORY_FILES:
@@ -166,7 +166,7 @@ def _reclaimable_bytes(group: Path) -> int:
     return _read_number(file, r"^total_inactive_file (\d+)") or _read_number(file, r"^inactive_file (\d+)") or 0
 
 
-def _processes_of_groups(root: Path) -> list[tuple[int, str]]:
+def _read_cgroup_processes(root: Path) -> list[tuple[int, str]]:
     return [
         (max(most - (_read_number(group / "pids.current") or 0), 0), str(group / "pids.max"))
         for group in dict.fromkeys(_control_groups(root, "pids"))

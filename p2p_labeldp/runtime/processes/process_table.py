@@ -34,9 +34,9 @@ LEARNER, ZYGOTE, FIRST_PEER = range(3)  # rows
 OPTION = "--table="
 LOOP_SECONDS = 30.0  # CPU time without progress, after which a process ends itself
 LOOP_SECONDS_A_PEER = 0.05
-LOOPED = 119  # exit status of a spawned process that does so; a forked one gets SIGPROF
-_LOOK_SECONDS = 0.5  # between two looks at the CPU time
-_GATEWAYS = 16  # most processes that keep connections to each other; each pair can have 32
+CPU_LIMIT_STATUS = 119  # exit status of a spawned process that does so; a forked one gets SIGPROF
+_CPU_POLL_SECONDS = 0.5  # between two looks at the CPU time
+_MAX_GATEWAYS = 16  # most processes that keep connections to each other; each pair can have 32
 _ROW_BYTES = 8 * COLUMNS
 _TRACEBACK_BYTES = 1 << 13
 
@@ -178,7 +178,7 @@ def inherited_gateways() -> dict[tuple[str, int], tuple[str, int]]:
         return {}
     peers = int(table.head[PEERS])
     peers_per_process = int(table.head[_PACKED])
-    if peers_per_process == 1 or peers > _GATEWAYS * peers_per_process:
+    if peers_per_process == 1 or peers > _MAX_GATEWAYS * peers_per_process:
         return {}
     places = loopback_addresses.beside(table.learner, peers)
     return {place: places[number - number % peers_per_process] for number, place in enumerate(places)}
@@ -213,8 +213,8 @@ def _limit_cpu_time(seconds: float) -> Callable[[], object]:
             if progress.is_set():
                 progress.clear()
                 since = time.process_time()
-            time.sleep(_LOOK_SECONDS)
-        os._exit(LOOPED)
+            time.sleep(_CPU_POLL_SECONDS)
+        os._exit(CPU_LIMIT_STATUS)
 
     threading.Thread(target=watch, name="CPU time", daemon=True).start()
     return progress.set

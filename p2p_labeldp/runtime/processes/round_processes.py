@@ -35,7 +35,7 @@ _ENVIRONMENT = {
     "PYTHONSAFEPATH": "1",
     "PYTHONFAULTHANDLER": "1",
 }
-_NAMED_PEERS = 5  # in a line about dead processes
+_MAX_NAMED_PEERS = 5  # in a line about dead processes
 
 _log = logging.getLogger("p2p_labeldp.engines.processes.supervisor")  # the name that programs have configured
 
@@ -71,7 +71,7 @@ class Processes(Signals, ABC):
         """Gives ``prepared`` to all processes with peers, and ``packed`` of the ``specs`` to each."""
 
     @abstractmethod
-    def _tell_opening(self) -> None:
+    def _announce_opening(self) -> None:
         """Tells the peers that the round is open, so that they need not ask."""
 
     @abstractmethod
@@ -142,7 +142,7 @@ class Processes(Signals, ABC):
             learner=self._learner.stdin,
             order=order,
             give_up=self._give_up,
-            opened=SimpleNamespace(close=self._tell_opening),
+            opened=SimpleNamespace(close=self._announce_opening),
             later=self._keeper.later,
         )
 
@@ -213,7 +213,7 @@ class Processes(Signals, ABC):
         self._peers_have_ended(wait=True)
         return self._output
 
-    def name_the_dead(self, peers: list[int], packed: int) -> None:
+    def log_dead_peers(self, peers: list[int], packed: int) -> None:
         """Logs what ended the processes of ``peers``: one line for each cause, and the first traceback."""
         peers_by_fate: dict[str, list[int]] = {}
         tracebacks = {}
@@ -229,9 +229,9 @@ class Processes(Signals, ABC):
                 fate = "was ended, because it had no outcome long after the round"
             peers_by_fate.setdefault(fate, []).append(peer)
         for fate, dead in peers_by_fate.items():
-            more = f" and {len(dead) - _NAMED_PEERS} more" if len(dead) > _NAMED_PEERS else ""
+            more = f" and {len(dead) - _MAX_NAMED_PEERS} more" if len(dead) > _MAX_NAMED_PEERS else ""
             noun = "peers" if len(dead) > 1 else "peer"
-            names = f"{noun} {', '.join(map(str, dead[:_NAMED_PEERS]))}{more}"
+            names = f"{noun} {', '.join(map(str, dead[:_MAX_NAMED_PEERS]))}{more}"
             first_traceback = f":\n{tracebacks[FIRST_PEER + dead[0] // packed]}" if fate == "crashed" else ""
             _log.warning("%s: the process %s%s", names, fate, first_traceback)
 
@@ -240,7 +240,7 @@ class Processes(Signals, ABC):
         if row in self._keeper.hung:
             hint = "; for a debugger, set network.clock=real" if self._table.simulated else ""
             return f"did not respond and was killed{hint}"
-        if status == process_table.LOOPED or (sys.platform != "win32" and status == -signal.SIGPROF):
+        if status == process_table.CPU_LIMIT_STATUS or (sys.platform != "win32" and status == -signal.SIGPROF):
             return "computed without progress and was killed"
         if sys.platform == "win32" or status > 0:
             return f"ended with status {status}; its messages are above"

@@ -44,7 +44,7 @@ class Opening:
         later: Callable[[float, Callable[[], None]], shared_clock.Timer] | None = None,
     ) -> None:
         self._call_later = later or _call_later
-        self.at = self._began = time.monotonic()
+        self.at = self._started_at = time.monotonic()
         self._peers = peers
         self._learner = learner
         self._order = order
@@ -75,11 +75,11 @@ class Opening:
             self._open = True
         self._timer.cancel()
         self.at = time.monotonic()
-        data, patience = self._order(self.at - self._began)
+        data, timeout = self._order(self.at - self._started_at)
         with suppress(OSError), self._learner:  # if the learner is gone, reading its data shows it
             self._learner.write(data)
-        if patience is not None:
-            self._timer = self._call_later(patience, self._give_up)
+        if timeout is not None:
+            self._timer = self._call_later(timeout, self._give_up)
 
     def without_learner(self) -> None:
         """Called when the learner has ended. Peers that still run after ``END_SECONDS`` are stopped."""

@@ -74,7 +74,7 @@ class SpawnedProcesses(Processes):
         self._kill(self._learner if row == LEARNER else self._peers[row])
         return True
 
-    def _tell_opening(self) -> None:
+    def _announce_opening(self) -> None:
         self._send_order(Order.OPEN, *self._peers)
 
     def stop_peers(self) -> None:

@@ -20,7 +20,7 @@ import msgspec
 from p2p_labeldp.errors import TransportError
 from p2p_labeldp.events import Ended, Event, Outcome, Reason, Traffic
 from p2p_labeldp.runtime.address import Address
-from p2p_labeldp.runtime.processes import loopback_addresses, spawns
+from p2p_labeldp.runtime.processes import loopback_addresses, uses_spawn
 from p2p_labeldp.runtime.processes.bad_network import BadNetwork
 from p2p_labeldp.runtime.processes.local_round_clock import step_seconds
 from p2p_labeldp.runtime.processes.pipes import PIPE_BYTES as PIPE_BYTES  # programs import it from here
@@ -110,7 +110,7 @@ def conduct(
         learner_output = processes.finish()
         ended = {event.peer for event in events if isinstance(event, Ended)}
         lost = [peer for peer in range(peers) if peer not in ended]
-        processes.name_the_dead(lost, packed)
+        processes.log_dead_peers(lost, packed)
     events += [Ended(peer=peer, outcome=Outcome.FAILED, reason=Reason.CRASHED) for peer in lost]
     traffic = [event for event in events if isinstance(event, Traffic)]
     return ProcessOutput(
@@ -148,6 +148,6 @@ def handed_over(data: bytes, kind: type[T]) -> T:
 
 
 def _create_processes(learner: str, zygote: str, *arguments: str) -> Processes:
-    if sys.platform != "win32" and not spawns():
+    if sys.platform != "win32" and not uses_spawn():
         return ForkedProcesses(learner, zygote, *arguments)
     return SpawnedProcesses(learner, zygote, *arguments)

@@ -17,24 +17,24 @@ elif sys.platform == "darwin":
 else:
     _CLOCKS: tuple[int, int] | None = None
 
-_LEAST_SECONDS = 1.0  # a smaller difference comes from reading the two clocks one after the other
+_MIN_SLEEP_SECONDS = 1.0  # a smaller difference comes from reading the two clocks one after the other
 
 
 class SleepCounter:
     """Counts the seconds that the computer sleeps from now on."""
 
     def __init__(self) -> None:
-        self._before = max(_slept(), _slept())
+        self._before = max(_read_seconds_asleep(), _read_seconds_asleep())
         self._seconds = 0.0
 
     def seconds(self) -> float:
         """Returns the seconds so far. They never decrease."""
-        if (seconds := _slept() - self._before) > self._seconds + _LEAST_SECONDS:
+        if (seconds := _read_seconds_asleep() - self._before) > self._seconds + _MIN_SLEEP_SECONDS:
             self._seconds = seconds
         return self._seconds
 
 
-def _slept() -> float:
+def _read_seconds_asleep() -> float:
     """Returns the seconds asleep since the computer started, or fewer if the process pauses between its readings."""
     if sys.platform == "win32" or _CLOCKS is None:
         return 0.0

@@ -33,7 +33,7 @@ from p2p_labeldp.runtime.outgoing import Transit
 from p2p_labeldp.runtime.sockets import shared_clock
 from p2p_labeldp.runtime.sockets.computer_sleep import SleepCounter
 from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer, Rate
-from p2p_labeldp.runtime.sockets.http.client import TrafficCount, fault_in, reports_transit
+from p2p_labeldp.runtime.sockets.http.client import TrafficCount, describe_remote_fault, reports_transit
 from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
 from p2p_labeldp.runtime.sockets.http.server import SENDER_RATE, TOTAL_RATE, Reply, Uncounted, refuse_as_gone
 from p2p_labeldp.runtime.sockets.lossy_sender import LossySender
@@ -140,7 +140,7 @@ class Host:
         self._sink = sink
         self._store = store
 
-        self._looked_up = clock is not None  # a local run has no host names
+        self._has_resolved_members = clock is not None  # a local run has no host names
         self._machine: StateMachine | None = None
         self._opened_at = 0.0
         self._sleep = SleepCounter()
@@ -149,7 +149,7 @@ class Host:
         self._tasks: set[asyncio.Task[None]] = set()
         self._over = asyncio.Event()
         self._received = asyncio.Event()
-        self._broken: BaseException | None = None
+        self._fatal_error: BaseException | None = None
 
     async def listen(self, host: str, port: int, *, tls: Tls | None = None) -> int:
         """Starts the server and returns its port. Until ``start``, all requests are refused as too early."""
@@ -177,9 +177,9 @@ class Host:
         self._opened_at = self._timers.time() - elapsed
         self._sleep = SleepCounter()
         self._machine = machine
-        self._tell_queue_share(machine)
+        self._update_queue_quota(machine)
         machine.start(elapsed)
-        self._settle()
+        self._run_effects_and_set_timer()
 
     async def finished(self) -> None:
         """Returns when the state machine has finished.
@@ -189,8 +189,8 @@ class Host:
                 because later messages could depend on the event that was not stored.
         """
         await self._over.wait()
-        if self._broken is not None:
-            raise self._broken
+        if self._fatal_error is not None:
+            raise self._fatal_error
 
     async def released(self, needed_until: Callable[[], float]) -> None:
         """Returns when other parties no longer need replies from this host's state machine.
@@ -208,12 +208,12 @@ class Host:
     @property
     def broken(self) -> str | None:
         """The error that stopped the host, for example a full disk; None if there was none."""
-        return None if self._broken is None else f"{type(self._broken).__name__}: {self._broken}"
+        return None if self._fatal_error is None else f"{type(self._fatal_error).__name__}: {self._fatal_error}"
 
     @property
     def unready(self) -> str | None:
         """Reason why the host takes no part in a round now, or None."""
-        if self._broken is not None:
+        if self._fatal_error is not None:
             return self.broken
         if self._machine is None:
             return "no round is open"
@@ -236,18 +236,18 @@ class Host:
 
     def stop(self) -> None:
         """Asks the state machine to finish early."""
-        if self._machine is not None and self._broken is None:
+        if self._machine is not None and self._fatal_error is None:
             self._machine.close(self.now)
-            self._settle()
+            self._run_effects_and_set_timer()
 
     def act(self, method: Callable[[float], None]) -> None:
         """Calls a method of the state machine with ``now``, and carries out its effects and the timers that are due."""
-        if self._machine is not None and self._broken is None:
+        if self._machine is not None and self._fatal_error is None:
             method(self.now)
             self._machine.wake(self.now)
-            self._settle()
+            self._run_effects_and_set_timer()
 
-    async def sent_all(self, seconds: float) -> None:
+    async def wait_for_open_requests(self, seconds: float) -> None:
         """Returns when all open requests have ended, at the latest after ``seconds``."""
         if self._tasks:
             await asyncio.wait(self._tasks, timeout=seconds)
@@ -269,7 +269,7 @@ class Host:
 
     def handle(self, sender: bytes, body: bytes) -> bytes:
         """Returns the reply to a message whose sender is verified."""
-        if not isinstance(self._broken, SimulatedCrash):
+        if not isinstance(self._fatal_error, SimulatedCrash):
             with suppress(SimulatedCrash):
                 return self._reply_to(sender, body)
         return refuse_as_gone(sender, body)
@@ -278,7 +278,7 @@ class Host:
         if sender == self.awaited:
             self.reached.set()
         message = self._codec.decode(body)
-        if self._machine is None or self._broken is not None:
+        if self._machine is None or self._fatal_error is not None:
             not_ready = Refusal("not_ready", retry=True)
             self.on_reply(sender, not_ready)
             refusal = encode(not_ready)
@@ -288,7 +288,7 @@ class Host:
         if self._clock is not None:
             self._clock.progressed()
         reply = self._machine.receive(message, sender, self.now)
-        self._settle()
+        self._run_effects_and_set_timer()
         self._received.set()
         self.on_reply(sender, reply)
         reply_type = Uncounted if self._hides(type(message)) else Reply
@@ -328,48 +328,48 @@ class Host:
         else:
             self.last_failure = ""
             report = partial(machine.answered, send.send_id, reply)
-        if self._broken is None:
+        if self._fatal_error is None:
             report(self.now)
             with suppress(OSError):  # ``finished`` raises it; here it would only add a traceback to the log
-                self._settle()
+                self._run_effects_and_set_timer()
 
-    def _tell_queue_share(self, machine: StateMachine) -> None:
+    def _update_queue_quota(self, machine: StateMachine) -> None:
         """Applies backpressure (``runtime.outgoing``). The simulated clock needs none, as it waits for all requests."""
         if self._clock is None and reports_transit(self._real_client) and isinstance(machine, StateMachine):
-            machine.queue_share = self._real_client.queue_share
+            machine.queue_quota = self._real_client.queue_quota
 
     def _report_move(self, machine: StateMachine, send_id: int, transit: Transit) -> None:
-        if self._broken is None:
-            self._tell_queue_share(machine)
+        if self._fatal_error is None:
+            self._update_queue_quota(machine)
             machine.moved(send_id, transit, self.now)
-            self._settle()
+            self._run_effects_and_set_timer()
 
     def _log_failure(self, send: Send, error: Exception) -> None:
         self.last_failure = str(error)
         request = f"{type(send.message).__name__} to {send.to.peer_id.hex()[:SHORT_ID]}@{send.to.host}:{send.to.port}"
-        if (fault := fault_in(error)) is None:
+        if (fault := describe_remote_fault(error)) is None:
             _log.debug("%s: %s", request, error)
         else:
             self._faults.say(f"{request} failed: {fault}")
 
     def _wake(self) -> None:
         self._alarm = None
-        if self._machine is not None and self._broken is None:
+        if self._machine is not None and self._fatal_error is None:
             try:
                 self._machine.wake(self.now)
             finally:  # if one timer's handler fails, the next timer must still fire: the last one ends the round
                 with suppress(OSError):
-                    self._settle()
+                    self._run_effects_and_set_timer()
 
     # -- effects, timer -------------------------------------------------------------------------------------------
 
-    def _settle(self) -> None:
+    def _run_effects_and_set_timer(self) -> None:
         machine = self._machine
         assert machine is not None
         try:
             self._carry_out(machine)
         except BaseException as exc:
-            self._broken = exc
+            self._fatal_error = exc
             self._over.set()
             raise
         if machine.over:
@@ -385,9 +385,11 @@ class Host:
             self._alarm = self._timers.call_at(self._opening_time + due + TIMER_SECONDS, self._wake)
 
     def _carry_out(self, machine: StateMachine) -> None:
-        members = () if self._looked_up else getattr(machine, "members", ())  # a program's own machine can lack it
+        members = (
+            () if self._has_resolved_members else getattr(machine, "members", ())
+        )  # a program's own machine can lack it
         if members and isinstance(self._client, HttpClient):
-            self._looked_up = True  # all at once: otherwise the name server would see whom the peer calls
+            self._has_resolved_members = True  # all at once: otherwise the name server would see whom the peer calls
             self._client.look_up(member.host for member in members)
         for effect in machine.effects():
             match effect:

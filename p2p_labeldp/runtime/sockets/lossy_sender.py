@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 
 @asynccontextmanager
-async def sending_over(
+async def open_sender(
     network: BadNetwork | None, client: HttpClient, clock: SharedClock | None, *, process: int | str
 ) -> AsyncIterator[HttpClient | LossySender]:
     """Gives the sender for the hosts of a process. That is ``client`` itself, unless messages are lost or delayed."""
@@ -45,8 +45,8 @@ async def sending_over(
 class LossySender:
     """Sends the requests of a process through ``client``, and over simulated ``links``.
 
-    With a simulated ``clock``, the caller of ``post`` or ``first_reply`` must hold that clock. It is released while the
-    caller waits for a simulated time.
+    With a simulated ``clock``, the caller of ``post`` or ``retry_until_reply`` must hold that clock. It is released
+    while the caller waits for a simulated time.
     """
 
     def __init__(self, client: HttpClient, links: Links, clock: SharedClock | None) -> None:
@@ -103,15 +103,15 @@ class LossySender:
         await self._wait_for_response(to, self._draw_delay(to.peer_id, key.peer_id), deadline)
         return reply
 
-    async def first_reply(self, key: SigningKey, to: Address, body: bytes, *, patience: float) -> bytes:
+    async def retry_until_reply(self, key: SigningKey, to: Address, body: bytes, *, timeout: float) -> bytes:
         """Repeats the request of a party that has no state machine yet, with the pauses of ``retries.silence``.
 
         Raises:
-            DeadlineExceeded: No try got a reply within ``patience`` seconds.
+            DeadlineExceeded: No try got a reply within ``timeout`` seconds.
         """
-        end = self._now() + patience
+        end = self._now() + timeout
         replies: list[bytes] = []
-        tries: list[asyncio.Task[None]] = []
+        attempts: list[asyncio.Task[None]] = []
 
         async def try_once() -> None:
             with suppress(TransportError, RemoteProtocolError):
@@ -121,16 +121,16 @@ class LossySender:
         try:
             while not replies and self._now() < end:
                 pause = _Pause(self._clock)
-                tries.append(self._start(try_once()))
-                await pause.wait(retries.silence(len(tries)))
+                attempts.append(self._start(try_once()))
+                await pause.wait(retries.silence(len(attempts)))
         finally:
-            for task in tries:
+            for task in attempts:
                 task.cancel()
         if not replies:
             raise _timeout_error(to)
         return replies[0]
 
-    async def delivered_all(self) -> None:
+    async def wait_for_late_deliveries(self) -> None:
         """Returns when the requests that took longer than their timeouts have arrived. Do not hold the clock for it."""
         await asyncio.gather(*self._background, return_exceptions=True)
 
@@ -138,7 +138,7 @@ class LossySender:
         """Drops the requests that are still on their way."""
         for task in self._background:
             task.cancel()
-        await self.delivered_all()
+        await self.wait_for_late_deliveries()
 
     def _now(self) -> float:
         """Returns a time that is the same in all processes, so that they agree on who is offline."""

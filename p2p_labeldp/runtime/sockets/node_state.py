@@ -45,7 +45,7 @@ class _KeptInFile(Kept):
 
 
 @contextmanager
-def opened(path: str | Path, peer_id: bytes, codec: NodeCodec) -> Iterator[Kept]:
+def open_state_file(path: str | Path, peer_id: bytes, codec: NodeCodec) -> Iterator[Kept]:
     """Locks the state file of the node ``peer_id``, creates it if there is none, and yields what it keeps.
 
     Raises:

@@ -12,8 +12,8 @@ from contextlib import suppress
 
 REMEDY = "raise the limit of open files (`ulimit -n`; in a container, `nofile`)"
 
-_WANTED = (1 << 20, 1 << 16, 24_576, 10_240)  # to ask for in turn; macOS allows at least the last
-_LAST = 4  # files before the limit, at which a server warns
+_CANDIDATE_LIMITS = (1 << 20, 1 << 16, 24_576, 10_240)  # to ask for in turn; macOS allows at least the last
+_WARNING_MARGIN = 4  # files before the limit, at which a server warns
 
 _log = logging.getLogger("p2p_labeldp.network.open_files")  # the name that programs have configured
 
@@ -26,7 +26,7 @@ def raise_descriptor_limit() -> int:
 
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     # macOS calls the hard limit infinite, but refuses a soft limit above a number of its own.
-    for wanted in _WANTED if hard == resource.RLIM_INFINITY else (hard, *_WANTED):
+    for wanted in _CANDIDATE_LIMITS if hard == resource.RLIM_INFINITY else (hard, *_CANDIDATE_LIMITS):
         if soft != resource.RLIM_INFINITY and wanted > soft:
             with suppress(ValueError, OSError):
                 resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
@@ -54,7 +54,7 @@ def warn_near_limit(descriptor: int) -> None:
         import resource
 
         soft = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
-        if soft != resource.RLIM_INFINITY and descriptor >= soft - _LAST:
+        if soft != resource.RLIM_INFINITY and descriptor >= soft - _WARNING_MARGIN:
             _warn_once(soft)
 
 

@@ -51,7 +51,7 @@ def load(*, certificate: str, key: str, authority: str) -> Tls:
     for context in (server, client):
         context.minimum_version = ssl.TLSVersion.TLSv1_3  # no older clients or servers have to be supported
     try:
-        server.load_cert_chain(certificate, key, password=_no_password)
+        server.load_cert_chain(certificate, key, password=_reject_password)
     except (ssl.SSLError, ValueError) as exc:
         raise ConfigurationError(
             f"{certificate!r} and {key!r} are not a PEM certificate and its private key without a password",
@@ -61,7 +61,7 @@ def load(*, certificate: str, key: str, authority: str) -> Tls:
     return Tls(server=server, client=client)
 
 
-def for_requests(authority: str | None) -> Tls:
+def load_client_only(authority: str | None) -> Tls:
     """Returns the settings of a peer without a port. It trusts the PEM file ``authority``, or else the system.
 
     Its ``server`` has no certificate, and so could accept no connection.
@@ -69,25 +69,25 @@ def for_requests(authority: str | None) -> Tls:
     Raises:
         ConfigurationError: The file can't be read or contains no certificate.
     """
-    client = trusting_the_system() if authority is None else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    client = create_system_context() if authority is None else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     if authority is not None:
         with refusing_path(authority, "read", field="--tls-authority"):
             _trust_authority(authority, client)
     return Tls(server=ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), client=client)
 
 
-def trusting_the_system() -> ssl.SSLContext:
+def create_system_context() -> ssl.SSLContext:
     """Returns settings that check the host, and trust the system's authorities or those in ``SSL_CERT_FILE``.
 
     Python 3.13 also demands extensions that an authority made by plain ``openssl req -x509`` lacks. They are not
     demanded here, so that all parties accept the same certificates.
     """
-    context = _trusting_the_keychain() or ssl.create_default_context()
+    context = _create_keychain_context() or ssl.create_default_context()
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     return context
 
 
-def _trusting_the_keychain() -> ssl.SSLContext | None:
+def _create_keychain_context() -> ssl.SSLContext | None:
     """Returns settings with which macOS checks certificates, because Python does not read its keychain.
 
     Returns None if the environment names the authorities, and on other systems, whose authorities Python finds itself.
@@ -110,6 +110,6 @@ def _trust_authority(authority: str, client: ssl.SSLContext) -> None:
         raise ConfigurationError(f"{authority!r} contains no PEM certificate", field="--tls-authority") from exc
 
 
-def _no_password() -> str:
+def _reject_password() -> str:
     """Called by OpenSSL for a key with a password. Without this function OpenSSL would prompt for it."""
     raise ValueError("the key has a password")

@@ -26,7 +26,7 @@ from p2p_labeldp.runtime.virtual.faults import LinkFault, Links
 
 AnyMessage: TypeAlias = Any  # of whichever protocol the parties speak
 DEFAULT_LATENCY = (0.001, 0.02)  # seconds one way, uniform
-_time = struct.Struct(">d").pack
+_pack_time = struct.Struct(">d").pack
 
 
 class VirtualParty(Protocol):
@@ -162,7 +162,9 @@ class VirtualNetwork:
         """Digest of all deliveries and events so far, in order. It does not depend on ciphertexts."""
         digest = hashlib.sha256()
         for one in self._trace:
-            digest.update(encode(one) if isinstance(one, Event) else _time(one[0]) + one[1] + one[2].__name__.encode())
+            digest.update(
+                encode(one) if isinstance(one, Event) else _pack_time(one[0]) + one[1] + one[2].__name__.encode()
+            )
         return digest.hexdigest()
 
     # -- parties ---------------------------------------------------------------------------------------------------

@@ -9,28 +9,28 @@ import math
 import random
 from functools import lru_cache
 
-_DRAWS_A_SLOT = 4.0  # on average
+_DRAWS_PER_SLOT = 4.0  # on average
 _CACHED_SLOTS = 1 << 12
 
 
 class DrawnOutages:
-    """Peers that are offline for ``share`` of the time, in outages of the mean length ``seconds``.
+    """Peers that are offline for ``fraction`` of the time, in outages of the mean length ``seconds``.
 
     A peer's state depends only on its state at the last question, so the outages in between need not be drawn.
     """
 
-    def __init__(self, share: float, seconds: float, rng: random.Random) -> None:
-        self._share = share
+    def __init__(self, fraction: float, seconds: float, rng: random.Random) -> None:
+        self._offline_fraction = fraction
         self._seconds = seconds
         self._rng = rng
         self._last_answers: dict[int, tuple[float, bool]] = {}  # the time, and whether the peer was offline then
 
     def is_offline(self, peer: int, now: float) -> bool:
         """Draws whether a peer is in an outage. The times of successive calls must not decrease."""
-        share = self._share
+        fraction = self._offline_fraction
         asked_at, was_offline = self._last_answers.get(peer, (-math.inf, False))
-        memory = math.exp((asked_at - now) / (self._seconds * (1 - share)))
-        offline = self._rng.random() < share + (was_offline - share) * memory
+        memory = math.exp((asked_at - now) / (self._seconds * (1 - fraction)))
+        offline = self._rng.random() < fraction + (was_offline - fraction) * memory
         self._last_answers[peer] = now, offline
         return offline
 
@@ -43,11 +43,11 @@ class ScheduledOutages:
     slots, and the draws of each slot come from a generator of its own.
     """
 
-    def __init__(self, share: float, seconds: float, seed: int) -> None:
-        self._share = share
+    def __init__(self, fraction: float, seconds: float, seed: int) -> None:
+        self._offline_fraction = fraction
         self._seed = seed
-        seconds_between_draws = seconds * (1 - share)  # a draw ends an outage with the probability 1 - share
-        self._slot_seconds = _DRAWS_A_SLOT * seconds_between_draws
+        seconds_between_draws = seconds * (1 - fraction)  # a draw ends an outage with the probability 1 - fraction
+        self._slot_seconds = _DRAWS_PER_SLOT * seconds_between_draws
 
     def is_offline(self, peer: int, now: float) -> bool:
         """Returns whether a peer is in an outage."""
@@ -56,7 +56,7 @@ class ScheduledOutages:
         while True:
             for offset, uniform in _draws_in_slot(self._seed, peer, slot):
                 if slot + offset <= now_in_slots:
-                    return uniform < self._share
+                    return uniform < self._offline_fraction
             slot -= 1
 
 
@@ -65,8 +65,8 @@ def _draws_in_slot(seed: int, peer: int, slot: int) -> list[tuple[float, float]]
     """Returns each draw's offset in the slot and its uniform number, both between 0 and 1. The latest comes first."""
     rng = random.Random(f"{seed} {peer} {slot}")  # noqa: S311  no secret
     draws = []
-    offset = 1 - rng.expovariate(_DRAWS_A_SLOT)
+    offset = 1 - rng.expovariate(_DRAWS_PER_SLOT)
     while offset >= 0:
         draws.append((offset, rng.random()))
-        offset -= rng.expovariate(_DRAWS_A_SLOT)
+        offset -= rng.expovariate(_DRAWS_PER_SLOT)
     return draws

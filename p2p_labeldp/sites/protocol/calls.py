@@ -75,7 +75,7 @@ class SiteCalls:
         self._sealed_labels = {self._own_place: self._seal(self._own_place, self._rows_wanted_from(self._own_place))}
 
         self._channels: dict[int, PrivateChannel] = {}
-        self._retries = Retries(machine, ALARM, beat=BEAT_SECONDS, at_once=AT_ONCE, slowest=SLOWEST_SECONDS)
+        self._retries = Retries(machine, ALARM, beat=BEAT_SECONDS, at_once=AT_ONCE, max_backoff=SLOWEST_SECONDS)
         self._hurry: dict[int, Callable[[float], None]] = {}
 
     @property

@@ -194,7 +194,7 @@ class SiteMachine(StateMachine):
                 self._polls.stop()
                 self._sealed = event.sealed
                 sent = self.learner, SiteReports(self.rosters.digest, event.sealed), self._on_receipts
-                Retries(self, "reports", beat=BEAT_SECONDS, slowest=SLOWEST_SECONDS).add(lambda: sent, now)
+                Retries(self, "reports", beat=BEAT_SECONDS, max_backoff=SLOWEST_SECONDS).add(lambda: sent, now)
             case GotReceipts():
                 self._end(Reason.NOT_IN_POOL, now, receipts=event.receipts)
 

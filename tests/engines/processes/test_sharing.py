@@ -8,7 +8,7 @@ import pytest
 
 from p2p_labeldp import config
 from p2p_labeldp.engines.processes import sharing
-from p2p_labeldp.runtime.processes import SPAWN_VARIABLE, spawns
+from p2p_labeldp.runtime.processes import SPAWN_VARIABLE, uses_spawn
 
 pytestmark = pytest.mark.usefixtures("spawning")
 
@@ -25,7 +25,7 @@ def test_only_linux_forks_and_only_without_the_variable(monkeypatch, system, var
     monkeypatch.setenv(SPAWN_VARIABLE, variable)
     with monkeypatch.context() as patch:
         patch.setattr(sys, "platform", system)
-        assert spawns() == expected
+        assert uses_spawn() == expected
         assert (sharing.processes(455, setting()) == 455) != expected
 
 

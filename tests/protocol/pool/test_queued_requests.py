@@ -46,7 +46,7 @@ def play_with_queues(monkeypatch, **world):
         peer.set_alarm(f"queue {send.send_id}", cluster.network.now + QUEUE_SECONDS, leave)
         return True
 
-    monkeypatch.setattr(Peer, "queue_share", 1)
+    monkeypatch.setattr(Peer, "queue_quota", 1)
     monkeypatch.setattr(Peer, "effects", effects)
     cluster = Cluster(quorum=SIZE, patience=86_400, faults=[MUTE_LEARNER], **world)
     return cluster.play(3000), doubled_kinds

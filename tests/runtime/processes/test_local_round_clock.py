@@ -111,8 +111,8 @@ def test_the_round_opens_without_a_peer_that_crashes_before_it_listens(local, in
 
 def test_without_proc_a_silent_peer_is_killed_after_the_longer_wait(local, inject, monkeypatch, caplog):
     """The stand-in hides only the state of a stopped process, so that a busy computer cannot cost a second peer."""
-    state = local_round_clock._state
-    monkeypatch.setattr(local_round_clock, "_state", lambda pid: state(pid).replace("T", ""))
+    state = local_round_clock._read_process_state
+    monkeypatch.setattr(local_round_clock, "_read_process_state", lambda pid: state(pid).replace("T", ""))
     monkeypatch.setattr(local_round_clock, "UNKNOWN_SECONDS", 5.0)
     inject({5: "os.kill(os.getpid(), signal.SIGSTOP)"})
     assert_lost(launcher.play(local), caplog, {5: "did not respond"})

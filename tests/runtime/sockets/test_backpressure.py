@@ -36,7 +36,7 @@ class Caller(StateMachine):
         self.answered_at = {}
 
     def start(self, now):
-        retries = Retries(self, "calls", beat=1.0, at_once=8, slowest=4.0)
+        retries = Retries(self, "calls", beat=1.0, at_once=8, max_backoff=4.0)
         for member in self._members:
             retries.add(partial(self._make_attempt, member), now)
 
@@ -169,7 +169,7 @@ async def test_a_dead_host_does_not_take_the_few_connections_that_congestion_lea
 async def test_only_congestion_control_keeps_many_processes_from_flooding_one_core(servers, monkeypatch, is_controlled):
     if not is_controlled:
         monkeypatch.setattr(congestion, "QUEUEING_SECONDS", math.inf)
-        monkeypatch.setattr(connection_limit, "_OVERDUE_TIMES", 0.0)
+        monkeypatch.setattr(connection_limit, "_OVERDUE_FACTOR", 0.0)
     servers.work_seconds = 0.1
     processes = [new_client(8) for _ in range(5)]
     callers = await run_callers(processes * 10, members_at("a", "b", each=20), seconds=80.0)

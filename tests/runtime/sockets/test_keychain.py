@@ -22,9 +22,9 @@ def _with_keychain(monkeypatch):
 def test_the_system_decides_unless_the_environment_names_authorities(monkeypatch):
     import truststore
 
-    assert type(tls.trusting_the_system()) is truststore.SSLContext
+    assert type(tls.create_system_context()) is truststore.SSLContext
     monkeypatch.setenv("SSL_CERT_FILE", "own.pem")
-    assert type(tls.trusting_the_system()) is not truststore.SSLContext
+    assert type(tls.create_system_context()) is not truststore.SSLContext
 
 
 @pytest.mark.slow
@@ -36,7 +36,7 @@ def test_only_a_trusted_certificate_is_accepted(tmp_path):
         writer.close()
 
     async def call():
-        context = tls.trusting_the_system()
+        context = tls.create_system_context()
         async with await asyncio.start_server(answer, HOST, 0, ssl=loaded(tmp_path).server) as server:
             request = HOST, server.sockets[0].getsockname()[1], "/", {"host": HOST}, b""
             with pytest.raises(OSError, match="certificate"):

@@ -134,7 +134,7 @@ def test_every_request_leaves_the_queue_so_that_it_can_be_repeated(request_delay
 def test_a_first_request_is_repeated_and_earlier_tries_stay_open():
     slow_request = retries.silence(1) + 1.0
     process = Process(slow_request, LOST, 0.5)
-    assert process.run(process.sender.first_reply(KEY, RECIPIENT, b"hello", patience=60.0)) == b"hello"
+    assert process.run(process.sender.retry_until_reply(KEY, RECIPIENT, b"hello", timeout=60.0)) == b"hello"
     assert process.ended_at == slow_request + 0.5
     assert process.sender.traffic.messages_sent == 1  # the lost second try; the client counts the others
 
@@ -142,7 +142,7 @@ def test_a_first_request_is_repeated_and_earlier_tries_stay_open():
 def test_a_first_request_is_given_up_after_its_patience():
     process = Process()
     with pytest.raises(DeadlineExceeded):
-        process.run(process.sender.first_reply(KEY, RECIPIENT, b"hello", patience=20.0))
+        process.run(process.sender.retry_until_reply(KEY, RECIPIENT, b"hello", timeout=20.0))
     assert 20.0 <= process.ended_at <= 20.0 + retries.silence(1)
 
 
@@ -155,7 +155,7 @@ def test_a_host_on_the_real_clock_still_applies_backpressure():
         host.start(machine, elapsed=0.0)
 
     asyncio.run(start())
-    assert machine.queue_share == client.queue_share
+    assert machine.queue_quota == client.queue_quota
 
 
 def test_a_party_with_a_state_file_refuses_a_lossy_sender():

@@ -28,7 +28,7 @@ def alone(tmp_path):
 
 @pytest.fixture
 def file(tmp_path):
-    with node_state.opened(tmp_path / "state", ADA, CODEC) as kept:
+    with node_state.open_state_file(tmp_path / "state", ADA, CODEC) as kept:
         kept.save(CODEC.encode_state("vote"))
     return tmp_path / "state"
 
@@ -69,26 +69,29 @@ def test_a_real_node_has_the_neighbours_of_the_topology(alone):
 
 
 def test_a_file_that_is_in_use_is_refused_also_after_it_was_replaced(file):
-    with node_state.opened(file, ADA, CODEC) as kept:
+    with node_state.open_state_file(file, ADA, CODEC) as kept:
         kept.save(CODEC.encode_state("another vote"))
-        with pytest.raises(InUse, match=r"^state: another program uses"), node_state.opened(file, ADA, CODEC):
+        with pytest.raises(InUse, match=r"^state: another program uses"), node_state.open_state_file(file, ADA, CODEC):
             pass
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="needs symbolic links, for which Windows asks a privilege")
 def test_a_link_shares_the_lock_and_the_content_of_its_target(file):
     (link := file.with_name("link")).symlink_to(file)
-    with node_state.opened(link, ADA, CODEC) as kept:
+    with node_state.open_state_file(link, ADA, CODEC) as kept:
         assert (CODEC.decode_state(kept.state), link.is_symlink()) == ("vote", True)
-        with pytest.raises(InUse), node_state.opened(file, ADA, CODEC):
+        with pytest.raises(InUse), node_state.open_state_file(file, ADA, CODEC):
             pass
 
 
 def test_a_file_belongs_to_its_key_before_anything_is_saved(tmp_path):
     (tmp_path / "state").touch()
-    with node_state.opened(tmp_path / "state", ADA, CODEC) as kept:
+    with node_state.open_state_file(tmp_path / "state", ADA, CODEC) as kept:
         assert kept.state is None
-        with pytest.raises(ConfigurationError, match="belongs to"), node_state.opened(tmp_path / "state", BEN, CODEC):
+        with (
+            pytest.raises(ConfigurationError, match="belongs to"),
+            node_state.open_state_file(tmp_path / "state", BEN, CODEC),
+        ):
             pass
 
 
@@ -103,7 +106,10 @@ def test_a_file_belongs_to_its_key_before_anything_is_saved(tmp_path):
 )
 def test_a_wrong_file_is_refused_and_left_as_it_is(file, owner, change, line):
     file.write_bytes(data := change(file.read_bytes()))
-    with pytest.raises(ConfigurationError, match=f"^state: .*{line}.*$"), node_state.opened(file, owner, CODEC):
+    with (
+        pytest.raises(ConfigurationError, match=f"^state: .*{line}.*$"),
+        node_state.open_state_file(file, owner, CODEC),
+    ):
         pass
     assert file.read_bytes() == data
 

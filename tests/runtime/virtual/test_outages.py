@@ -19,7 +19,7 @@ def times_of_losses(links, peer, times):
 @pytest.mark.parametrize("start", [0.0, 2e9], ids=["simulated clock", "real clock"])
 def test_scheduled_outages_have_their_share_and_mean_length(start):
     """Of about 1,200 outages. Each tolerance is five standard errors or more: the test fails for 1 seed in 1e6."""
-    outages = ScheduledOutages(share=0.3, seconds=2.0, seed=0)
+    outages = ScheduledOutages(fraction=0.3, seconds=2.0, seed=0)
     step = 0.1
     offline = np.array([outages.is_offline(0, start + step * number) for number in range(80_000)])
     beginnings = np.count_nonzero(offline[1:] > offline[:-1])

@@ -25,7 +25,7 @@ from p2p_labeldp.legacy.sites import votes
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.randomness import Secret
-from p2p_labeldp.runtime.address import bracketed
+from p2p_labeldp.runtime.address import bracket_ipv6
 from p2p_labeldp.runtime.sockets.http import HttpServer
 from p2p_labeldp.sites import invitation as invitations
 from p2p_labeldp.sites import messages, office, opening, roll_call, site_state
@@ -69,7 +69,7 @@ def write_description(*, scheme: str = "http", **changes: object) -> Path:
     """Writes the description of a study and all key files. Each of the ``changes`` is a value in TOML's syntax."""
 
     def service_table(role: str, port: int) -> str:
-        address = f"{scheme}://{bracketed(HOST)}:{port}"
+        address = f"{scheme}://{bracket_ipv6(HOST)}:{port}"
         return f'{{ address = "{address}", id = "{KEYS[role].peer_id.hex()}", run_by = "its owner" }}'
 
     learner_port, relay_port = free_ports(2, HOST)

@@ -58,14 +58,14 @@ def snapshot(value, known=None):
 
 def careless(patch):
     """A seeded bug: the state machine remembers replies to requests that it never sent."""
-    hear = StateMachine._hear
+    hear = StateMachine._handle_result
 
     def hears(self, send_id, *reply):
-        if send_id not in self._sent:
+        if send_id not in self._pending_requests:
             self._next_send += 1
         return hear(self, send_id, *reply)
 
-    patch.setattr(StateMachine, "_hear", hears)
+    patch.setattr(StateMachine, "_handle_result", hears)
 
 
 class AnyInput(RuleBasedStateMachine):

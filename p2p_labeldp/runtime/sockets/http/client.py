@@ -74,7 +74,7 @@ class _FaultyResponse(PeerUnreachable):
     """A response arrived, but it does not verify or has the status of a fault in the server."""
 
 
-def fault_in(error: Exception) -> str | None:
+def describe_remote_fault(error: Exception) -> str | None:
     """Returns what the other party did wrong in a request that failed. None if it was only absent or busy."""
     if isinstance(error, Refused):
         return f"status {error.status} {error.word}" + (f" ({error.explanation})" if error.explanation else "")
@@ -160,9 +160,9 @@ class HttpClient:
         self._connections.keep_apart(self._apart)
 
     @property
-    def queue_share(self) -> int:
+    def queue_quota(self) -> int:
         """Number of requests that each sender should have waiting for a connection."""
-        return self._connections.queue_share
+        return self._connections.queue_quota
 
     def look_up(self, hosts: Iterable[str]) -> None:
         """Starts to look up host names, so that a later request to one of them needs no query."""

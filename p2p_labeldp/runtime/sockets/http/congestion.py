@@ -13,7 +13,7 @@ import math
 from collections import deque
 
 QUEUEING_SECONDS = 1.0  # tolerated; links around the world differ by less, and a request is repeated only after 10 s
-_LEAST_CONNECTIONS = 2
+_MIN_CONNECTIONS = 2
 _RECENT_RESPONSES = 15
 # Change of the window with each response. All open requests respond before a change has any effect, so a whole
 # connection for each would swing the window between its extremes.
@@ -21,13 +21,13 @@ _STEP = 0.25
 
 
 class CongestionWindow:
-    """Has the number of ``connections`` to use now, at most ``most``, and the ``typical_seconds`` of a response."""
+    """Has the number of ``connections`` to use now, at most ``max_size``, and the ``typical_seconds`` of a response."""
 
-    def __init__(self, most: int) -> None:
+    def __init__(self, max_size: int) -> None:
         self.typical_seconds = 0.0
-        self._size = float(most)
-        self._most = most
-        self._least = min(_LEAST_CONNECTIONS, most)
+        self._size = float(max_size)
+        self._max_size = max_size
+        self._min_size = min(_MIN_CONNECTIONS, max_size)
         self._fastest_seconds = math.inf
         # It begins with zeros, so that the first few responses do not decide alone.
         self._recent_seconds = deque([0.0] * _RECENT_RESPONSES, maxlen=_RECENT_RESPONSES)
@@ -42,6 +42,6 @@ class CongestionWindow:
         self._recent_seconds.append(seconds)
         self.typical_seconds = sorted(self._recent_seconds)[_RECENT_RESPONSES // 2]
         if self.typical_seconds > self._fastest_seconds + QUEUEING_SECONDS:
-            self._size = max(self._size - _STEP, self._least)
+            self._size = max(self._size - _STEP, self._min_size)
         else:
-            self._size = min(self._size + _STEP, self._most)
+            self._size = min(self._size + _STEP, self._max_size)

@@ -168,7 +168,7 @@ class Connection(web.RequestHandler):
     reads the response too slowly.
     """
 
-    __slots__ = ("_owner", "_unread", "address")
+    __slots__ = ("_owner", "_write_timer", "address")
 
     def __init__(self, owner: Owner, manager: web.Server) -> None:
         super().__init__(
@@ -185,7 +185,7 @@ class Connection(web.RequestHandler):
             tcp_keepalive=False,  # an idle connection is closed long before the system would test it
         )
         self._owner = owner
-        self._unread: asyncio.TimerHandle | None = None
+        self._write_timer: asyncio.TimerHandle | None = None
         self.address = b""  # the client's IPv4 address or IPv6 prefix
 
     def hang_up(self) -> None:
@@ -197,7 +197,7 @@ class Connection(web.RequestHandler):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         plain = cast(asyncio.Transport, transport)  # uvloop's transports have this interface, but are not subclasses
-        self.address = _network_of(plain.get_extra_info("peername"))
+        self.address = _address_prefix(plain.get_extra_info("peername"))
         if (accepted := plain.get_extra_info("socket")) is not None:
             open_files.warn_near_limit(accepted.fileno())
             if sys.platform == "win32":  # its socket exists before the connection, with a buffer of the usual size
@@ -218,16 +218,16 @@ class Connection(web.RequestHandler):
     def pause_writing(self) -> None:
         """Called by the event loop when bytes of a response wait for the client to read."""
         super().pause_writing()
-        self._unread = asyncio.get_running_loop().call_later(self._owner.read_timeout, self.hang_up)
+        self._write_timer = asyncio.get_running_loop().call_later(self._owner.read_timeout, self.hang_up)
 
     def resume_writing(self) -> None:
         self._stop_timer()
         super().resume_writing()
 
     def _stop_timer(self) -> None:
-        if self._unread is not None:
-            self._unread.cancel()
-            self._unread = None
+        if self._write_timer is not None:
+            self._write_timer.cancel()
+            self._write_timer = None
 
     async def finish_response(
         self, request: web.BaseRequest, resp: web.StreamResponse, start_time: float | None
@@ -248,7 +248,7 @@ class Connection(web.RequestHandler):
         return self._owner.refuse_invalid()
 
 
-def _network_of(peername: tuple[Any, ...] | None) -> bytes:
+def _address_prefix(peername: tuple[Any, ...] | None) -> bytes:
     """Returns a client's IPv4 address, or the /64 prefix of its IPv6 address: one client can own a whole /64."""
     if not peername:  # the client has gone already
         return b""

@@ -37,9 +37,9 @@ from p2p_labeldp.runtime.sockets.http.congestion import CongestionWindow
 HostPort = tuple[str, int]
 
 OVERDUE_SECONDS = 1.0
-_OVERDUE_TIMES = 4.0  # multiple of the time of a typical response, if that is longer
-_TO_A_SILENT_HOST = 2  # requests that are not overdue yet
-_KEPT_SILENT = 1 << 16  # hosts and addresses; other parties choose them
+_OVERDUE_FACTOR = 4.0  # multiple of the time of a typical response, if that is longer
+_MAX_PER_SILENT_HOST = 2  # requests that are not overdue yet
+_MAX_REMEMBERED_SILENT = 1 << 16  # hosts and addresses; other parties choose them
 
 _Rank = tuple[bool, int]  # whether a request is a repeat, and its order of arrival
 
@@ -48,7 +48,7 @@ _Rank = tuple[bool, int]  # whether a request is a repeat, and its order of arri
 class _Limit:
     """A number of connections, and a heap of the requests that wait because all of them are in use."""
 
-    most: int
+    capacity: int
     used: int = 0
     waiting: list[tuple[_Rank, _Request]] = field(default_factory=list)
 
@@ -119,7 +119,7 @@ class ConnectionLimit:
     """
 
     def __init__(self, *, in_all: int, to_one: int, apart: frozenset[HostPort] = frozenset(), spare: int = 0) -> None:
-        self._to_one = to_one
+        self._max_per_address = to_one
         self._apart = set(apart)
         self._spare = spare
 
@@ -139,7 +139,7 @@ class ConnectionLimit:
         self._apart.update(places)
 
     @property
-    def queue_share(self) -> int:
+    def queue_quota(self) -> int:
         """Number of requests that each sender should have waiting, so that a connection that gets free finds one."""
         return max(self._window.connections // max(len(self._senders), 1), 1)
 
@@ -156,7 +156,7 @@ class ConnectionLimit:
 
         The block counts as answered if it ends normally, or with an error that is no ``OSError``, such as a refusal.
         ``parties`` names sender and recipient. A request counts as a repeat if an earlier one of the same parties is
-        still waiting or open. ``sender`` counts for ``queue_share``.
+        still waiting or open. ``sender`` counts for ``queue_quota``.
         """
         queue = self._queues.get(place) or self._new_queue(place)
         rank = bool(parties and queue.parties[parties]), next(self._arrivals)
@@ -179,16 +179,16 @@ class ConnectionLimit:
             self._end_request(request, parties, sender)
 
     @property
-    def _to_a_host(self) -> int:
+    def _max_per_host(self) -> int:
         return max(self._window.connections // 2, 1)
 
     def _new_queue(self, place: HostPort) -> _Queue:
         name = place[0]
         if name not in self._hosts:
-            usual = _TO_A_SILENT_HOST if name in self._silent else self._to_a_host
-            self._hosts[name] = _Host(_Limit(usual), _Limit(max(self._to_silent.most // 4, 1)))
+            usual = _MAX_PER_SILENT_HOST if name in self._silent else self._max_per_host
+            self._hosts[name] = _Host(_Limit(usual), _Limit(max(self._to_silent.capacity // 4, 1)))
         self._hosts[name].addresses += 1
-        self._queues[place] = _Queue(place, self._hosts[name], _Limit(self._to_one))
+        self._queues[place] = _Queue(place, self._hosts[name], _Limit(self._max_per_address))
         return self._queues[place]
 
     def _limits(self, queue: _Queue) -> Sequence[_Limit]:
@@ -208,7 +208,7 @@ class ConnectionLimit:
         queue = request.queue
         limits = self._limits(queue)
         for limit in limits:
-            if limit.used >= limit.most:
+            if limit.used >= limit.capacity:
                 request.waits_for = limit
                 heapq.heappush(limit.waiting, (request.rank, request))
                 if self._is_silent(queue.place):
@@ -222,7 +222,7 @@ class ConnectionLimit:
         request.granted_at = loop.time()
         if queue.host.usual in limits:
             responses = queue.responses, queue.host.responses
-            overdue_after = max(OVERDUE_SECONDS, _OVERDUE_TIMES * self._window.typical_seconds)
+            overdue_after = max(OVERDUE_SECONDS, _OVERDUE_FACTOR * self._window.typical_seconds)
             request.timer = loop.call_later(overdue_after, self._move_to_spare, request, *responses)
         request.wake()
 
@@ -235,7 +235,7 @@ class ConnectionLimit:
         self._admit_waiting(limits)
 
     def _admit_waiting(self, limits: Sequence[_Limit]) -> None:
-        while with_room := [limit for limit in limits if limit.waiting and limit.used < limit.most]:
+        while with_room := [limit for limit in limits if limit.waiting and limit.used < limit.capacity]:
             limit = min(with_room, key=lambda limit: limit.waiting[0][0])
             _, request = heapq.heappop(limit.waiting)
             if request.waits_for is limit:
@@ -251,10 +251,10 @@ class ConnectionLimit:
                 waiting.set_aside()
         if host.responses == host_responses and queue.place[0] not in self._silent:
             self._silent[queue.place[0]] = None
-            host.usual.most = _TO_A_SILENT_HOST
+            host.usual.capacity = _MAX_PER_SILENT_HOST
             for _, waiting in host.usual.waiting:
                 waiting.set_aside()
-        while len(self._silent) > _KEPT_SILENT:
+        while len(self._silent) > _MAX_REMEMBERED_SILENT:
             del self._silent[next(iter(self._silent))]
         usual_limits = [limit for limit in (host.usual, self._usual) if limit in request.holds]
         request.holds = queue.limit, self._total
@@ -265,11 +265,11 @@ class ConnectionLimit:
         host = queue.host
         if self._spare and queue.place not in self._apart:
             self._window.note_response(asyncio.get_running_loop().time() - answered.granted_at)
-            self._usual.most = self._window.connections
+            self._usual.capacity = self._window.connections
         queue.responses += 1
         host.responses += 1
         self._silent.pop(queue.place[0], None)
-        host.usual.most = self._to_a_host
+        host.usual.capacity = self._max_per_host
         self._admit_waiting((host.usual, self._usual))
         if queue.place in self._silent:
             del self._silent[queue.place]

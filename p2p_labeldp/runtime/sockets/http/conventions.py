@@ -16,7 +16,7 @@ MAX_FIELD_BYTES = 1024  # longest name or value of a header field; our longest v
 MAX_FIELDS = 32  # our requests have 9
 
 # Fields that we read. If one is repeated, a proxy and we could each use another value. Other fields can be repeated.
-_READ = (
+_FIELDS_IN_USE = (
     "content-digest",
     "content-encoding",
     "content-length",
@@ -42,7 +42,7 @@ class Unfit(Exception):
 
 def repeated_field(fields: CIMultiDictProxy[str]) -> str | None:
     """Returns the name of a header field that occurs more than once, or None. Checks only fields that we use."""
-    return next((name for name in _READ if len(fields.getall(name, ())) > 1), None)
+    return next((name for name in _FIELDS_IN_USE if len(fields.getall(name, ())) > 1), None)
 
 
 def is_encoded(fields: CIMultiDictProxy[str]) -> bool:

@@ -75,7 +75,7 @@ class HostNames(AbstractResolver):
                 while len(kept) >= KEPT_NAMES:
                     del kept[next(iter(kept))]
             loop = asyncio.get_running_loop()
-            lookup = loop.run_in_executor(self._threads, _addresses, host)
+            lookup = loop.run_in_executor(self._threads, _resolve_blocking, host)
             lookup.add_done_callback(lambda done: done.cancelled() or done.exception())  # perhaps nobody waits for it
             self._lookups[host] = loop.time(), lookup
         return self._lookups[host][1]
@@ -87,6 +87,6 @@ def _is_unanswered(lookup: _Lookup) -> bool:
     return isinstance(error, socket.gaierror) and error.errno == socket.EAI_AGAIN
 
 
-def _addresses(host: str) -> _Addresses:
+def _resolve_blocking(host: str) -> _Addresses:
     found = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
     return [(family, str(address[0])) for family, _, _, _, address in found]

@@ -16,7 +16,7 @@ from aiohttp.connector import Connection
 from yarl import URL
 
 from p2p_labeldp.errors import RemoteProtocolError
-from p2p_labeldp.runtime.address import bracketed
+from p2p_labeldp.runtime.address import bracket_ipv6
 from p2p_labeldp.runtime.sockets.http.conventions import MAX_FIELD_BYTES, MAX_FIELDS, is_encoded, repeated_field
 
 CACHED_URLS = 1 << 12
@@ -127,7 +127,7 @@ async def post(
         async with open_session(local_host=local_host) as own:
             return await post(host, port, path, fields, body, longest=longest, tls=tls, session=own, proxy=proxy)
     url = _url("http" if tls is None else "https", host, port, path)
-    via, login = (None, {}) if proxy is None else _without_login(proxy)
+    via, login = (None, {}) if proxy is None else _split_credentials(proxy)
     # With TLS, the login belongs to the request for a tunnel, and must not travel through that tunnel to the server.
     fields, to_proxy = ({**fields, **login}, None) if tls is None else (fields, login)
     try:
@@ -150,7 +150,7 @@ async def post(
     return answer
 
 
-def _without_login(proxy: str) -> tuple[URL, dict[str, str]]:
+def _split_credentials(proxy: str) -> tuple[URL, dict[str, str]]:
     """Moves user and password from a proxy's URL into a header field, because aiohttp's errors quote the URL."""
     url = URL(proxy)
     if url.user is None and url.password is None:
@@ -182,7 +182,7 @@ async def _read(response: aiohttp.ClientResponse, longest: int) -> Answer:
 @lru_cache(maxsize=CACHED_URLS)
 def _url(scheme: str, host: str, port: int, path: str) -> URL:
     # With ``encoded``, yarl takes the host as it is, so an IPv6 address needs its brackets here.
-    return URL.build(scheme=scheme, host=bracketed(host), port=port, path=path, encoded=True)
+    return URL.build(scheme=scheme, host=bracket_ipv6(host), port=port, path=path, encoded=True)
 
 
 def _bindable_socket(info: Any) -> socket.socket:

@@ -5,7 +5,7 @@ import urllib.request
 from yarl import URL
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.runtime.address import bracketed
+from p2p_labeldp.runtime.address import bracket_ipv6
 
 
 def proxy_for(host: str, *, secure: bool, port: int | None = None) -> URL | None:
@@ -18,7 +18,7 @@ def proxy_for(host: str, *, secure: bool, port: int | None = None) -> URL | None
     """
     scheme = "https" if secure else "http"
     text = urllib.request.getproxies().get(scheme)
-    names = [host] if port is None else [host, f"{bracketed(host)}:{port}"]
+    names = [host] if port is None else [host, f"{bracket_ipv6(host)}:{port}"]
     if text is None or any(map(urllib.request.proxy_bypass, names)):
         return None
     try:

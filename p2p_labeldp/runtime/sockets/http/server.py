@@ -154,8 +154,8 @@ class HttpServer(Listener):
         self._max_body = max_body_bytes
         self._nonces = NonceCache(nonce_capacity, allowed_skew_seconds=allowed_skew_seconds)
         self._monotonic = monotonic
-        self._senders = Limiter(sender_rate)
-        self._everybody = Limiter(total_rate, capacity=1)
+        self._sender_limiter = Limiter(sender_rate)
+        self._total_limiter = Limiter(total_rate, capacity=1)
 
         self._buffered = 0
         self._guests: dict[str, HttpServer] = {}  # servers that share this listener, by their field Host
@@ -175,7 +175,7 @@ class HttpServer(Listener):
     def refuse_invalid(self) -> web.Response:
         """Returns the response to bytes that are not HTTP. They count towards the total rate limit."""
         try:
-            self._charge(self._everybody, b"")
+            self._charge(self._total_limiter, b"")
         except Unfit as unfit:
             return self._make_refusal(None, unfit)
         return self._make_refusal(None, Unfit(400, "malformed", "not HTTP, or its header is above the limits"))
@@ -228,7 +228,7 @@ class HttpServer(Listener):
     async def _receive(self, request: web.BaseRequest) -> bytes:
         """Reads the body, after checking everything that the header shows."""
         fields = request.headers
-        self._charge(self._everybody, b"")
+        self._charge(self._total_limiter, b"")
         if (repeated := repeated_field(fields)) is not None:
             raise Unfit(400, "malformed", f"the field {repeated} is repeated")
         if _authority_and_path(request)[1] != ROUTE:  # a query is not allowed: the signature does not cover it
@@ -278,7 +278,7 @@ class HttpServer(Listener):
             allowed_skew_seconds=self._allowed_skew,
         )
         self._nonces.accept(sender.public, sender.nonce, now=now)
-        self._charge(self._senders, sender.public)
+        self._charge(self._sender_limiter, sender.public)
         if self.refuses_first_release and is_of_first_release(request.raw_headers):
             raise Unfit(403, "this_peer_is_too_old_please_upgrade_it")  # that version prints this word for its user
         return sender

@@ -200,7 +200,7 @@ async def test_a_connection_without_a_request_is_closed_before_one_that_gets_its
 @pytest.mark.parametrize("told_apart", [True, False])
 async def test_an_address_with_many_connections_replaces_its_own(told_apart, monkeypatch):
     if not told_apart:
-        monkeypatch.setattr(http.connection, "_network_of", lambda _: b"")
+        monkeypatch.setattr(http.connection, "_address_prefix", lambda _: b"")
     async with listening(max_connections=4, read_timeout_seconds=LONG) as (server, ben):
         reader, writer = await asyncio.open_connection(ben.host, ben.port)
         head_and_body = request(ben)[0]

@@ -115,7 +115,7 @@ async def test_a_late_refusal_shows_that_a_host_is_alive(error, opened):
 
 @on_own_clock
 async def test_spare_connections_are_limited_and_all_are_returned(monkeypatch):
-    monkeypatch.setattr(connection_limit, "_KEPT_SILENT", 100)
+    monkeypatch.setattr(connection_limit, "_MAX_REMEMBERED_SILENT", 100)
     process = Process()
     await process.send(ports(*map(str, range(400)), count=2), then=20 * OVERDUE_SECONDS)
     assert process.open.total() == MAX_CLIENT_CONNECTIONS + SPARE_CONNECTIONS

@@ -29,7 +29,7 @@ def names(monkeypatch):
             raise socket.gaierror(socket.EAI_NONAME, "Name or service not known")
         return [(socket.AF_INET, table[host])]
 
-    monkeypatch.setattr(host_names, "_addresses", addresses)
+    monkeypatch.setattr(host_names, "_resolve_blocking", addresses)
     monkeypatch.setattr(host_names, "LEAST_SECONDS", 0.0)
     return table, asked
 
