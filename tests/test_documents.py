@@ -10,27 +10,28 @@ A block of code is fenced, or indented by four spaces. An HTML comment above it 
     kept: REASON              the Python code is saved, not run
 
 In a printed line, ``…`` stands for the columns that are left out. Numbers must be equal to their last digit, apart from
-``ESTIMATES``.
+the estimates that ``support.manual.shown_output`` lists.
 
 Python code whose first line ends with a comment like ``# mine.py`` is also saved under that name for later commands.
 """
 
-import os
 import re
 import shlex
-import subprocess
-import sys
-from dataclasses import dataclass
 from pathlib import Path
 
 import msgspec
 import pytest
-from support.commands import preloaded, unhurried
+from support.commands import unhurried
+from support.manual.markdown import PROGRAMS, Block, find_dead_links, has_target, parse_blocks, read_anchors
+from support.manual.shell import TIMEOUT_SECONDS, Shell, preloaded_environment
+from support.manual.shown_output import is_in_output, lines_match
 from support.network.free_ports import free_ports
 
-import p2p_labeldp
 from generators.__main__ import PAGES as GENERATED
 from p2p_labeldp import config
+from p2p_labeldp.cli.keygen import keys_of
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.randomness import Secret
 
 ROOT = Path(__file__).parents[1]
 PAGES = sorted(path.relative_to(ROOT).as_posix() for path in ROOT.glob("docs/**/*.md"))
@@ -57,144 +58,6 @@ MINIMUM_BLOCKS = {
 }
 """Minimum number of blocks that run, so that the test fails if it no longer finds them. Pages without commands are not
 listed."""
-PROGRAMS = ("p2p-labeldp", "dask", "make", "git", "pip", "docker", "kubectl", "sudo", "build-image", "python")
-WORDS = ("for", "source")
-TIMEOUT_SECONDS = 1200
-
-
-@dataclass(frozen=True)
-class Block:
-    """A block of code: its kind (sh, python or text), its lines, and the comment above it."""
-
-    kind: str
-    lines: tuple[str, ...]
-    comment: str
-
-
-def blocks(text):
-    """Returns all blocks of code, in order."""
-    found, comment, lines = [], "", text.splitlines()
-    at = 0
-    while at < len(lines):
-        line = lines[at]
-        if match := re.fullmatch(r"<!-- (.*) -->", line):
-            comment = match[1]
-        elif line.startswith("```"):
-            end = lines.index("```", at + 1)
-            found.append(Block(line[3:] or "text", tuple(lines[at + 1 : end]), comment))
-            at, comment = end, ""
-        elif line.startswith("    "):
-            end = at
-            while end < len(lines) and (lines[end].startswith("    ") or not lines[end].strip()):
-                end += 1
-            code = tuple(line[4:] for line in lines[at:end])
-            first = code[0].split()[0]
-            kind = "sh" if first in WORDS or first.rpartition("/")[2] in PROGRAMS else "text"
-            found.append(Block(kind, code, comment))
-            at, comment = end - 1, ""
-        elif line.strip():
-            comment = ""
-        at += 1
-    return found
-
-
-def blocks_of(name):
-    return blocks((ROOT / name).read_text(encoding="utf-8"))
-
-
-@pytest.fixture(scope="module")
-def shell(tmp_path_factory):
-    """Runs a script in which ``p2p-labeldp`` is the package under test. Its programs run in forks of one process."""
-    folder = tmp_path_factory.mktemp("bin")
-    package = Path(p2p_labeldp.__file__).parents[1]
-    path = f"{folder}{os.pathsep}{os.environ['PATH']}"
-    environment = {**os.environ, "PATH": path, "PYTHONPATH": str(package), "OPENBLAS_NUM_THREADS": "1"}
-    client = f'exec "{sys.executable}" -I -S "{preloaded.__file__}" "{folder}/socket"'
-    for name, program in (("p2p-labeldp", "-m p2p_labeldp "), ("python", "")):
-        (folder / name).write_text(f'#!/bin/sh\n{client} {program}"$@"\n')
-        (folder / name).chmod(0o755)
-
-    def run(arguments, directory):
-        return subprocess.run(
-            arguments,
-            cwd=directory,
-            env=environment,
-            capture_output=True,
-            text=True,
-            timeout=TIMEOUT_SECONDS,
-            check=False,
-        )
-
-    run.environment = environment
-    server = [sys.executable, preloaded.__file__, folder / "socket"]
-    with subprocess.Popen(server, env=environment, stdout=subprocess.PIPE) as process:
-        assert process.stdout.readline() == b"ready\n"
-        yield run
-        process.kill()
-
-
-@pytest.mark.slow
-def test_blocks_have_the_right_kind_and_comment():
-    text = (
-        "Text.\n\n<!-- not run: why -->\n    make it\n\n    peers  5\n\nMore\n\n```python\nprint(1)\n```\n\n"
-        "    p2p-labeldp run \\\n        --json\n\n```sh\np2p-labeldp plan\n```\n"
-        "<!-- lost -->\nwords\n```text\nout\n```\n"
-    )
-    assert [(block.kind, block.lines[0], block.comment) for block in blocks(text)] == [
-        ("sh", "make it", "not run: why"),
-        ("python", "print(1)", ""),
-        ("sh", "p2p-labeldp run \\", ""),
-        ("sh", "p2p-labeldp plan", ""),
-        ("text", "out", ""),
-    ]
-
-
-@pytest.mark.parametrize("name", DOCUMENTS)
-def test_blocks_of_output_have_no_commands(name):
-    for block in blocks_of(name):
-        if block.kind not in ("sh", "python") and not block.comment.startswith("not run"):
-            assert not any(re.match(rf"\s*(\S*/)?({'|'.join(PROGRAMS)}) ", line) for line in block.lines), block
-        assert re.match(r"$|(not run|fails|terminals|printed|kept): \S", block.comment), block.comment
-
-
-def test_all_pages_with_commands_are_run():
-    for name in set(DOCUMENTS) - set(MINIMUM_BLOCKS):
-        run = [block for block in blocks_of(name) if block.kind != "text" and not block.comment.startswith("not run")]
-        assert not run, name
-
-
-def dead_links(name):
-    """Yields the links to missing files and headings."""
-    text, page = (ROOT / name).read_text(encoding="utf-8"), ROOT / name
-    for target in re.findall(r"\]\(([^)]+)\)", text):
-        path, _, heading = target.partition("#")
-        file = (page.parent / path).resolve() if path else page
-        if "://" in target:
-            continue
-        if not file.exists() or (heading and heading not in _anchors(file.read_text(encoding="utf-8"))):
-            yield target
-
-
-def _anchors(text):
-    """Returns the headings as GitHub links to them: lower case, without punctuation, hyphens for spaces."""
-    headings = re.findall(r"^#+ (.*)$", text, flags=re.MULTILINE)
-    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
-
-
-@pytest.mark.parametrize("name", [*DOCUMENTS, "SECURITY.md", "CHANGELOG.md"])
-def test_links_have_a_target(name):
-    assert list(dead_links(name)) == []
-
-
-@pytest.mark.parametrize("name", [*DOCUMENTS, "SECURITY.md"])
-def test_named_files_exist(name):
-    """Paths in code style are relative to the repository, or to the package."""
-    text = (ROOT / name).read_text(encoding="utf-8")
-    for path in re.findall(r"`(?:python )?([\w.]+/[\w./]*(?:\.py|\.toml|/))(?: [^`]*)?`", text):
-        if not path.startswith("runs/") and "NAME" not in path:
-            assert any((root / path).exists() for root in (ROOT, ROOT / "p2p_labeldp")), path
-
-
 RELEASED_LINKS = {
     "docs/guide/deploy.md": (
         "a-learner-without-labels",
@@ -209,22 +72,64 @@ RELEASED_LINKS = {
     "docs/guide/python.md": ("texts-and-images",),
     "docs/guide/simulate.md": ("how-many-processes-fit", "the-clock-of-a-local-run"),
     "docs/guide/tables.md": ("answer-questions", "choose-how-the-model-is-trained", "held-out-rows"),
+    "docs/optional/masked-sums.md": ("how-many-malicious-peers-are-tolerated", "who-sees-what"),
+    "docs/optional/mechanisms.md": ("overview", "resampling-or-a-shuffler"),
+    "docs/optional/sites.md": (),
+    "docs/optional/updates.md": ("each-person-runs-their-own-peer", "which-rows-are-protected"),
+    "docs/optional/updates-in-depth.md": ("updates-under-masks",),
+    "docs/reference/configuration.md": (),
+    "docs/reference/files.md": (),
+    "docs/reference/operations.md": ("run-a-party-as-a-service",),  # the systemd units say that this page explains them
+    "docs/reference/proof.md": ("masked-counts",),
+    "docs/reference/protocol.md": ("how-the-learner-chooses-the-pool",),
+    "docs/reference/reading-tables.md": ("how-columns-are-read",),
+    "SECURITY.md": (),
 }
-"""Headings of the guide that the messages and docstrings of a release name. Installed copies keep pointing to them."""
+"""Pages and headings that a release names in messages, docstrings and files. Installed copies keep pointing to them."""
+INVALID_INPUT_STATUS = 2
+
+
+def read_page(name):
+    return (ROOT / name).read_text(encoding="utf-8")
+
+
+def read_blocks(name):
+    return parse_blocks(read_page(name))
+
+
+# Links and paths
+
+
+@pytest.mark.parametrize("name", [*DOCUMENTS, "SECURITY.md", "CHANGELOG.md"])
+def test_links_have_a_target(name):
+    assert find_dead_links(ROOT / name) == []
+
+
+@pytest.mark.parametrize("name", [*DOCUMENTS, "SECURITY.md"])
+def test_named_files_exist(name):
+    """Paths in code style are relative to the repository, or to the package."""
+    paths = re.findall(r"`(?:python )?([\w.]+/[\w./]*(?:\.py|\.toml|/))(?: [^`]*)?`", read_page(name))
+    for path in paths:
+        is_example = path.startswith("runs/") or "NAME" in path
+        if not is_example:
+            assert (ROOT / path).exists() or (ROOT / "p2p_labeldp" / path).exists(), path
 
 
 @pytest.mark.parametrize("name", RELEASED_LINKS)
 def test_links_of_released_versions_have_a_target(name):
-    assert set(RELEASED_LINKS[name]) <= _anchors((ROOT / name).read_text(encoding="utf-8"))
+    assert set(RELEASED_LINKS[name]) <= read_anchors(ROOT / name)
 
 
-def test_links_in_the_package_have_a_target():
-    sources = [path.read_text(encoding="utf-8") for path in ROOT.glob("p2p_labeldp/**/*.py")]
-    links = set(re.findall(r"(docs/[\w/-]+\.md)(?:#([\w-]+))?", "\n".join(sources)))
+@pytest.mark.parametrize("pattern", ["p2p_labeldp/**/*.py", "configs/deploy/*.*", "configs/experiments/*.toml"])
+def test_links_in_the_package_have_a_target(pattern):
+    sources = "\n".join(path.read_text(encoding="utf-8") for path in ROOT.glob(pattern))
+    links = set(re.findall(r"docs/[\w/-]+\.md(?:#[\w-]+)?", sources))
     assert links
-    for name, heading in links:
-        anchors = _anchors((ROOT / name).read_text(encoding="utf-8"))
-        assert not heading or heading in anchors, f"{name}#{heading}"
+    for link in links:
+        assert has_target(link, ROOT / "README.md"), link
+
+
+# The content of the pages
 
 
 @pytest.mark.parametrize(("pattern", "limit"), [("README.md", 1_250), ("docs/guide/*.md", 13_500)])
@@ -233,160 +138,230 @@ def test_the_readme_and_the_guide_can_be_read_in_an_hour(pattern, limit):
     assert 0 < words <= limit, "move what is only looked up to the reference, and delete what stands elsewhere"
 
 
-def test_dead_links_are_found(tmp_path, monkeypatch):
-    monkeypatch.setitem(globals(), "ROOT", tmp_path)
-    (tmp_path / "one.md").write_text("# A, b\n[x](#a-b) [x](#b) [x](two.md) [x](one.md#a-b) [x](https://example.org)")
-    assert list(dead_links("one.md")) == ["#b", "two.md"]
-
-
 def test_every_peer_of_the_tutorial_limits_its_epsilon():
-    peers = [
-        line for block in blocks_of("docs/guide/tutorial.md") for line in block.lines if "p2p-labeldp peer " in line
-    ]
-    assert peers
-    assert all("--max-epsilon" in line for line in peers)
+    lines = [line for block in read_blocks("docs/guide/tutorial.md") for line in block.lines]
+    peer_commands = [line for line in lines if "p2p-labeldp peer " in line]
+    assert peer_commands
+    for command in peer_commands:
+        assert "--max-epsilon" in command
 
 
 @pytest.mark.parametrize("name", GENERATED)
 def test_generated_pages_are_current(name):
-    assert (ROOT / "docs/reference" / name).read_text(encoding="utf-8") == GENERATED[name](), "run `make generated`"
+    generate = GENERATED[name]
+    assert read_page(f"docs/reference/{name}") == generate(), "run `make generated`"
 
 
 def test_the_page_of_configuration_keys_has_every_key():
-    def keys(table, path):
-        for name, value in table.items():
-            yield from keys(value, f"{path}{name}.") if isinstance(value, dict) else [path + name]
+    def dotted_keys(section, prefix=""):
+        for name, value in section.items():
+            if isinstance(value, dict):
+                yield from dotted_keys(value, f"{prefix}{name}.")
+            else:
+                yield prefix + name
 
-    listed = re.findall(
-        r"^\| `([\w.]+)` \|", (ROOT / "docs/reference/configuration.md").read_text(encoding="utf-8"), re.M
-    )
-    assert sorted(listed) == sorted(keys(msgspec.to_builtins(config.load("iris")), ""))
+    page = read_page("docs/reference/configuration.md")
+    documented_keys = re.findall(r"^\| `([\w.]+)` \|", page, re.MULTILINE)
+    settings = msgspec.to_builtins(config.load("iris"))
+    assert sorted(documented_keys) == sorted(dotted_keys(settings))
+
+
+# The commands of the pages
+
+
+@pytest.fixture(scope="module")
+def environment(tmp_path_factory):
+    with preloaded_environment(tmp_path_factory.mktemp("bin")) as variables:
+        yield variables
+
+
+@pytest.fixture
+def shell(environment, tmp_path):
+    return Shell(environment, tmp_path)
+
+
+@pytest.mark.parametrize("name", DOCUMENTS)
+def test_comments_have_a_known_directive_and_a_reason(name):
+    comments = [block.comment for block in read_blocks(name) if block.comment]
+    for comment in comments:
+        assert re.match(r"(not run|fails|terminals|printed|kept): \S", comment)
+
+
+@pytest.mark.parametrize("name", DOCUMENTS)
+def test_blocks_of_output_have_no_commands(name):
+    command = re.compile(rf"\s*(\S*/)?({'|'.join(PROGRAMS)}) ")
+    for block in read_blocks(name):
+        if block.language not in ("sh", "python") and block.directive != "not run":
+            assert not any(command.match(line) for line in block.lines), block
+
+
+def test_all_pages_with_commands_are_run():
+    for name in set(DOCUMENTS) - set(MINIMUM_BLOCKS):
+        assert not any(block.is_runnable for block in read_blocks(name)), name
 
 
 @pytest.mark.slow
 @pytest.mark.processes
 @pytest.mark.parametrize("name", MINIMUM_BLOCKS)
-def test_commands_run(name, shell, tmp_path):
-    ran, printed, outdated = 0, "", []
-    for block in blocks_of(name):
-        code = "\n".join(block.lines)
-        if block.comment.startswith("printed"):
-            if command := re.search(r"by `(.+)`", block.comment):
-                printed = shell(["bash", "-euc", command[1]], tmp_path).stdout
-            if not all(any(alike(line, one, block.lines[0]) for one in printed.splitlines()) for line in block.lines):
-                outdated.append(f"The page shows\n{code}\nbut the command printed\n{printed}")
-        if block.kind == "text" or block.comment.startswith("not run"):
-            continue
-        if block.comment.startswith("terminals"):
-            _run_terminals(code, shell, tmp_path)
-        elif block.kind == "python":
-            if file := re.search(r"  # (\w+\.py)$", block.lines[0]):
-                (tmp_path / file[1]).write_text(code + "\n", encoding="utf-8")
-            if block.comment.startswith("kept"):
-                assert file, code
-                continue
-            done = shell(["python", "-c", code], tmp_path)
-            assert done.returncode == 0, (code, done.stderr)
-            printed = done.stdout
-        else:
-            done = shell(["bash", "-euo", "pipefail", "-c", code.replace(".venv/bin/", "")], tmp_path)
-            if block.comment.startswith("fails"):
-                assert done.returncode == 2, code
-                assert done.stderr.splitlines()[-1].startswith("p2p-labeldp: ")
-            else:
-                assert done.returncode == 0, (code, done.stderr)
-                assert done.stdout
-                printed = done.stdout
-        ran += 1
-    assert not outdated, "\n".join(outdated)
-    assert ran >= MINIMUM_BLOCKS[name]
+def test_commands_run(name, shell):
+    blocks_run = 0
+    output = ""
+    mismatches = []
+    for block in read_blocks(name):
+        if block.directive == "printed":
+            named_command = re.search(r"by `(.+)`", block.comment)
+            if named_command:
+                output = shell.run_script(named_command[1]).stdout
+            if not is_in_output(block.lines, output):
+                mismatches.append(f"The page shows\n{block.code}\nbut the command printed\n{output}")
+        if block.directive == "kept":
+            was_saved = save_if_named(block, shell.directory)
+            assert was_saved, block.code
+        elif block.is_runnable:
+            output = run_block(block, shell)
+            blocks_run += 1
+    assert not mismatches, "\n".join(mismatches)
+    assert blocks_run >= MINIMUM_BLOCKS[name]
 
 
-ESTIMATES = re.compile(r"accuracy|non-private|measured|99 % interval|at least|guesses are right")
-"""Lines and columns whose numbers come from a training or a sample. Versions of a library change them a little."""
-TOLERANCE = 0.05
+def run_block(block, shell):
+    """Runs a block, checks that it ends as its comment says, and returns its output."""
+    if block.directive == "terminals":
+        return run_round_in_terminals(block, shell)
+    if block.language == "python":
+        save_if_named(block, shell.directory)
+        process = shell.run_python(block.code)
+        assert process.returncode == 0, (block.code, process.stderr)
+        return process.stdout
+    process = shell.run_script(block.code.replace(".venv/bin/", ""))
+    if block.directive == "fails":
+        assert process.returncode == INVALID_INPUT_STATUS, block.code
+        last_line = process.stderr.splitlines()[-1]
+        assert last_line.startswith("p2p-labeldp: ")
+    else:
+        assert process.returncode == 0, (block.code, process.stderr)
+        assert process.stdout
+    return process.stdout
 
 
-def alike(shown, printed, header=""):
-    """Returns whether two lines have the same words and numbers. ``header`` is the first line of the shown block."""
-    ours, theirs = list(re.finditer(r"\S+", shown)), printed.split()
-    if "…" in shown.split() and len(theirs) >= len(ours):
-        at = shown.split().index("…")
-        theirs[at : at + 1 + len(theirs) - len(ours)] = ["…"]
-    columns = [title.span() for title in ESTIMATES.finditer(header)] if "  " in header else []
+def save_if_named(block, directory):
+    """Saves Python code whose first line names a file, and returns whether it did."""
+    file_name = re.search(r"  # (\w+\.py)$", block.lines[0])
+    if file_name:
+        (directory / file_name[1]).write_text(block.code + "\n", encoding="utf-8")
+    return file_name is not None
 
-    def same(word, other):
-        estimate = ESTIMATES.search(shown) or any(start < word.end() and word.start() < end for start, end in columns)
-        if estimate and all(re.fullmatch(r"\(?\d+\.\d+", one) for one in (word[0], other)):
-            return float(other.lstrip("(")) == pytest.approx(float(word[0].lstrip("(")), abs=TOLERANCE)
-        return word[0] == other
 
-    return len(ours) == len(theirs) and all(map(same, ours, theirs))
+def run_round_in_terminals(block, shell):
+    """Starts the learner, then the peers with its address and the first peer's id. Returns the learner's output."""
+    lines = block.code.replace("\\\n", " ").splitlines()
+    learner_command, *peer_commands = [line for line in lines if line.strip()]
+    placeholders = {f":{7800 + index}": f":{port}" for index, port in enumerate(free_ports(4))}
+    learner = shell.start_party([*fill_in_arguments(learner_command, placeholders), *unhurried.DEADLINES])
+    peers = []
+    try:
+        announcement = learner.stderr.readline()
+        placeholders["LEARNER"] = re.search(r"[0-9a-f]{64}@\S+:\d+", announcement)[0]
+        placeholders["ID_OF_PEER_0"] = read_peer_id(shell.directory / "0.key")
+        for command in peer_commands:
+            arguments = fill_in_arguments(command, placeholders)
+            peers.append(shell.start_party(arguments))
+        for peer in peers:
+            stdout, stderr = peer.communicate(timeout=TIMEOUT_SECONDS)
+            assert stdout == "reported\n", stderr
+        stdout, stderr = learner.communicate(timeout=TIMEOUT_SECONDS)
+        assert "3 reported" in stdout, stderr
+        return stdout
+    finally:
+        for process in (learner, *peers):
+            process.kill()
+            process.communicate()
+
+
+def fill_in_arguments(command, placeholders):
+    """Returns the arguments of a command line of ``p2p-labeldp``, with each placeholder replaced by its value."""
+    for placeholder, value in placeholders.items():
+        command = command.replace(placeholder, value)
+    program, *arguments = shlex.split(command)
+    assert program == "p2p-labeldp"
+    return arguments
+
+
+def read_peer_id(key_file):
+    secret = Secret(keys_of(str(key_file))[0])
+    return Keys(secret.identity()).peer_id.hex()
+
+
+# The checks above would notice a fault
+
+SAMPLE_PAGE = """Text.
+
+<!-- not run: why -->
+    make it
+
+    peers  5
+
+More
+
+```python
+print(1)
+```
+
+    p2p-labeldp run \\
+        --json
+
+```sh
+p2p-labeldp plan
+```
+<!-- lost -->
+words
+```text
+out
+```
+"""
+
+
+def test_blocks_have_the_right_language_and_comment():
+    assert parse_blocks(SAMPLE_PAGE) == [
+        Block("sh", ("make it", "", "peers  5", ""), comment="not run: why"),
+        Block("python", ("print(1)",), comment=""),
+        Block("sh", ("p2p-labeldp run \\", "    --json", ""), comment=""),
+        Block("sh", ("p2p-labeldp plan",), comment=""),
+        Block("text", ("out",), comment=""),
+    ]
+
+
+def test_dead_links_are_found(tmp_path):
+    page = tmp_path / "one.md"
+    page.write_text("# A, b\n[x](#a-b) [x](#b) [x](two.md) [x](one.md#a-b) [x](https://example.org)")
+    assert find_dead_links(page) == ["#b", "two.md"]
+
+
+def test_every_shown_line_must_have_been_printed():
+    assert is_in_output(["one", "three"], "one\ntwo\nthree\n")
+    assert not is_in_output(["one", "four"], "one\ntwo\nthree\n")
 
 
 def test_only_estimates_may_differ():
     header = "size  exact  measured"
     shown = "   8  0.872     0.866"
-    assert alike(shown, "8 0.872 0.871", header)
-    assert not alike(shown, "8 0.873 0.866", header)
-    assert not alike(shown, "8 0.872 0.950", header)
-    assert alike("accuracy 0.974", "accuracy 0.965")
-    assert not alike("learner alone 1.000", "learner alone 1.001")
-    assert not alike("0 of 123 said two", "1 of 123 said two")
+    assert lines_match(shown, "8 0.872 0.871", header)
+    assert not lines_match(shown, "8 0.873 0.866", header)
+    assert not lines_match(shown, "8 0.872 0.950", header)
+    assert lines_match("accuracy 0.974", "accuracy 0.965")
+    assert not lines_match("learner alone 1.000", "learner alone 1.001")
+    assert not lines_match("0 of 123 said two", "1 of 123 said two")
 
 
 def test_lines_with_other_words_differ():
-    assert alike("8 … 0.9", "8 inf pass 0.9")
-    assert not alike("8 … 0.9", "8 inf 0.9 0.5")
-    assert not alike("8 … 0.9", "8 0.9")
-    assert not alike("verdict pass", "verdict fail: flip_rate")
-    assert not alike("verdict fail: flip_rate", "verdict fail: flip_rate, self_picks")
+    assert lines_match("8 … 0.9", "8 inf pass 0.9")
+    assert not lines_match("8 … 0.9", "8 inf 0.9 0.5")
+    assert not lines_match("8 … 0.9", "8 0.9")
+    assert not lines_match("verdict pass", "verdict fail: flip_rate")
+    assert not lines_match("verdict fail: flip_rate", "verdict fail: flip_rate, self_picks")
 
 
 @pytest.mark.slow
-def test_failing_commands_are_found(shell, tmp_path):
-    assert shell(["bash", "-euc", "p2p-labeldp run nosuch"], tmp_path).returncode == 2
-    assert shell(["bash", "-euc", "p2p-labeldp nosuch\np2p-labeldp configs"], tmp_path).returncode == 2
-
-
-def _run_terminals(code, shell, directory):
-    """Starts the learner, then the peers with its address and the id of the first peer."""
-    learner, *peers = [shlex.split(line) for line in code.replace("\\\n", " ").splitlines() if line.strip()]
-    ports = free_ports(4)
-
-    def start(words, values):
-        assert words[0] == "p2p-labeldp"
-        words = [*unhurried.COMMAND, *(_filled(word, values) for word in words[1:])]
-        return subprocess.Popen(
-            words, cwd=directory, env=shell.environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
-        )
-
-    addresses = {f":78{i:02}": f":{port}" for i, port in enumerate(ports)}
-    running = [start([*learner, *unhurried.DEADLINES], addresses)]
-    try:
-        address = re.search(r"[0-9a-f]{64}@\S+:\d+", running[0].stderr.readline())[0]
-        peer_id = _peer_id(directory / "0.key")
-        running += [start(peer, {**addresses, "LEARNER": address, "ID_OF_PEER_0": peer_id}) for peer in peers]
-        for peer in running[1:]:
-            out, err = peer.communicate(timeout=TIMEOUT_SECONDS)
-            assert out == "reported\n", err
-        out, err = running[0].communicate(timeout=TIMEOUT_SECONDS)
-        assert "3 reported" in out, err
-    finally:
-        for process in running:
-            process.kill()
-            process.communicate()
-
-
-def _filled(word, values):
-    for name, value in values.items():
-        word = word.replace(name, value)
-    return word
-
-
-def _peer_id(key):
-    from p2p_labeldp.cli.keygen import keys_of
-    from p2p_labeldp.crypto.keys import Keys
-    from p2p_labeldp.randomness import Secret
-
-    return Keys(Secret(keys_of(str(key))[0]).identity()).peer_id.hex()
+@pytest.mark.parametrize("script", ["p2p-labeldp run nosuch", "p2p-labeldp nosuch\np2p-labeldp configs"])
+def test_failing_commands_are_found(script, shell):
+    assert shell.run_script(script).returncode == INVALID_INPUT_STATUS

@@ -6,6 +6,7 @@ rounds/      rounds to run, or to drive step by step
 network/     ports, clocks, certificates, raw HTTP and lossy networks
 commands/    ways to run the commands
 results/     saved runs, and a browser for their pages
+manual/      the blocks and links of the manual, and a shell for its commands
 bugs/        planted bugs, which show that a check can fail
 suites/      tests that several implementations must pass
 soak/        programs that run many rounds with faults
