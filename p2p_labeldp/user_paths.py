@@ -55,7 +55,7 @@ def resolved(path: str | os.PathLike[str], *, field: str, warn: Callable[[str], 
     if not os.path.isabs(home) or (parts[0] != "~" and not os.path.isdir(home)):
         if parts[0] != "~" and (len(parts) == 1 or os.path.lexists(parts[0])):
             return here  # an ordinary name, such as ~draft.csv
-        problem = f"{text!r} given, but {parts[0]} is no home directory on this computer"
+        problem = f"{text!r} given, but {parts[0]} is not a home directory on this computer"
         if parts[0] == "~":
             raise ConfigurationError(f"{problem}; give the full path", field=field)
         warn(f"{field}: {problem}, so {here!r} is used; from another directory it would not be found")

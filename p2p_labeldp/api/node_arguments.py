@@ -98,7 +98,7 @@ def _neighbours(topology: Any, index: int, nodes: int) -> list[int]:
     except LookupError:
         raise ConfigurationError(f"it has no node {index}; {numbering}", field="topology") from None
     except TypeError:
-        raise ConfigurationError(f"topology[{index}] is no list of neighbours", field="topology") from None
+        raise ConfigurationError(f"topology[{index}] is not a list of neighbours", field="topology") from None
     for other in others:
         is_integer = type(other) is int or (isinstance(other, Integral) and not isinstance(other, bool))
         if not (is_integer and 0 <= other < nodes):

@@ -70,7 +70,8 @@ is what most publications state.
 
 With --iteration, one pass over batches of B releases only the last weights. The noise multiplier is the standard
 deviation, divided by the largest distance between the gradients of two neighbours. `random_order` holds for a secret
-uniform order, `worst` for any order. The quantiles say how many examples have a smaller epsilon; they are no guarantee.
+uniform order, `worst` for any order. The quantiles say how many examples have a smaller epsilon; they are not a
+guarantee.
 
 Delta is 1/N unless given. At 1/N `random_order` guarantees nothing, so it is also stated at 1/(10 N).
 

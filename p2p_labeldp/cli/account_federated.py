@@ -23,7 +23,7 @@ itself. With both, the output also has the sigma that the target needs.
 a number that no peer exceeds with probability 1 - 1e-6, or that --budget allows.
 
 `reconstruction` bounds the probability that the learner guesses the direction of that peer's update to within --alpha,
-if all directions are equally likely. Those of real updates are not, so this is no guarantee for a real run.
+if all directions are equally likely. Those of real updates are not, so this is not a guarantee for a real run.
 
 Reports with a norm above --projection are shrunk to it before they are added. The default is the largest norm that the
 mechanism can output, so none is shrunk. With a smaller one, the output states the share of reports that are shrunk.

@@ -90,7 +90,7 @@ def _enrol_folder(folder: str, key: str, out: str, *, as_json: bool) -> None:
     for file, one in new.items():
         new_file.write(str(file), one, mode=0o666, field="--out")
     for name in skipped:
-        typer.echo(f"note: {name!r} is left out, because it is no id file of a peer", err=True)
+        typer.echo(f"note: {name!r} is left out, because it is not a peer's id file", err=True)
     peers = [{"peer": one.hex(), "file": str(files[name])} for name, one in ids.items()]
     summary = f"{counted(len(ids), 'peer')} enrolled by key {keys.peer_id.hex()}; the enrolments are in {out!r}"
     typer.echo(json.dumps({"enrolment_key": keys.peer_id.hex(), "peers": peers}) if as_json else summary)

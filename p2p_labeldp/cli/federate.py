@@ -44,8 +44,8 @@ By default each peer is a process. The other engines run the same rounds in memo
 same model. Without --engine, a table with too many rows for processes runs on another engine, and a note says so.
 
 The output has the model's accuracy and two guarantees: `central` holds against an adversary that sees the models, and
-`local` against the learner, which sees the updates. The value `reconstruction` of --json is no guarantee of the run: it
-assumes that all directions of an update are equally likely. The section `updates` of the configuration has the
+`local` against the learner, which sees the updates. The value `reconstruction` of --json is not a guarantee of the run:
+it assumes that all directions of an update are equally likely. The section `updates` of the configuration has the
 settings; without it, the defaults apply.
 
 With updates.masked the peers add the noise themselves, under masks. The learner then sees only noisy sums,

@@ -53,7 +53,7 @@ def _lines(path: str) -> list[_Line]:
     wide = raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     text = raw.decode("utf-16" if wide else "utf-8-sig", errors="replace")  # only titles can have other letters
     if "\0" in text:
-        raise _error(f"{path!r} can't be read: it is no text file; unpack it, or save it as CSV")
+        raise _error(f"{path!r} can't be read: it is not a text file; unpack it, or save it as CSV")
     lines = []
     for number, line in enumerate(text.splitlines(), start=1):
         content = re.split(r'[#%]|"?\{', line, maxsplit=1)[0].strip()

@@ -114,12 +114,12 @@ def _parse_example(data: bytes) -> dict[str, Any]:
     try:  # Windows editors and PowerShell write a byte order mark, or UTF-16
         text = data.decode(json.detect_encoding(data))
     except UnicodeError:
-        raise _Invalid("it is no text in UTF-8; save it in that encoding") from None
+        raise _Invalid("it is not UTF-8 text; save it in that encoding") from None
     if not text.strip():
         raise _Invalid(f"it is empty; it must be {_FORM}")
     content = _json_in(text)
     if not isinstance(content, dict):
-        raise _Invalid(f"it is no single JSON object; it must be {_FORM}")
+        raise _Invalid(f"it is not a single JSON object; it must be {_FORM}")
     for key in _KEYS:
         if key not in content:  # the other keys are not named, because one of them could be the label
             raise _Invalid(f'the key "{key}" is missing; it must be {_FORM}')

@@ -67,7 +67,9 @@ def check_id(given: bytes, *, field: str, beside: Path | None = None) -> None:
 def check_secret_is_not_an_id(secret: bytes, ids: Iterable[bytes | None]) -> None:
     """Refuses a party's own secret if it is also given as an id. One of the two arguments is then a mistake."""
     if secret in ids:
-        problem = "its content is also given as an id, so either it is no secret key, or the secret would become public"
+        problem = (
+            "its content is also given as an id, so either it is not a secret key, or the secret would become public"
+        )
         raise ConfigurationError(f"{problem}; give the key file here, and elsewhere what keygen printed", field="--key")
 
 

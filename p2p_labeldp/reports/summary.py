@@ -86,7 +86,7 @@ def risk_lines(result: Result) -> list[tuple[str, str]]:
         lines.append(("observed / expected", str(risk.observed_to_expected)))
         lines.append(("calibration slope", str(risk.slope or "the held-out rows do not show it")))
     else:
-        lines.append(("calibration", "none: with the method plain, scores are no risks"))
+        lines.append(("calibration", "none: with the method plain, scores are not risks"))
     flagged = f"{case.found} of {case.rows} {case.label!r}, {other.rows - other.found} of {other.rows} {other.label!r}"
     return [*lines, (f"flagged above {100 * risk.threshold:g} %", flagged)]
 

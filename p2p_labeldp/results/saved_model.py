@@ -82,7 +82,7 @@ class SavedModel:
             return "the class with the highest score is predicted; scores are probabilities"
         calibration = self.calibration
         if calibration is None:
-            return "the class with the highest score is predicted; scores are no probabilities"
+            return "the class with the highest score is predicted; scores are not probabilities"
         percent = f"{100 * float(f'{calibration.threshold:.2g}'):g} %"
         return f"{self.reading.classes[calibration.case]!r} is predicted above a risk of {percent}; scores are risks"
 

@@ -245,7 +245,7 @@ def result_in(directory: str | Path) -> SharedResult:
     try:
         return msgspec.json.decode(data, type=SharedResult, strict=False)  # so that "inf" is a number
     except (ValueError, RecursionError) as exc:
-        raise ConfigurationError(f"{str(file)!r} is no result of private updates: {exc}", field="DIR") from exc
+        raise ConfigurationError(f"{str(file)!r} is not a result of private updates: {exc}", field="DIR") from exc
 
 
 def _check_manifest(statement: UpdateStatement, file: Path, learner: bytes) -> Check:

@@ -38,7 +38,7 @@ def yielding(*arguments):
         ({"topology": LABELLED}, "topology: it has the node 'a'; .*in the order of values.*relabel_nodes"),
         ({"topology": nx.path_graph("231")}, r"topology: it has the node '3'; .*sorted\(graph, key=int\)"),
         ({"topology": {0: [1], 1: [0]}}, "topology: it has no node 2; number the nodes from 0 to 2"),
-        ({"topology": [1, 2, 0]}, r"topology: topology\[0\] is no list of neighbours"),
+        ({"topology": [1, 2, 0]}, r"topology: topology\[0\] is not a list of neighbours"),
         ({"topology": [[1], [3], []]}, "topology: node 1 has the neighbour 3; number"),
         ({"topology": [[-1], [], []]}, "topology: node 0 has the neighbour -1; number"),
         ({"topology": np.eye(3, dtype=int)}, "topology: a matrix or table given"),

@@ -118,7 +118,7 @@ def test_arrays_and_lists_have_the_columns_in_their_saved_order(run):
     ("change", "message"),
     [
         (lambda frame: frame.drop(columns="age"), "X: the table has no column 'age'"),
-        (lambda frame: frame.assign(age="old"), "X: age 'old' is no number: row 1"),
+        (lambda frame: frame.assign(age="old"), "X: age 'old' is not a number: row 1"),
         (lambda frame: frame["age"], r"X: shape \(20,\) given; give a data frame"),
     ],
 )

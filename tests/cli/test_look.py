@@ -47,7 +47,7 @@ def test_the_page_keeps_texts_as_text_and_says_nothing_about_single_labels(capsy
     assert "'il'" not in page.replace("&#39;", "'")
     assert "outcome:il" not in page
     assert main(["look", messy, "--label", "outcome", "--page", messy]) == 2
-    assert "exists already, and is no page" in capsys.readouterr().err
+    assert "exists already, and is not a page" in capsys.readouterr().err
 
 
 def test_without_a_label_the_possible_columns_are_listed(capsys, messy):

@@ -59,7 +59,7 @@ def test_only_a_leading_tilde_changes_a_path(home):
 
 
 def test_a_tilde_that_names_no_home_directory_is_a_folder_with_a_warning():
-    with pytest.warns(UserWarning, match=r"^key: '~keys/0\.key' given, but ~keys is no home directory"):
+    with pytest.warns(UserWarning, match=r"^key: '~keys/0\.key' given, but ~keys is not a home directory"):
         assert Path(resolved("~keys/0.key", field="key")) == Path("~keys/0.key").absolute()
 
 

@@ -82,7 +82,7 @@ def test_a_first_link_that_looks_like_the_size_of_the_graph_stays_a_link(tmp_pat
         ("0 1 0 1\n1 0 1 0\n0 1 0 1\n1 0 1 0\n", 4, "line 1 .* one link in each line"),
         ("0 1 1\n1 2 0\n", 3, "line 2 .* weight 0"),
         ("3 2\n1 2\n1 3\n", 3, "line 1 .* can be a link, or the numbers of peers and links"),
-        (b"PK\x03\x04\x00\x00", 3, "no text file"),
+        (b"PK\x03\x04\x00\x00", 3, "not a text file"),
     ],
 )
 def test_another_file_is_refused_with_what_to_change(tmp_path, content, size, said):

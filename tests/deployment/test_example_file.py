@@ -53,7 +53,7 @@ def test_a_number_is_the_label_if_it_names_a_class(label, classes):
         ('{"features": [61],\n"label": "secret",}', "in line 2; remove the comma"),
         ("{'features': [61], 'label': 'secret'}", "straight double quotes"),
         ('{"features": [None], "label": "secret"}', "in place of Python's words"),
-        ('[{"features": [61], "label": "secret"}]', "no single JSON object"),
+        ('[{"features": [61], "label": "secret"}]', "not a single JSON object"),
         ("", "it is empty"),
         ('{"features": {"pay": 61,000}, "label": "secret"}', "without a separator of thousands"),
         ('{"features": {"pay": 1.610.000}, "label": "secret"}', "without a separator of thousands"),

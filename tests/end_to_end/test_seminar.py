@@ -37,7 +37,7 @@ def arrive(seminar, names):
 
 def enrol(seminar, windows, capsys):
     for window in windows:
-        own_id = window.shows(r"it is no secret: ([0-9a-f]{64}) ")[1]
+        own_id = window.shows(r"it is not secret: ([0-9a-f]{64}) ")[1]
         capsys.readouterr()
         assert main(["enrol", own_id, "--key", str(seminar.folder / "enrolment.key")]) == 0
         [reply] = capsys.readouterr().out.splitlines()

@@ -73,7 +73,7 @@ def test_a_plain_model_of_a_table_is_shown_saved_verified_and_predicts(model, ca
     line = f"method plain: {model.replace('_', ' ')}, fitted to each report as it is"
     assert line in capsys.readouterr().out
     assert main(["verify", "out"]) == main(["predict", "out", "rows.csv"]) == main(["report", "out"]) == 0
-    assert "scores are no probabilities" in capsys.readouterr().err
+    assert "scores are not probabilities" in capsys.readouterr().err
     assert line in Path("out/report.html").read_text()
 
 

@@ -21,10 +21,10 @@ def obtain(terminal: Terminal, folder: OwnFolder, enrolment_key: bytes | None) -
     file = folder.path / f"{enrolment_key.hex()}.enrolment"
     if file.exists() and is_valid(stored := file.read_bytes()):
         return stored
-    terminal.say("Only enrolled people can join this round. Send this id to whoever enrols them; it is no secret:")
+    terminal.say("Only enrolled people can join this round. Send this id to whoever enrols them; it is not secret:")
     terminal.show(f"  {keys.peer_id.hex()}")
     while not is_valid(pasted := _parse_hex(terminal.ask("Paste the reply: "))):
-        terminal.say("That is no enrolment of your id for this round. It must be one line, as `enrol` prints it.")
+        terminal.say("That is not an enrolment of your id for this round. It must be one line, as `enrol` prints it.")
     durable_files.replace(file, pasted)
     return pasted
 

@@ -52,7 +52,7 @@ def warn_about_secrets(path: str) -> None:
 def check(file: str, *, field: str, kind: Kind | None = None) -> None:
     """Refuses a name that ``write`` would refuse. A command calls it before long work."""
     if os.path.lexists(file) and not (kind is PAGE and _is_replaceable(file, field)):
-        other = ", and is no page that this program wrote" if kind is PAGE else ""
+        other = ", and is not a page that this program wrote" if kind is PAGE else ""
         raise ConfigurationError(f"{file!r} exists already{other}; choose a new file", field=field)
     named = user_paths.format_named(file)
     if kind is PAGE and file.lower().endswith(".md"):  # Markdown can contain HTML

@@ -32,7 +32,7 @@ def decode_trusted(description: bytes) -> Columns:
     try:
         return msgspec.json.decode(description, type=Columns)
     except (ValueError, RecursionError) as exc:  # its text could quote the learner
-        raise MalformedMessage("it is no list of columns") from exc
+        raise MalformedMessage("it is not a list of columns") from exc
 
 
 def decode_and_validate(description: bytes) -> Columns:

@@ -77,7 +77,7 @@ def _cells_of_arrow_column(column: Any) -> Cells | str:
     except (NotImplementedError, TypeError, OverflowError, ValueError):  # lists and records; dates after the year 9999
         if hasattr(column.type, "value_field"):  # the types of lists
             return f"its values are lists; to use them, {SPLIT_VECTORS}"
-        return f"its values, of type {str(column.type)[:40]!r}, are no single numbers, texts or valid dates"
+        return f"its values, of type {str(column.type)[:40]!r}, are not single numbers, texts or valid dates"
     codes = whole.indices.cast("int32").fill_null(len(values) - 1).to_numpy(zero_copy_only=False)
     return encoder.cells().rows(codes.astype(np.int32))
 

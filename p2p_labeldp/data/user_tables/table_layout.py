@@ -159,7 +159,7 @@ def _further_field(found: Records, names: list[str]) -> str:
         if usual and (distinct or first.texts == [""]):
             return "the header has one field fewer than the rows, as R writes it: the first column is read as row names"
     elif not distinct or is_numbered(names[0]) or not _like_row_names(first):
-        return "the rows end with a separator and the header does not: the empty last field is no column"
+        return "the rows end with a separator and the header does not: the empty last field is not a column"
     raise table_error(
         "the header has one name too few; add it at the start if the first field names the row, otherwise at the end"
     )

@@ -165,4 +165,5 @@ def _why(text: str, unit: str | None, numeric: bool) -> str:
     if not numeric:
         return f"{text[:40]!r} was not in the training table" if text else "is empty"
     form = number(text, "")
-    return f"{text[:40]!r} " + (f"is in {form.unit}, not in {unit}" if form and form.unit and unit else "is no number")
+    problem = f"is in {form.unit}, not in {unit}" if form and form.unit and unit else "is not a number"
+    return f"{text[:40]!r} {problem}"

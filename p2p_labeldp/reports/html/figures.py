@@ -110,7 +110,7 @@ def measured(bands: Sequence[Band], *, key: str) -> str:
     """Plots measured and exact epsilon against cluster size."""
     description = (
         "Epsilon that the best attack reached, with its confidence interval, a lower bound from plain rounds, and the"
-        " exact maximum. A measured value is no guarantee. A lower bound above the exact value would show an error."
+        " exact maximum. A measured value is not a guarantee. A lower bound above the exact value would show an error."
     )
     estimates = [(band.cluster_size, *band.estimate) for band in bands if band.estimate is not None]
     points = [(size, value) for size, _, value, _ in estimates]

@@ -154,7 +154,7 @@ def test_a_closed_round_asks_once_for_an_enrolment_of_this_id(account):
     replies = ["hello", admission.enrol(bytes(32), ENROLMENT_KEYS).hex(), admission.enrol(own_id, ENROLMENT_KEYS).hex()]
     _, terminal = account.talk({"Paste the reply": replies, "public ": KeyboardInterrupt()})
     assert f"  {own_id.hex()}" in terminal.lines
-    assert terminal.screen.count("That is no enrolment of your id") == 2
+    assert terminal.screen.count("That is not an enrolment of your id") == 2
     status, terminal = account.talk()
     assert (status, terminal.has_asked("Paste")) == (0, False)
 
