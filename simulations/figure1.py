@@ -1,32 +1,29 @@
 """Figure 1 of the clustering paper, with further curves for Algorithm 2, RRWithPrior and DP-SGD as accounted today.
 
-Paper: Esfandiari, Mirrokni, Syed, Vassilvitskii, "Label differential privacy via clustering" (arXiv 2110.02159v1). The
-figure shows test accuracy, divided by the accuracy without privacy, on MNIST, Fashion-MNIST and CIFAR-10, by epsilon
-and by the number of clusters.
+Paper: Esfandiari, Mirrokni, Syed, Vassilvitskii, "Label differential privacy via clustering" (arXiv 2110.02159v1).
+"Seven mechanisms on images" in docs/reference/benchmarks.md has the method and the measured values. This text has the
+claims that the script checks, and the further details that a replication needs.
 
 Algorithm 2 is resampling. The first claims are those of the paper. "Above" and "below" mean that the interval of the
 difference does not contain 0.
 
-1. ClusterRR is above UniformRR at eps 0.1 to 0.5 on all three data sets, and at 1 on MNIST and CIFAR-10. On
-   Fashion-MNIST the difference at 1 is +0.003 (-0.010 to +0.016). From eps 2 on, UniformRR is above (on MNIST from 4).
-2. ClusterRR is above DP-SGD as the paper accounted it, by iteration, at every epsilon on all three, by 0.04 to 0.19.
-3. ClusterRR is NOT above DP-SGD as accounted today over a wide range. It is above on MNIST at eps 0.1 to 0.5 (by 0.007
-   to 0.027) and 8, on Fashion-MNIST only at 8, and nowhere on CIFAR-10 (below by 0.03 to 0.13). But DP-SGD needs a
-   trainer that sees all labels, and releases one model. ClusterRR needs a curator, and releases a data set.
-4. Very few clusters cost much accuracy. At eps 0.5, ClusterRR has 0.27, 0.25 and 0.41 with two clusters, and 0.95, 0.91
-   and 0.79 with 100.
+1. ClusterRR is above UniformRR at eps 0.1 to 0.5 on all three data sets, and at 1 on MNIST and CIFAR-10. From eps 2 on,
+   UniformRR is above (on MNIST from 4).
+2. ClusterRR is above DP-SGD as the paper accounted it, by iteration, at every epsilon on all three.
+3. ClusterRR is NOT above DP-SGD as accounted today over a wide range. It is above on MNIST at eps 0.1 to 0.5 and 8, on
+   Fashion-MNIST only at 8, and nowhere on CIFAR-10. But DP-SGD releases one model, and ClusterRR a data set.
+4. Very few clusters cost ClusterRR much accuracy at eps 0.5.
 5. RRWithPrior with priors of clusters (one stage, with the same curator) is below ClusterRR at one of 21 places and
    above it at 13, everywhere from eps 2 on.
-6. Algorithm 2 and UniformRR need no trusted party. Algorithm 2 is above UniformRR at eps 0.1 to 0.5 on all three data
-   sets, and at 1 on MNIST. Its guarantee is weaker: (eps, 1/s^2) against the learner alone, with a local epsilon of 2.8
-   to 3.0 at eps 0.5. From eps 2 on it is below, because its reports mix the labels of a cluster.
+6. Algorithm 2 is above UniformRR at eps 0.1 to 0.5 on all three data sets, and at 1 on MNIST, with a weaker guarantee.
+   From eps 2 on it is below, because its reports mix the labels of a cluster.
 
 Tolerance: the signs in LEADS, except for 0; and ClusterRR with two clusters has less than 0.6 of its value with 100.
 
-Settings: the seed is 11. One half of the published training rows trains (30,000; CIFAR-10: 25,000), and the published
-test rows measure. The other half is for choosing hyper-parameters. Pixels are projected to the 100 principal directions
-of all training rows. There are 100 KMeans clusters (one start, at most 50 iterations) of the rows that train. The model
-is multinomial logistic regression with intercepts and L2 on all weights, fitted by L-BFGS from 0 until no entry of the
+Settings: the seed is 11. One half of the published training rows is used for training, and the published test rows for
+evaluation. The other half is for choosing hyper-parameters. Pixels are projected to the 100 principal directions of all
+training rows. There are 100 KMeans clusters (one start, at most 50 iterations) of the rows that train. The model is
+multinomial logistic regression with intercepts and L2 on all weights, fitted by L-BFGS from 0 until no entry of the
 gradient exceeds 1e-4, with at most 200 iterations. Five trials have different random choices and starts of KMeans, but
 the same rows. Intervals are 95 % intervals by Student's t over the trials.
 
@@ -40,13 +37,13 @@ Curves:
 - ``iteration``: one pass over bounded features in a secret random order, with neighbours that differ in a label, at
   delta = 1/n. This delta guarantees nothing for it, so the table also has its epsilon at 1/(10 n).
 
-Hyper-parameters, including the L2 weight, are the best of 8 points (``figure1_curves.BOXES``) on the choosing half,
-with one run each. This is the same for every mechanism, data set and epsilon, and for the reference without privacy.
-The last panel uses the choice for 100 clusters. Settings, boxes and choices are in the header of the table. The
-reference uses 3e-5, the smallest of its 8 L2 weights, on all three data sets. A mechanism whose points include smaller
-weights can therefore have a value above 1.
+Hyper-parameters, including the L2 weight, are the best of 8 points (``figure1_curves.BOXES``) on the validation half,
+with one run each, for every data set and epsilon and also for the reference without privacy. The last panel uses the
+choice for 100 clusters. The reference uses 3e-5, the
+smallest of its 8 L2 weights, on all three data sets. A mechanism whose points include smaller weights can therefore
+have a value above 1.
 
-The paper trains on all training rows and raw pixels. Here, the choosing half is separate, so no label behind a curve
+The paper trains on all training rows and raw pixels. Here, the validation half is separate, so no label behind a curve
 influenced a choice. Eight points are many for one L2 weight, and few for the four parameters of DP-SGD.
 
 A fit takes 0.3 to 0.6 s of CPU time, DP-SGD 0.2 s, and DP-SGD by iteration 0.03 s. There are 2,178 of these, 138
