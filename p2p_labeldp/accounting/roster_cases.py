@@ -33,11 +33,11 @@ class Case(Enum):
     MISSING = auto()
     """Any number of members answer no request."""
     LATE = auto()
-    """All members answer, but only the holding minimum of them are ready."""
+    """All members answer, but only ``holding_minimum`` of them are ready."""
     EARLIER = auto()
     """``MISSING`` with the added delta of version 0.1.0, which had no other case."""
     POOL = auto()
-    """The members agree on one pool that has at least the holding minimum. This is the only case of such a roster."""
+    """The members agree on one pool of at least the minimum size. This is the only case of such a roster."""
 
 
 def equivalent_roster_rule(rule: Rule, num_classes: int) -> Rule:

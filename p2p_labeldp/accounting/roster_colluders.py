@@ -35,7 +35,7 @@ class Remainder:
     Args:
         hit: Probability that the learner gets the victim's flipped label.
         members: Size to calculate with otherwise.
-        least: Holding minimum to calculate with.
+        least: Minimum pool size to calculate with.
         known: Number of these members whose flipped labels the learner knows.
     """
 

@@ -34,7 +34,7 @@ class Plan:
         delta: Delta at which ``epsilon`` holds.
         local_epsilon: Epsilon against the learner and all other members together.
         binding: The target that needs the largest flip probability: ``learner``, ``local`` or ``coalition``.
-        holding_minimum: Number of members that must get an answer; None if all answer.
+        holding_minimum: Minimum pool size, below which the cluster does not report; None if all members answer.
         rule: The rule under which the plan holds.
     """
 
@@ -118,7 +118,7 @@ class _Planner:
     size: int
     num_classes: int
     holding: int | None
-    """Holding minimum of the roster; None for the exact calculation of two classes in which all members answer."""
+    """Minimum pool size; None for the exact calculation of two classes in which all members answer."""
     delta: float
     rule: Rule
 

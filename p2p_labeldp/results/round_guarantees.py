@@ -49,7 +49,7 @@ TRIED = (1.0, 1.1, 1.5)
 def of_clusters(
     rosters: Iterable[CollectedRoster], config: Config, num_classes: int, *, without_pool: Rule = Rule.VERSION_0_2
 ) -> list[ClusterResult]:
-    """Returns the guarantee of each roster, calculated from its size, flip probability and minimum of answers.
+    """Returns the guarantee of each roster, calculated from its size, flip probability and minimum pool size.
 
     ``without_pool`` is the rule for rosters that name no adversary.
     """

@@ -49,7 +49,7 @@ class Happened:
     Args:
         phases: Phases in order; empty if the events have no times.
         reasons: Number of peers that did not report, by reason.
-        holding: Minimum number of members with an answer, by cluster.
+        holding: Minimum pool size of each cluster.
         refused: Number of refused messages.
     """
 

@@ -1,6 +1,6 @@
 """Decides for many rosters at once whether each meets its target, with bounds on whole blocks of cases.
 
-A roster has s members and flip probability f, and needs h answers. ``planning`` defines its delta: the maximum over all
+A roster has s members, flip probability f and minimum pool size h. ``planning`` defines its delta: the maximum over all
 true labels and all *pools*, which are the sets of p <= s members that answer. Only NumPy is used, because peers check
 their roster in processes without SciPy.
 
@@ -55,7 +55,7 @@ class Rosters:
 
     Args:
         size: Number of members, at least 2.
-        holding: Number of members that must get an answer before any peer reports, at least 1.
+        holding: Minimum pool size, at least 1. Without an agreed pool, this many members must get an answer.
         flip: Flip probability, above 0 and at most 1/2.
         room: Largest allowed delta of the reports, above 0.
         epsilon: Epsilon at which delta is evaluated, at least 0.

@@ -37,14 +37,14 @@ LEAST_DELTA = 1e-14
 
 
 class Members(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """Size, flip probability and minimum number of answers of one cluster."""
+    """Size, flip probability and minimum pool size of one cluster."""
 
     size: int
     """Number of members, at least 1."""
     flip_probability: float
     """Probability of a flip, from 0 to (K - 1)/K for K classes."""
     holding_minimum: int | None = None
-    """Minimum number of members that must get an answer before any peer reports; None if all members answer."""
+    """Minimum pool size, below which the cluster does not report; None if all members answer."""
     adversary: Adversary | None = None
     """Set if the members agreed on one pool of at least ``holding_minimum`` members. None is the rule of 0.2.0."""
 

@@ -16,7 +16,7 @@ from p2p_labeldp.protocol import roster
 
 
 class ExpectedRosters(msgspec.Struct, frozen=True, array_like=True):
-    """Flip probability, delta and minimum number of answers for each cluster size of a run, at a target epsilon."""
+    """Flip probability, delta and minimum pool size for each cluster size of a run, at a target epsilon."""
 
     target_epsilon: float
     plans: tuple[RosterPlan, ...]

@@ -52,7 +52,7 @@ class StatedCluster(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tru
     size: int
     flip_probability: float | None
     holding_minimum: int | None
-    """Minimum number of members that must hold an answer; null for central mechanisms."""
+    """Minimum pool size, below which the cluster does not report; null for central mechanisms."""
     delta: float
     epsilon: float
     local_epsilon: float

@@ -157,7 +157,7 @@ def _calculate_guarantees(
 
 
 def _roster(cluster: StatedCluster, config: Config) -> CollectedRoster:
-    """Rebuilds a cluster's roster. Delta and the minimum number of answers are recalculated from the cluster size."""
+    """Rebuilds a cluster's roster. Delta and the minimum pool size are recalculated from the cluster size."""
     if cluster.flip_probability is None:
         raise ConfigurationError("missing; each cluster of a resampling round must state one", field="flip_probability")
     delta = planning.roster_delta(cluster.size)
