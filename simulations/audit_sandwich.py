@@ -3,8 +3,8 @@
 The script compares three values for a cluster of s members with flip probability f. The *lower bound* is what the best
 test of the learner proves from a million rounds of resampling (Algorithm 2 of arXiv 2110.02159v1) on the population
 engine. The test tells apart two neighbouring data sets, in which no member or one member has label 1. The *exact
-epsilon* is that of the accountant, over all data sets. The *local epsilon* is ln((1 - f)/f), the guarantee of a flip
-alone. The audit does not use the accountant, so it is an independent check.
+epsilon* is that of the accountant, over all data sets. The *local epsilon* is ln((1 - f)/f), the guarantee of
+randomized response alone. The audit does not use the accountant, so it is an independent check.
 
 Claim: lower <= exact <= local for cluster sizes 10 to 1,000 and flip probabilities 0.25, 0.1 and 0.01. Each pair of a
 size and a flip probability is called a cell.

@@ -39,9 +39,8 @@ Curves:
 
 Hyper-parameters, including the L2 weight, are the best of 8 points (``figure1_curves.BOXES``) on the validation half,
 with one run each, for every data set and epsilon and also for the reference without privacy. The last panel uses the
-choice for 100 clusters. The reference uses 3e-5, the
-smallest of its 8 L2 weights, on all three data sets. A mechanism whose points include smaller weights can therefore
-have a value above 1.
+choice for 100 clusters. The reference uses 3e-5, the smallest of its 8 L2 weights, on all three data sets. A mechanism
+whose points include smaller weights can therefore have a value above 1.
 
 The paper trains on all training rows and raw pixels. Here, the validation half is separate, so no label behind a curve
 influenced a choice. Eight points are many for one L2 weight, and few for the four parameters of DP-SGD.

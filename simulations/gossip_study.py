@@ -13,7 +13,7 @@ This limit does not hold for many clusters. Peers then first have to find the me
 up to 13 rounds here with 16 clusters of 64. So rounds with many clusters need a longer join phase.
 
 Settings: the real state machines of the peers run on the virtual network, without encryption and without a learner. A
-peer starts with four first contacts, which form a random regular graph. There is one cluster, unless the column
+peer starts with four bootstrap peers, which form a random regular graph. There is one cluster, unless the column
 ``clusters`` says otherwise; then each cluster has 64 members.
 
 - Fan-out f: a round has f gossip periods. A peer passes its news on within one of them.

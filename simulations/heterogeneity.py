@@ -50,7 +50,7 @@ def heterogeneity(laws: Reals, clusters: Integers, *, weights: Reals | None = No
         weights: P(x) of each row, shape (n,). Default: all are equal.
 
     Raises:
-        ConfigurationError: The shapes do not match, or a row is no distribution.
+        ConfigurationError: The shapes do not match, or a row is not a distribution.
     """
     mass = np.ones(len(laws)) if weights is None else weights
     if laws.ndim != 2 or not len(laws) == len(clusters) == len(mass) > 0:

@@ -11,10 +11,10 @@ These arguments mean the same in all modules. A value that is out of range raise
 - ``num_classes``: K. For K > 2, an upper bound on delta replaces the exact value
 - ``reports``: r, the number of reports of one round; s unless given
 - ``colluders``: t, the number of members that follow the protocol and pass what they see to the learner; below s
-- ``holding_minimum``, ``holding``: h, the smallest pool with which a cluster still reports
+- ``holding_minimum``, ``holding``: h, the minimum pool size, below which a cluster does not report
 - ``epsilon``, ``delta``: the point at which the other one is evaluated; at least 0, and delta is below 1
-- ``rule``: the ``Rule`` by which members decide to report. ``rule_arguments`` finds it from the keywords of earlier
-  versions, and warns if a call names none
+- ``rule``: the ``Rule``, which names the threat model and so how members decide to report. ``rule_arguments`` finds it
+  from the keywords of earlier versions, and warns if a call names none
 
 Entry points:
 

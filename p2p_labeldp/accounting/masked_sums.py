@@ -1,4 +1,4 @@
-"""Privacy guarantee of a masked sum that contains fewer honest members than its noise was planned for.
+"""Privacy guarantee of secure aggregation (a masked sum) with fewer honest members than its noise was planned for.
 
 Noise shares are sized so that h of them add up to discrete Laplace noise of scale t (``mechanisms.noise_shares``). The
 shares of r honest members add up to the difference of two Polya variables of shape r/h. If P is the distribution of
@@ -9,8 +9,8 @@ each variable, their difference has the distribution
 Changing a count by one changes the probability of an outcome by a factor of at most D(0)/D(1) if r < h, and of e^(1/t)
 otherwise. With more than two classes a changed label changes two counts. Delta stays 0 in both cases.
 
-This assumes that the learner sees only the sum. If more members are malicious than planned for, they can help the
-learner to unmask a single member's vector; then r = 1.
+This assumes that the learner sees only the sum. If the malicious members exceed the corruption threshold, they can help
+the learner to unmask a single member's vector; then r = 1.
 
 Source: Harrison, Manurangsi, "Infinitely divisible noise for differential privacy" (arXiv 2504.05202).
 """

@@ -83,7 +83,7 @@ class Classes:
 
 
 def delta(classes: Classes, epsilon: float) -> float:
-    """Returns delta at ``epsilon``: the smallest of the bounds for resampling, for a shuffle and for a flip alone.
+    """Returns delta at ``epsilon``: the smallest of the bounds for resampling, shuffling and randomized response.
 
     For a roster, use ``planning.roster_profile`` with ``num_classes`` instead. This function assumes that all members
     take part, so its delta can be too small for a real round, in which some may be missing.
@@ -94,7 +94,7 @@ def delta(classes: Classes, epsilon: float) -> float:
 
 
 def epsilon(classes: Classes, delta: float) -> float:
-    """Returns epsilon at ``delta``: the smallest of the bounds for resampling, for a shuffle and for a flip alone.
+    """Returns epsilon at ``delta``: the smallest of the bounds for resampling, shuffling and randomized response.
 
     For a roster, use ``planning.roster_epsilon`` with ``num_classes`` instead. This function assumes that all members
     take part, so its epsilon can be too small for a real round, in which some may be missing.
@@ -123,7 +123,7 @@ def shuffled_epsilon(classes: Classes, delta: float) -> float:
 
 
 def pool_delta(classes: Classes, epsilon: float, *, shuffler: bool = False) -> float:
-    """Returns the bound of ``multiclass_pool`` for a pool of all members. It is at most the delta of a flip alone."""
+    """Returns the bound of ``multiclass_pool`` for a pool of all members. It is at most the local delta."""
     size = classes.cluster_size
     bound = PoolBound(classes.num_classes, classes.flip_probability, epsilon, pools=(size, size), selectable=size)
     return bound.delta(size, selections=None if shuffler else classes.reports or size)
@@ -201,7 +201,7 @@ def resampled_bound(classes: Classes) -> Pair:
 def _reported_ones(n: int, reports: list[int]) -> Iterator[tuple[Floats, Floats]]:
     """Yields the distribution of the number of ones in N draws from ``n`` fair bits and the victim's bit.
 
-    For each N in the ascending list ``reports``, it yields a pair: for the victim's bit 0 and 1. If a share x of the
+    For each N in the ascending list ``reports``, it yields a pair: for the victim's bit 0 and 1. If a fraction x of the
     bits is 1, then P_{N+1}(t) = (1-x) P_N(t) + x P_N(t-1). This update is an order of magnitude cheaper than
     recomputing.
     """
@@ -221,7 +221,7 @@ def _reported_ones(n: int, reports: list[int]) -> Iterator[tuple[Floats, Floats]
 
 
 def _report_cells(r: int, fraction: float, width: int) -> list[tuple[int, float]]:
-    """Splits Bin(r, share) into intervals of ``width`` values. Returns their (upper end, probability), ascending."""
+    """Splits Bin(r, fraction) into intervals of ``width`` values. Returns their (upper end, probability), ascending."""
     first, last = likely_range(r, min(1.0, fraction), TAIL)
     distribution = pmf(r, min(1.0, fraction), first, last)
     return [

@@ -60,7 +60,7 @@ class PoolBound:
         selectable: s, the number of members among which each peer selects; at least the largest p.
 
     Attributes:
-        local: Delta of the flip alone, which no bound exceeds.
+        local: Delta of randomized response alone, which no bound exceeds.
     """
 
     def __init__(
@@ -212,7 +212,7 @@ def _group_into_cells(pools: tuple[int, int], fair: float) -> tuple[Ints, Ints]:
 
 
 def _binomials(trials: Ints, fractions: Floats) -> tuple[Ints, Floats]:
-    """Returns the distributions Bin(trials, share) without their tails: the first count of each, and a row for each.
+    """Returns the distributions Bin(trials, fraction) without their tails: the first count and the row of each.
 
     The rows are built from the ratios of neighbouring probabilities, so the number of trials costs neither time nor
     digits. Each is scaled to a sum of 1, which can only raise its probabilities, and then by an allowance for rounding.

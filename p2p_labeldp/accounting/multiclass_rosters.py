@@ -7,8 +7,9 @@ Not every p has to be evaluated. Revealing a member's flipped label, or adding a
 learner. So an experiment in which p1 peers select, but only p0 members hide the victim, bounds all pools from p0 to p1.
 The range of sizes with the largest bound is split in half, until that bound meets the target or the range has one size.
 
-With colluders, either one of them selects the victim, which costs the delta of the flip alone, or they leave a smaller
-roster in which some flipped labels are known (``roster_colluders``). The known members then do not hide the victim.
+With colluders, either one of them selects the victim, which costs the delta of randomized response alone, or they leave
+a smaller roster in which some flipped labels are known (``roster_colluders``). The known members then do not hide the
+victim.
 
 Rosters without an agreed pool use the same search, with the bound of ``legacy.class_bounds``.
 """
@@ -67,7 +68,7 @@ class ClassRoster:
         return pool if bound > allowed else None
 
     def excess(self, pool: int, flip_probability: float, epsilon: float, delta: float) -> float:
-        """Returns ln(bound on delta / ``delta``) if ``pool`` members answer; -inf if flipping alone is enough."""
+        """Returns ln(bound on delta / ``delta``) if ``pool`` members answer; -inf if randomized response suffices."""
         bounds = self._bounds_for(flip_probability, epsilon, delta)
         if bounds.local <= delta:
             return -math.inf
@@ -121,7 +122,7 @@ class _Bounds(Protocol):
     """Bounds on one roster's delta by the size of its pool, at a fixed flip probability and epsilon."""
 
     local: float
-    """Delta of the flip alone."""
+    """Delta of randomized response alone."""
     added: float
     """The terms of ``added_delta``."""
 

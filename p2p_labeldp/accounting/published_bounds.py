@@ -1,4 +1,4 @@
-"""The epsilon that the paper states, which ``measure`` shows for comparison. It is no guarantee of this package."""
+"""The epsilon that the paper states, which ``measure`` shows for comparison. This package does not guarantee it."""
 
 import math
 

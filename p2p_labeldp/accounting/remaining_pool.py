@@ -4,7 +4,7 @@ If L of the s members leave, the other m = s - L form the pool. Nobody reports i
 Otherwise a member reports if the member that it selected is in the pool, which has probability m/s. So about m^2/s
 members report.
 
-Against a malicious learner, more than half of all members must also endorse the pool. That is the argument
+Against a malicious learner, more than half of all members must also sign a vote for the pool. That is the argument
 ``majority``. It makes a difference only from a tolerated loss of one half on.
 """
 
@@ -34,7 +34,7 @@ def report_probability(size: int, tolerated_loss: float, leaving: float, *, majo
 
 
 def reporting_share(size: int, tolerated_loss: float, leaving: float, *, majority: bool = False) -> float:
-    """Returns the expected share of all members that report if each leaves with probability ``leaving``."""
+    """Returns the expected fraction of all members that report if each leaves with probability ``leaving``."""
     pools, probabilities = _pool_size_distribution(
         size, min_remaining(size, tolerated_loss, majority=majority), leaving
     )

@@ -7,12 +7,12 @@ A colluder also knows who selected it, and the learner can use this when it choo
 colluders are taken out of the roster, and all other members select among themselves. Without an agreed pool, the
 colluders stay in the roster as t more known members.
 
-Against a curious learner, a member that selected itself calls ceil(log2 s) stand-ins. A colluder among them learns that
-this member will report its own flipped label. Imagine that every member draws its stand-ins before it selects, and call
-it *marked* if a colluder is among them. Marks are independent of all labels and selections, so they can be revealed.
-A marked victim is exposed if it selects itself. Any other mark makes at most one more member known: the marked member,
-or the one that a marked victim selected. The number of marks is binomial. It is replaced by an upper quantile, and
-exceeding that counts as exposing the victim.
+Against a curious learner, a member that selected itself sends dummy requests to ceil(log2 s) others. A colluder among
+them learns that this member will report its own flipped label. Imagine that every member draws the recipients of its
+dummy requests before it selects, and call it *marked* if a colluder is among them. Marks are independent of all labels
+and selections, so they can be revealed. A marked victim is exposed if it selects itself. Any other mark makes at most
+one more member known: the marked member, or the one that a marked victim selected. The number of marks is binomial. It
+is replaced by an upper quantile, and exceeding that counts as exposing the victim.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ class Remainder:
 
 
 def remainder(size: int, holding_minimum: int, colluders: int, case: Case, rule: Rule) -> Remainder:
-    """Returns what ``colluders`` leave of a roster. Against a malicious learner, there are no stand-ins."""
+    """Returns what ``colluders`` leave of a roster. Against a malicious learner, no member is marked."""
     unseen = (1 - 1 / size) ** colluders
     if case is not Case.POOL:
         return Remainder(1 - unseen, size, holding_minimum, 2 * colluders)

@@ -1,4 +1,4 @@
-"""The rule by which the members of a cluster decide whether to report, as one value.
+"""The threat model of a round. It is called a rule, because it also fixes how members decide whether to report.
 
 Every epsilon of resampling belongs to one rule, because the rule decides how few labels can be left to hide a label
 among when members are missing. The same flip probability therefore gives different epsilons under different rules.
@@ -13,12 +13,12 @@ from p2p_labeldp.events import Adversary
 
 
 class Rule(StrEnum):
-    """The rule of a round, which every flip probability and epsilon of resampling depends on.
+    """The threat model of a round, which every flip probability and epsilon of resampling depends on.
 
-    A rule is also a text, so ``"malicious"`` can stand wherever ``Rule.MALICIOUS`` can.
+    A rule is also a string, so ``"malicious"`` can stand wherever ``Rule.MALICIOUS`` can.
 
-    - ``malicious``: the members agree on one pool, and each calls all others, so that the learner need not follow the
-      protocol. This is the default of real rounds.
+    - ``malicious``: the members agree on one pool, and hide their requests in cover traffic, so that the learner need
+      not follow the protocol. This is the default of real rounds.
     - ``curious``: the members agree on one pool, and trust the learner to follow the protocol.
     - ``all_answer``: no member is ever missing. This is true of ``release_labels``, but no real round can promise it.
     - ``0.2.0``: the rule of that version, in which members could be missing or late, and did not agree on a pool.

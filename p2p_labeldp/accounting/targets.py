@@ -69,7 +69,7 @@ def plan(
         local_target: Optional target against the learner with all other members.
         coalition_target: Largest allowed epsilon against the learner and the colluders, if there are any. Default:
             ``target_epsilon``.
-        tolerated_loss: Share of members that may fail to answer. Default: that of the rule.
+        tolerated_loss: Fraction of members that may fail to answer. Default: that of the rule.
         adversary: ``curious`` or ``malicious``, in place of the rule of that name.
         rule: The ``Rule`` of the round. Without it and without ``adversary``, a ``FutureWarning`` says which is used.
 

@@ -36,10 +36,10 @@ from p2p_labeldp.mechanisms.resampling import INDEX_BIAS
 TAIL = 1e-24  # mass that is truncated from each distribution and added to delta
 CLOSED = 1 + 1e-10  # bounds whose ratio is below this count as equal
 _SPLIT_BELOW_RATIO = 1.5  # a range of pools is halved once the ratio of its bounds is below this
-PRECISE = 0.2  # share of the allowed delta up to which rounding in ``roster_blocks`` is accepted
+PRECISE = 0.2  # fraction of the allowed delta up to which rounding in ``roster_blocks`` is accepted
 EXACT_SIZE = 1000  # members; in larger rosters, exact sums take too long
 LARGEST_BLOCKS = 20_000  # members; above it, rounding in ``roster_blocks`` takes more than a fifth of 1/s^2
-RARE = 1e-3  # share of the allowed delta that ``bound`` spends on each of its two rare events
+RARE = 1e-3  # fraction of the allowed delta that ``bound`` spends on each of its two rare events
 LEAST_DELTA = 1e-300
 
 

@@ -65,7 +65,8 @@ def views(
         exchange: ``resample``, or ``permute`` (a trusted shuffler).
         rounds: Number of rounds, R.
         fresh: Whether each round draws new flips.
-        tolerated_loss: Share of the members that may fail in a single round of resampling. Default: that of the rule.
+        tolerated_loss: Fraction of the members that may fail in a single round of resampling. Default: that of the
+            rule.
         adversary: ``curious`` or ``malicious``, in place of the rule of that name.
         rule: The ``Rule`` of the round. Without it and without ``adversary``, a ``FutureWarning`` says which is used.
 

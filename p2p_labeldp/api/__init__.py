@@ -6,6 +6,6 @@
 - ``planning``: ``plan``; ``audits``: ``audit``; ``accountant``: ``Accountant``
 - ``notebook``: ``account``, ``measure`` and ``compare``; ``measuring/`` and ``comparing/`` do the work of the last two
 - ``learner_round`` and ``take_part``: a real learner and a real peer; ``public_table`` reads that learner's table
-- ``nodes`` and ``node_search``: run a user's own protocol, and search it for faults
+- ``nodes`` and ``node_search``: run a user's own protocol, and test it by fault injection
 - ``own_mechanism``: loads a user's own mechanism
 """

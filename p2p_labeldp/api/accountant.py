@@ -132,12 +132,12 @@ class Accountant:
             epsilon: Target against the learner at delta = 1/s^2 for cluster size s. It sets the flip probability.
             flip_probability: The flip probability, in place of ``epsilon``.
             num_classes: Number of classes.
-            tolerated_loss: Share of members that may fail to answer. Default: 0.25 (``malicious``) or 0.05.
+            tolerated_loss: Fraction of members that may fail to answer. Default: 0.25 (``malicious``) or 0.05.
             rounds: Number of rounds that report the same flipped labels.
             fresh: Whether new flips were drawn. False adds rounds to the last release of labels.
             peers: Ids of the labels' owners. Default: the same owners in all releases.
             adversary: ``malicious`` or ``curious`` for a real round, in place of the rule of that name.
-            rule: The ``Rule`` of the round. Without it and without ``adversary``, the rule is ``all_answer``, or
+            rule: The threat model, a ``Rule``. Without it and without ``adversary``, the rule is ``all_answer``, or
                 ``0.2.0`` if a tolerated loss is given. Neither holds for a real round, and a ``FutureWarning`` says so.
 
         Raises:

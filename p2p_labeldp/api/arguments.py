@@ -54,11 +54,11 @@ class Default(int):
 
 
 class DefaultShare(float):
-    """Like ``Default``, for a share."""
+    """Like ``Default``, for a fraction."""
 
 
 class DefaultText(str):
-    """Like ``Default``, for a text."""
+    """Like ``Default``, for a string."""
 
     __slots__ = ()
 

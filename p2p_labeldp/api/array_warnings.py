@@ -22,7 +22,7 @@ from p2p_labeldp.data.user_tables.revealing_columns import revealed_by_groups
 from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, warn_caller
 
 _DEVIATIONS = 4  # standard deviations by which an order must differ from a random one
-_NEAR_OWN_MEAN = 0.8  # groups count as clusters of the features if this share of rows is nearest to its group's mean
+_NEAR_OWN_MEAN = 0.8  # groups count as clusters of the features if this fraction of rows is nearest to its group's mean
 _SAMPLED_ROWS = 2000  # enough to estimate that share
 
 
@@ -113,7 +113,7 @@ def _follow_the_features(groups: npt.NDArray[np.int64], X: Any) -> bool:
         rows = np.asarray(X, dtype=np.float64).reshape(len(groups), -1)
         clusterings = [given_clusters.by_means(rows, groups, rescale=rescale) for rescale in (True, False)]
         return any(np.mean(one.assign(rows[sample]) == groups[sample]) >= _NEAR_OWN_MEAN for one in clusterings)
-    except (TypeError, ValueError, ConfigurationError):  # with groups, ``release_labels`` also takes texts and gaps
+    except (TypeError, ValueError, ConfigurationError):  # with groups, X may have strings and missing values
         return False
 
 

@@ -174,8 +174,8 @@ def audit(
         conditions: Message loss, delay and regions among real peers, by their keys in ``[conditions]``.
         steps: Length of umbrella sampling; 0 turns it off.
         progress: Gets the state of the work as text, very often.
-        adversary: ``curious``, the default, or ``malicious``: the rule that the peers of ``virtual`` or ``processes``
-            follow, as ``exchange.adversary``.
+        adversary: ``curious``, the default, or ``malicious``: the threat model of the peers of ``virtual`` or
+            ``processes``, as ``exchange.adversary``.
         pool: Number of members that stay and form the pool. Default: all.
         num_classes: Number of classes, 2 to 256. More than two need built-in resampling on the engine ``population``,
             without ``pool``, and get a lower bound but no estimate.

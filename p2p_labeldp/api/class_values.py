@@ -1,4 +1,4 @@
-"""Relates the names of classes, which are texts, to the values that a program uses for them, such as 1 or True."""
+"""Relates the names of classes, which are strings, to the values that a program uses for them, such as 1 or True."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _NUMBER = re.compile(r"[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?")
 
 
 def as_pandas_reads(names: Sequence[str]) -> npt.NDArray[Any]:
-    """Returns the values that pandas gives a column of these texts: truth values, integers, floats or the texts."""
+    """Returns the values that pandas gives a column of these strings: booleans, integers, floats or strings."""
     values: Sequence[Any] = names
     if all(name.lower() in ("true", "false") for name in names):
         values = [name.lower() == "true" for name in names]
@@ -66,7 +66,7 @@ def distinct(values: Any, name: str) -> tuple[npt.NDArray[Any], npt.NDArray[np.i
 def accuracy(
     names: Sequence[str], predicted: npt.NDArray[np.int64], y: npt.ArrayLike, sample_weight: npt.ArrayLike | None
 ) -> float:
-    """Returns the share of rows in which ``y`` has the ``predicted`` class, which is an index into ``names``."""
+    """Returns the fraction of rows in which ``y`` has the ``predicted`` class, which is an index into ``names``."""
     index_of_class = {_normalised(name): index for index, name in enumerate(names)}
     labels = np.asarray(y, dtype=object).ravel().tolist()
     if len(labels) != len(predicted):

@@ -74,7 +74,7 @@ class FederatedModel(Tabular, ResultWithModel):
         keys: Keys | None = None,
         manifest: bytes | None = None,
     ) -> FederatedModel:
-        """Wraps a finished run. ``classes`` are the values that ``predict`` returns, by default their texts.
+        """Wraps a finished run. ``classes`` are the values that ``predict`` returns, by default their names.
 
         ``save`` signs with the learner's ``keys``, and adds its signed ``manifest``.
         """
@@ -102,8 +102,8 @@ class FederatedModel(Tabular, ResultWithModel):
 
         Args:
             directory: The directory of the run.
-            classes: The values that ``predict`` returns, in the saved order. The files hold only their texts, so by
-                default they are numbers or truth values if all texts spell such values, and otherwise the texts.
+            classes: The values that ``predict`` returns, in the saved order. The files hold only strings, so by default
+                they are numbers or booleans if all parse as such, and otherwise strings.
 
         Raises:
             ConfigurationError: The directory holds no run of private updates, or does not pass the command ``verify``.
@@ -181,7 +181,7 @@ class FederatedModel(Tabular, ResultWithModel):
 
 
 def _values(texts: Sequence[str]) -> Sequence[Any]:
-    """Returns the truth values or numbers that the texts of classes spell, or else the texts."""
+    """Parses the names of classes as booleans or numbers if possible, and otherwise returns the strings."""
     if set(texts) == {"False", "True"}:
         return [text == "True" for text in texts]
     for kind in (int, float):

@@ -92,7 +92,7 @@ def _read(frame: Any, reading: TableReading) -> npt.NDArray[np.float64]:
     from p2p_labeldp.data.user_tables.column_readings import NumberColumn
     from p2p_labeldp.data.user_tables.table import rows_of
 
-    # A gap stays an error in a column that had none in the training.
+    # A missing value stays an error in a column that had none in the training.
     columns = tuple(
         replace(column, median=np.nan) if isinstance(column, NumberColumn) and not column.marked else column
         for column in reading.columns

@@ -1,7 +1,7 @@
 """The argument ``groups``: clusters that the caller has chosen, in place of those of k-means.
 
 The groups become a part of the table, so that they follow their rows when these are sorted, shuffled and held out. They
-only decide who exchanges labels with whom. They are no feature of the model, and no result keeps their names.
+only decide who exchanges labels with whom. They are not a feature of the model, and no result keeps their names.
 """
 
 from __future__ import annotations

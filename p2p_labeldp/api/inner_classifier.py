@@ -25,7 +25,7 @@ _PREDICTIONS = ("predict", "predict_proba", "decision_function")
 
 
 def check(estimator: Any) -> None:
-    """Refuses what is no classifier. An invalid parameter raises the error that scikit-learn's ``fit`` would raise."""
+    """Refuses anything but a classifier. An invalid parameter raises the same error as scikit-learn's ``fit``."""
     if isinstance(estimator, type):
         problem = f"the class {estimator.__name__} given; an object is needed, so write {estimator.__name__}()"
         raise ConfigurationError(problem, field="estimator")

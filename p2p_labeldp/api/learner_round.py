@@ -90,7 +90,7 @@ class OpenRound:
         return sorted(peer_id.hex() for peer_id in self._organiser.presence().present)
 
     def start(self) -> None:
-        """Ends joining, and goes on with the peers that have ``joined``. The round needs the setting ``exchange.mail``.
+        """Ends joining, and goes on with the peers that have ``joined``. The round needs relaying (``exchange.mail``).
 
         It logs a warning about peers that have fallen silent, or whose cluster is too small. They keep their labels.
         If joining is over already, nothing happens. Call it in the event loop of the block.
@@ -135,11 +135,11 @@ async def open_round(
 
     The learner listens as long as the block runs. Give its ``address`` to the peers, and await its ``result()``. If you
     leave the block earlier, the round ends with the reports that have arrived. If you stay in it after the result, the
-    learner tells returning peers without a port that the round is over.
+    learner tells returning outbound-only peers that the round is over.
 
-    By default anyone can join a round of labels, also members that the learner makes up, so the peers can rely only on
-    the local epsilon. The function warns of this, unless ``settings`` has another party's ``policy.enrolment_key``.
-    Before it opens a new round, it also warns if its epsilon or delta will be too large.
+    By default anyone can join a round of labels, including members that the learner invents (a Sybil attack), so the
+    peers can rely only on the local epsilon. The function warns of this, unless ``settings`` has another party's
+    ``policy.enrolment_key``. Before it opens a new round, it also warns if its epsilon or delta will be too large.
 
     If ``settings`` has a key of ``updates``, the learner runs private updates. ``features`` then give the centres and
     scales too, which every peer sees, so they must not be protected rows. ``epsilon`` is then the central epsilon, and
@@ -147,9 +147,9 @@ async def open_round(
 
     Args:
         features: The public table to fit the clusters to: the peers' rows, or similar ones, without labels. A data
-            frame with words or gaps is read like the file of the command ``learner``. A table of numbers keeps
-            every column, in its order. Everybody who has the address can see each category, the median and the range
-            of each number, and the centres of the clusters, which can be single rows.
+            frame with strings or missing values is read like the file of the command ``learner``. A table of numbers
+            keeps every column, in its order. Everybody who has the address can see each category, the median and the
+            range of each number, and the centres of the clusters, which can be single rows.
         classes: The classes, in the order that the peers expect.
         epsilon: Target against the learner alone.
         listen: ``HOST:PORT`` at which peers reach the learner. Port 0 takes a free port.
@@ -295,7 +295,7 @@ async def open_round(
 
 
 async def _answer_missing(missing: asyncio.Queue[Farewell], port: int, stopped: asyncio.Event) -> None:
-    """Tells the visitors that have missed the end of the round, as long as the caller stays in its block."""
+    """Notifies outbound-only peers that have missed the end of the round, as long as the caller stays in its block."""
     farewell = await missing.get()
     try:
         await replace(farewell, setup=replace(farewell.setup, port=port), longest=math.inf).answer(stopped)

@@ -119,7 +119,7 @@ def _refuse_text(others: Any) -> Any:
 
 
 def latency_of(latency: tuple[float, float] | None) -> tuple[float, float]:
-    """Returns the least and the most seconds of a message. With 0, an exchange of messages could stop the clock."""
+    """Returns the minimum and maximum latency in seconds. With 0, an exchange of messages could stop the clock."""
     if latency is None:
         return DEFAULT_LATENCY
     if not isinstance(latency, list | tuple) or len(latency) != len(DEFAULT_LATENCY):

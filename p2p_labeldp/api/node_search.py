@@ -1,4 +1,4 @@
-"""``search_faults``: runs a user's nodes under random faults, and reduces the faults of a run that fails."""
+"""``search_faults``: deterministic simulation of a user's nodes with fault injection. It shrinks failing cases."""
 
 from __future__ import annotations
 

@@ -80,10 +80,10 @@ def account(
         reports: Reports of each round. Default: one from each member.
         rounds: Number of rounds.
         fresh: Whether each round draws new flips.
-        tolerated_loss: Share of members that may fail to answer. Default: 0.25 (``malicious``) or 0.05.
+        tolerated_loss: Fraction of members that may fail to answer. Default: 0.25 (``malicious``) or 0.05.
         adversary: ``malicious`` or ``curious`` for a real round, in place of the rule of that name.
-        rule: The ``Rule`` of the round. Without it and without ``adversary``, the rule is ``all_answer``, or ``0.2.0``
-            if a tolerated loss is given. Neither holds for a real round, and a ``FutureWarning`` says so.
+        rule: The threat model, a ``Rule``. Without it and without ``adversary``, the rule is ``all_answer``, or
+            ``0.2.0`` if a tolerated loss is given. Neither holds for a real round, and a ``FutureWarning`` says so.
 
     Raises:
         ConfigurationError: A value is out of range.
@@ -180,7 +180,7 @@ def measure(
         peers: Number of real peers in each round. Default: 256.
         mechanism: In place of resampling: a key such as ``cluster_rr``, or your own class, object or ``FILE.py:NAME``.
         settings: Values of the configuration by their keys: ``{"data.peers": 200}``. With ``conditions.leaving``,
-            this share of each cluster is missing from its pool.
+            this fraction of each cluster is missing from its pool.
         jobs: Number of sizes that are measured at the same time, each in a process.
         out: Directory for rows, table and figure, from which an interrupted call continues. Not with a class or
             object as ``mechanism``.
@@ -270,13 +270,13 @@ def compare(
         epsilon: Target of every mechanism. The mechanisms protect against different adversaries.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer members are merged.
-        tolerated_loss: Share of a cluster's answers that may be lost.
-        test_size: Share of rows that are held out to test each model.
+        tolerated_loss: Fraction of a cluster's answers that may be lost.
+        test_size: Fraction of rows that are held out to test each model.
         model: The model to train: ``logistic_regression``, ``linear_svm``, ``naive_bayes``, ``random_forest`` or
             ``nearest_neighbours``.
         method: As in ``simulate``. ``risk`` leaves out the mechanisms that cannot give risks. If only resampling
-            gets ``risk`` by default, each other mechanism gets the more accurate of ``means`` and ``plain``. Flipping
-            alone gets ``risk`` if that is better still.
+            gets ``risk`` by default, each other mechanism gets the more accurate of ``means`` and ``plain``. Randomized
+            response gets ``risk`` if that is better still.
         trials: Number of trials, 2 to 1000, each with other held-out rows.
         seed: A number or a NumPy generator makes the comparison repeatable.
         mechanism: Your own class or object, which gets the row ``own``.

@@ -86,7 +86,7 @@ def data_digest(sources: Sequence[ModuleSource]) -> str:
         constants = (node.value for node in _nodes(source) if isinstance(node, ast.Constant))
         texts = {value for value in constants if isinstance(value, str)}
         for path in (folder / text for text in sorted(texts) for folder in (Path(), Path(source.file).parent)):
-            with suppress(OSError, ValueError):  # a long sentence is no name
+            with suppress(OSError, ValueError):  # a long sentence is not a file name
                 if path.is_file():
                     with path.open("rb") as file:
                         digests.append(hashlib.file_digest(file, "sha256").digest())
@@ -156,7 +156,7 @@ def _source(name: str, folders: Sequence[str]) -> ModuleSource | None:
 
 
 def _imports(source: ModuleSource) -> Iterator[str]:
-    """Yields the full name of all that a module imports, also inside functions. Some names are no modules."""
+    """Yields the full name of all that a module imports, also inside functions. Some names are not modules."""
     package = source.name if source.folders is not None else source.name.rpartition(".")[0]
     for node in _nodes(source):
         if isinstance(node, ast.Import):

@@ -65,7 +65,7 @@ def _fingerprints_in(text: bytes) -> frozenset[object]:
 
 
 def _fingerprint(code: CodeType) -> object:
-    """Returns what a function does, without its line numbers, so that a new comment is no change."""
+    """Returns what a function does, without its line numbers, so that a new comment does not count as a change."""
     constants = tuple(_fingerprint(item) if isinstance(item, CodeType) else item for item in code.co_consts)
     return code.co_qualname, code.co_code, code.co_names, constants
 

@@ -34,7 +34,7 @@ class PeerOutcome:
     all runs. Both hold against the learner and everyone else.
 
     Args:
-        outcome: Equals a text such as ``reported``, ``abstained`` or ``refused``. It is ``waiting`` after a visit
+        outcome: Equals a string such as ``reported``, ``abstained`` or ``refused``. It is ``waiting`` after a visit
             with ``once``, unless the peer knows that its round is over.
         reason: Why there is no report, such as ``policy`` or ``label_spent``.
         spent: Whether the label has been released, in this round or an earlier one.
@@ -43,14 +43,14 @@ class PeerOutcome:
         delta: Delta of that guarantee; 0 for the local epsilon.
         local_epsilon: Epsilon against the learner with all other members.
         cause: Why there is no report, in words, such as the limit or the feature that did not fit; otherwise empty.
-        adversary: The rule of the roster: ``malicious`` or ``curious``. None for the rule of version 0.2.0, and where
-            no labels are exchanged.
+        adversary: The roster's threat model: ``malicious`` or ``curious``. None for the rule of version 0.2.0, and
+            where no labels are exchanged.
         open_to_all: Whether the learner could let anyone join the round of labels.
         mechanism: ``resampling`` or ``masked_counts``, as the learner has chosen; None for private updates.
         return_by: The time by which to call ``take_part`` again, if the outcome is ``waiting`` or the peer could not
             store its state; otherwise None. After a failure it is the present time, and ``cause`` says what failed.
-        by_letter: Number of members whose encrypted calls with this peer the learner carries, because one of the two
-            has no open port. The learner can time these calls, and the guarantee assumes that this shows nothing.
+        by_letter: Number of members whose encrypted messages with this peer the learner relays, because one of the two
+            is outbound-only. The guarantee assumes that this timing side channel reveals nothing to the learner.
         over_by: After a failed visit, the time at which the round ends at the latest. It can be over already.
         earlier: Whether a visit only repeats the stored outcome of its last round, because the learner did not answer.
 

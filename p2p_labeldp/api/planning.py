@@ -23,7 +23,7 @@ class PlanResult(Tabular):
         delta: Delta at which ``epsilon`` holds: as given, or 1/s^2 for a cluster of s members.
         local_epsilon: Epsilon against the learner with all other members.
         binding: The target that needs the most flips: ``learner``, ``coalition`` or ``local``.
-        holding_minimum: Number of members that must remain for any of them to report; None if all answer.
+        holding_minimum: Minimum pool size, below which no member reports; None if all answer.
         rule: The ``Rule`` under which the plan holds.
 
     Example:
@@ -70,13 +70,13 @@ def plan(
         local_epsilon: Target against the learner with all other members. Default: no such target.
         colluders: Number of members that collude with the learner and follow the protocol.
         colluder_epsilon: Target against the learner with the colluding members, at ``delta``. Default: ``epsilon``.
-        tolerated_loss: Share of members that may fail to answer. Default: 0.25 (``malicious``) or 0.05.
+        tolerated_loss: Fraction of members that may fail to answer. Default: 0.25 (``malicious``) or 0.05.
         adversary: ``malicious`` or ``curious`` for a real round, in place of the rule of that name.
-        rule: The ``Rule`` of the round. Without it and without ``adversary``, the rule is ``all_answer``, or ``0.2.0``
-            if a tolerated loss is given. Neither holds for a real round, and a ``FutureWarning`` says so.
+        rule: The threat model, a ``Rule``. Without it and without ``adversary``, the rule is ``all_answer``, or
+            ``0.2.0`` if a tolerated loss is given. Neither holds for a real round, and a ``FutureWarning`` says so.
 
     Raises:
-        ConfigurationError: A target or a share is out of range.
+        ConfigurationError: A target or a fraction is out of range.
         ClusterTooSmall: The cluster has one member, and no delta is given.
 
     Example:

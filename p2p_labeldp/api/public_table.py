@@ -1,7 +1,7 @@
 """Reads the table of public features that ``open_round`` is given, and describes its columns for the peers.
 
-A frame with words or gaps is read like the file of the command ``learner``. A table of numbers is used as it is,
-because its peers can give lists, which rely on the number and the order of its columns.
+A frame with strings or missing values is read like the file of the command ``learner``. A table of numbers is used as
+it is, because its peers can give lists, which rely on the number and the order of its columns.
 """
 
 from __future__ import annotations
@@ -84,7 +84,7 @@ def _of_frame(frame: Any, label_space: LabelSpace) -> PublicTable:
 
 
 def _of_numbers(features: Any, rows: Floats, label_space: LabelSpace) -> PublicTable:
-    """Keeps every column in its place. So a gap in an array gets the median, but no feature that marks it."""
+    """Keeps every column in its place. So a missing value in an array gets the median, but no feature that marks it."""
     names = [str(name) for name in getattr(features, "columns", ())]
     plain = public_round.numbers(names or rows.shape[1], label_space)
     types = [str(kind).lower() for kind in features.dtypes] if names and hasattr(features, "dtypes") else []

@@ -163,7 +163,7 @@ def release_labels(
         groups: Public cluster of each row, shape (n,). Default: clusters of the features.
         clusters: Number of clusters of the features. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer rows are merged.
-        tolerated_loss: Share of a cluster that may fail to answer in a real round of this ``rule``. Here all members
+        tolerated_loss: Fraction of a cluster that may fail to answer in a real round of this ``rule``. Here all members
             answer, but the flip probability allows for this loss.
         accountant: Records the release. Default: a new one.
         peers: Ids of the labels' owners, for the accountant. Default: the same owners in all its releases.

@@ -52,7 +52,7 @@ class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type
 
     @property
     def classes_(self) -> npt.NDArray[Any]:
-        """The classes, sorted. They are truth values or numbers if pandas would read the label column as such."""
+        """The classes, sorted. They are booleans or numbers if pandas would read the label column as such."""
         return np.sort(self._label_values())
 
     @property
@@ -124,7 +124,7 @@ def load_model(directory: str | Path) -> SavedClassifier:
     """Reads the model of a saved run, and returns it as a fitted scikit-learn classifier.
 
     It gives the same classes and scores as the command ``predict``, for a run of any version. The files hold only
-    numbers and texts, so loading them runs no code. To check that they are unchanged, use the command ``verify``.
+    numbers and strings, so loading them runs no code. To check that they are unchanged, use the command ``verify``.
 
     Args:
         directory: The directory of a run on your own table, of a real round or study, or of private updates.

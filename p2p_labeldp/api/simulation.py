@@ -169,7 +169,10 @@ class Simulated(Tabular, ResultWithModel):
         return scores
 
     def score(self, X: Any, y: npt.ArrayLike, sample_weight: npt.ArrayLike | None = None) -> float:
-        """Share of rows that are predicted correctly. Numbers are compared by value: 1, 1.0 and "1" are one class."""
+        """Fraction of rows that are predicted correctly.
+
+        Numbers are compared by value: 1, 1.0 and "1" are one class.
+        """
         return class_values.accuracy(self.label_space.classes, self._predict_indices(X), y, sample_weight)
 
     def _label_values(self) -> npt.NDArray[Any]:
@@ -281,9 +284,9 @@ def simulate(
             clusters of the features.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer members are merged.
-        tolerated_loss: Share of a cluster's members that may be missing. If it is not given and ``conditions`` let
+        tolerated_loss: Fraction of a cluster's members that may be missing. If it is not given and ``conditions`` let
             peers leave, resampling tolerates 0.25.
-        test_size: Share of rows that are held out to test the model. Their labels are not protected. With 0, all
+        test_size: Fraction of rows that are held out to test the model. Their labels are not protected. With 0, all
             labels are protected and no accuracy is measured.
         model: The model to train: ``logistic_regression``, ``linear_svm``, ``naive_bayes``, ``random_forest`` or
             ``nearest_neighbours``.
@@ -295,7 +298,8 @@ def simulate(
         seed: With a number or a NumPy generator, the round is repeatable and not private. None uses randomness of the
             operating system.
         labels: Type of the predictions: ``text`` for class names, or ``as given`` for the type of ``y``. If
-            it is not given and ``y`` has no texts, ``predict`` warns that its texts do not equal the values of ``y``.
+            it is not given and ``y`` has no strings, ``predict`` warns that its strings do not equal the values of
+            ``y``.
         conditions: Keys of ``[conditions]``, such as ``message_loss``, for the engines ``virtual`` and ``processes``.
             ``result.conditions`` then has their effects.
         adversary: For resampling, the learner against which epsilon holds: ``curious`` or ``malicious``, as
@@ -429,7 +433,10 @@ def _members_of(roster: CollectedRoster, *, is_permuted: bool) -> Members:
 
 
 def _is_full_cluster(roster: CollectedRoster) -> bool:
-    """Returns whether the exact calculation of a full cluster applies. It does not know the stand-ins of a pool."""
+    """Returns whether the exact calculation of a full cluster applies.
+
+    It does not model the dummy requests of a round with an agreed pool.
+    """
     return roster.holding_minimum == roster.size and roster.adversary is None
 
 

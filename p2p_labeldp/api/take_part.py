@@ -99,7 +99,7 @@ async def take_part(
 
     Like ``open_round``, the function prints nothing except warnings and installs no signal handlers, so its event loop
     need not be in the main thread. If ``on_event`` is a coroutine function, its calls are awaited one after the other
-    in the background, so that a slow call does not hold up the round. Cancelling a peer without a port never ends its
+    in the background, so that a slow call does not hold up the round. Cancelling an outbound-only peer never ends its
     round.
 
     Args:
@@ -108,12 +108,13 @@ async def take_part(
             numbers, shape (d,). These are used as they are, also in a row of a frame, and unlikely ones get a warning.
         label: The private label, one of ``classes``.
         classes: The classes that the round must have, in order.
-        learner: ``ID@HOST:PORT`` of the learner, or ``ID@https://HOST`` for TLS with the system's authorities.
+        learner: ``ID@HOST:PORT`` of the learner, or ``ID@https://HOST`` for TLS with the system's certificate
+            authorities.
         key: Key file, created if it is missing.
-        listen: ``HOST:PORT`` at which others reach this peer. Port 0 takes a free port. Without it the peer
-            needs no open port, if the learner has set ``exchange.mail``. It then sends requests only to the learner,
-            through ``HTTPS_PROXY`` if that is set, and cannot check its roster by gossip.
-        contacts: Addresses of peers to contact first.
+        listen: ``HOST:PORT`` at which others reach this peer. Port 0 takes a free port. Without it the peer is
+            outbound-only, as behind NAT, and the learner must relay (``exchange.mail``). It then sends requests only to
+            the learner, through ``HTTPS_PROXY`` if that is set, and cannot check its roster by gossip.
+        contacts: Addresses of bootstrap peers.
         max_epsilon: Largest epsilon of the round against the learner alone; None for no limit.
         max_local_epsilon: Largest epsilon against the learner and all members, for all releases of the label.
         colluders: Members that may collude with the learner, for ``max_colluder_epsilon``.
@@ -293,7 +294,7 @@ async def _release_label(
     ) as peer:
         is_done = peer.spent and peer.last_outcome() and not another_roster and label_budget is None
         if is_done and not leave and (not once or peer.has_changed_learner):
-            # Every round would refuse it, and this learner may never answer. One visit too many is no mistake.
+            # Every round would refuse it, and this learner may never answer. One visit too many is harmless.
             refused = Ended(peer=peer.name, outcome=Outcome.REFUSED, reason=Reason.LABEL_SPENT)
             return Course(ended=refused).outcome(spent=True)
         course = await call.run(peer)
@@ -325,7 +326,7 @@ def _row_of(features: Any, keep: Sequence[str]) -> OwnRow:
     if isinstance(features, Mapping):
         return OwnRow.of(features.values(), map(str, features), is_raw=True, keep=keep)
     fields = getattr(features, "_fields", ())
-    if any(name.startswith("_") for name in fields):  # pandas has replaced a name that is no identifier
+    if any(name.startswith("_") for name in fields):  # pandas has replaced a name that is not an identifier
         fields = ()
     is_labelled = hasattr(features, "keys") and getattr(features, "ndim", 1) == 1  # one row, and no whole frame
     if not (names := real_names(features.keys() if is_labelled else fields)):

@@ -1,7 +1,8 @@
-"""The invariants of a study among sites, checked on what its sites stored and sent.
+"""The invariants of cross-silo training (a study among sites), checked on what its sites stored and sent.
 
-Sites and rows are numbers here, and pools are sets of sites. Nothing is taken from what a site believes: certificates
-and void rounds are counted from the votes that were really sent, and reports are opened with the learner's key.
+Sites and rows are numbers here, and pools are sets of sites. Nothing is taken from what a site believes: quorum
+certificates and aborted (``void``) rounds are counted from the votes that were really sent, and reports are opened with
+the learner's key.
 """
 
 from collections import Counter, defaultdict

@@ -1,7 +1,7 @@
 """Rules for a round to which too few peers come, so that clusters are merged, or that its organiser starts early.
 
-Whatever the learner does, no peer accepts a roster of several clusters unless its own record has allowed that. If
-nobody lies, these rules hold too:
+Whatever the learner does, no peer accepts a roster of several clusters unless its own record has allowed that. If no
+party is Byzantine, these rules hold too:
 
 * No peer is in two rosters.
 * A merged roster has the minimum size, lists only peers that have allowed it, and is not the only usable roster.

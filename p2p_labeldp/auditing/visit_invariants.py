@@ -1,4 +1,4 @@
-"""Rules for a round of visits in which nobody lies: no label is wasted if people do what their peers tell them.
+"""Liveness with peers that connect only now and then: if all are honest and return on time, no label is wasted.
 
 * A cluster loses no report if all its members return within the printed times. A visit that does not get through counts
   as a return, because the owner could do no more.

@@ -45,7 +45,7 @@ class RosterSeen:
 
 @dataclass(frozen=True, slots=True)
 class SeenEndorsement:
-    """An endorsement with a valid signature. ``roster`` and ``pool`` are the two digests in it."""
+    """A vote for a pool (an endorsement) with a valid signature. ``roster`` and ``pool`` are the two digests in it."""
 
     signer: Name
     roster: bytes
@@ -60,8 +60,8 @@ class Conduct:
         called: Members that it called between its last start and taking its pool.
         reached: Members whose answers were delivered to it in the same time.
         answered: (caller, digest of the roster that the call named) of every call that it answered.
-        votes: Endorsements that it sent.
-        certificates: Lists of endorsements that were delivered to it before its report.
+        votes: Signed votes that it sent.
+        certificates: Lists of votes, offered as quorum certificates, that were delivered to it before its report.
         labels: The label in each report that it sent; None if the learner's key does not open it.
     """
 
@@ -110,8 +110,8 @@ class Witnessed:
         answers: Every answer that an honest peer sent.
         sent_reports: (peer, report) of every report that an honest peer sent.
         receipts: (peer, report) of every receipt that the learner sent.
-        timed: For each peer that followed a timetable instead of the manifest's deadlines: when all members had sent
-            their first requests to it, and when its exchange phase ended.
+        timed: For each peer that followed shortened deadlines (a timetable) instead of the manifest's: when all members
+            had sent their first requests to it, and when its exchange phase ended.
         conduct: The messages of each peer under the rule of the agreed pool.
         erased: Peers that lost their state. Of their outcomes, ``facts`` has only the one after that.
         splitting_learner: Whether the learner tries to make the reports of a cluster draw from different members.

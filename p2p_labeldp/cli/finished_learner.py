@@ -40,7 +40,7 @@ from p2p_labeldp.wording import clock_time
 
 SUPERVISED_SECONDS = 2 * waiting.QUIET_SECONDS
 """How long it listens with ``--exit-status``, where a platform waits for its status. A waiting peer asks this often.
-With mail it listens for that time if it is longer, because visitors come less often."""
+With relaying it listens for ``mail`` seconds if that is longer, because outbound-only peers may poll less often."""
 
 
 class _Evidence(msgspec.Struct):
@@ -84,7 +84,7 @@ def end_if_over(
             signed = manifests.open_manifest(manifest, keys=setup.keys, learner=setup.keys.peer_id).manifest
             chosen = with_signed_count(chosen, signed)
         asked, reading, differing = _asked_for(chosen, manifest, setup.keys)
-    except (OSError, ValueError, ProtocolError):  # it is no result of this learner, so ``--out`` will be refused
+    except (OSError, ValueError, ProtocolError):  # it is not this learner's result, so ``--out`` will be refused
         return
     if _label_in(out) not in (None, reading.label):
         differing.append("--label")
@@ -175,7 +175,7 @@ def answer(farewell: Farewell, stopping: Stopping, say: Callable[[str], None]) -
 
 
 def _of_labels(out: Path, keys: Keys) -> tuple[RoundOver, float, float]:
-    """Returns the state machine, the Unix time at which the round opened, and the seconds of its mail."""
+    """Returns the state machine, the Unix time at which the round opened, and its ``mail`` timeout."""
     evidence = evidence_checks.read(out)
     assert evidence is not None
     manifest = manifests.open_manifest(evidence.manifest, keys=keys, learner=keys.peer_id).manifest
@@ -188,7 +188,7 @@ def _of_labels(out: Path, keys: Keys) -> tuple[RoundOver, float, float]:
     machine = RoundOver(
         evidence.manifest,
         keys=keys,
-        until=manifest.limit if manifest.patience else 0.0,  # without patience, nobody waits for long
+        until=manifest.limit if manifest.patience else 0.0,  # without a grace period, nobody waits for long
         missing=None if manifest.mail and not (members or result.complete) else missing,  # only rosters name peers
         members=members,
         receipts=receipts,
@@ -199,6 +199,6 @@ def _of_labels(out: Path, keys: Keys) -> tuple[RoundOver, float, float]:
 
 
 def _of_updates(signed: bytes, keys: Keys) -> tuple[RoundOver, float, float]:
-    """Like ``_of_labels``. A run has no limit: each peer's patience begins when it misses the learner."""
+    """Like ``_of_labels``. A run has no limit: each peer's timeout starts when it misses the learner."""
     manifest = open_federation(signed, keys=keys, learner=keys.peer_id).manifest
     return RoundOver(signed, keys=keys, until=time.time() - manifest.opened + manifest.patience), manifest.opened, 0.0

@@ -1,4 +1,4 @@
-"""The part of `learner` that shows who has joined, and starts a round with mail when the organiser types ``start``."""
+"""The part of `learner` that shows who has joined, and starts a relayed round when the organiser types ``start``."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class JoiningConsole:
     """Connects the organiser's terminal and dashboard to the round, until joining is over.
 
     Args:
-        can_start: Whether the round has mail. Otherwise the terminal is not read.
+        can_start: Whether the round uses relaying (``exchange.mail``). Otherwise the terminal is not read.
         answer: Prints the reply to a typed line, also if the command is quiet.
     """
 

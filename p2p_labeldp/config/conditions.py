@@ -21,12 +21,12 @@ class Conditions(Section, frozen=True, kw_only=True):
 
     leaving: Annotated[float, Real(at_least=0, below=1, unit="probability")] = 0.0
     """Probability that a peer leaves the round for good. The peer leaves at the worst moment for the others, just after
-    it has accepted the list of its cluster's members. In the command ``measure``, exactly this share of each cluster
+    it has accepted the list of its cluster's members. In the command ``measure``, exactly this fraction of each cluster
     leaves."""
 
     outage_share: Annotated[float, Real(at_least=0, below=1, unit="share of the time")] = 0.0
-    """Share of the time for which each peer is offline. During an outage the peer keeps running, but all messages from
-    it and to it are lost. The learner has no outages."""
+    """Fraction of the time for which each peer is offline. During an outage the peer keeps running, but all messages
+    from it and to it are lost. The learner has no outages."""
 
     outage_seconds: Annotated[float, Real(at_least=0.001, at_most=86400, unit="seconds")] = 10.0
     """Mean length of an outage, in seconds. The lengths are exponentially distributed. The default is roughly how long
@@ -40,8 +40,8 @@ class Conditions(Section, frozen=True, kw_only=True):
     """Seconds that are added to each message between two regions. This needs at least two ``regions``."""
 
     without_port: Annotated[float, Real(at_least=0, at_most=1, unit="share of the peers")] = 0.0
-    """Share of the peers that have no open port, so that the learner carries their calls. These peers are spread evenly
-    over the rows, regardless of their clusters."""
+    """Fraction of the peers that are outbound-only, as behind NAT, so that the learner relays their requests. These
+    peers are spread evenly over the rows, regardless of their clusters."""
 
     def __post_init__(self) -> None:
         super().__post_init__()
@@ -62,7 +62,7 @@ class Conditions(Section, frozen=True, kw_only=True):
         return self.affect_messages or bool(self.leaving)
 
     def has_port(self, peer: int) -> bool:
-        """Whether the peer with this index has an open port."""
+        """Whether the peer with this index accepts inbound connections."""
         return int((peer + 1) * self.without_port + 1e-9) == int(peer * self.without_port + 1e-9)
 
     def refuse(self) -> None:

@@ -55,8 +55,8 @@ class Data(Section, frozen=True, kw_only=True):
     make a trial faster, and its model less accurate."""
 
     test_share: Annotated[float, Real(at_least=0, below=1)] = 0.2
-    """Share of the rows that are held out to test the model. Their labels are not protected; see
-    docs/guide/tables.md#held-out-rows. A larger share makes the test more exact, but leaves fewer rows for training.
+    """Fraction of the rows that are held out to test the model. Their labels are not protected; see
+    docs/guide/tables.md#held-out-rows. A larger fraction makes the test more exact, but leaves fewer rows for training.
     The image sets ignore this key, because they come with their own test rows.
 
     In private updates, their features are not protected either.

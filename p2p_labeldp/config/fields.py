@@ -28,7 +28,10 @@ class Rule(Protocol):
 
 
 class Default(IntEnum):
-    """A default that can be told from the same number given by the user. It is saved and hashed as that number."""
+    """A default that can be distinguished from the same number given by the user.
+
+    It is saved and hashed as that number.
+    """
 
     ONE = 1
 

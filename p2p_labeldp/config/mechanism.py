@@ -36,13 +36,15 @@ class Mechanism(Section, frozen=True, kw_only=True):
     """
 
     tolerated_loss: Annotated[float, Real(at_least=0, below=1)] = 0.05
-    """Share of a cluster's members that may drop out of a round. A larger share needs more noise; see
+    """Fraction of a cluster's members that may drop out of a round. A larger fraction needs more noise; see
     docs/guide/deploy.md#if-peers-leave. The default is small because the peers of a simulation all stay. With
     ``resampling``, the default is 0.25 where peers can leave: in a deployment, and if ``conditions.leaving`` is set."""
 
     colluding_share: Annotated[float, Real(at_least=0, below=1)] = 0.05
-    """For ``masked_counts`` and ``masked_feature_sums``: share of malicious peers that the guarantee tolerates. A
-    larger share needs more noise; see docs/optional/masked-sums.md#who-sees-what."""
+    """For ``masked_counts`` and ``masked_feature_sums``: tolerated fraction of malicious peers (corruption threshold).
+
+    A larger fraction needs more noise; see docs/optional/masked-sums.md#who-sees-what.
+    """
 
     one_group: Annotated[bool | None, Truth()] = None
     """For ``masked_counts``: whether all peers produce the noise as one group. Otherwise each cluster is a group of its
@@ -60,8 +62,8 @@ class Mechanism(Section, frozen=True, kw_only=True):
     """
 
     noise_share: Annotated[float, Real(above=0, below=1)] = 0.5
-    """For ``cluster_rr``: share of epsilon that is spent on publishing the noisy class frequencies of each cluster. The
-    rest is spent on the labels themselves."""
+    """For ``cluster_rr``: fraction of epsilon that is spent on publishing the noisy class frequencies of each cluster.
+    The rest is spent on the labels themselves."""
 
     delta: Annotated[float | None, Real(at_least=1e-15, below=1)] = None
     """For ``masked_feature_sums``: the delta of the guarantee. It should be well below 1/n for n peers. The default is

@@ -1,8 +1,9 @@
 """The default of ``mechanism.tolerated_loss``, which depends on whether peers can leave.
 
-The peers of a local run all stay, so a small share is enough and needs the least noise. Real peers crash or lose their
-network, and so do those of a run with ``conditions.leaving``. Resampling tolerates a quarter of them for only a little
-more noise, because the members agree on the pool of those that remain. The other mechanisms keep the small share.
+The peers of a local run all stay, so a small fraction is enough and needs the least noise. Real peers crash or lose
+their network, and so do those of a run with ``conditions.leaving``. Resampling tolerates a quarter of them for only a
+little more noise, because the members agree on the pool of those that remain. The other mechanisms keep the small
+fraction.
 
 A ``Config`` always holds a number. So the default is chosen when a configuration is read, where it is still known
 whether the user gave one.

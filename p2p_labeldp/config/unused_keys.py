@@ -1,4 +1,4 @@
-"""The one check that no setting is dropped in silence. It compares the given keys with their ``scopes``.
+"""The one check that no setting is silently ignored. It compares the given keys with their ``scopes``.
 
 Every command and Python function that takes a configuration calls ``check`` before it reads any data, and shows the
 warnings in its own way. Code that only gets a finished ``Config`` calls ``refuse``.

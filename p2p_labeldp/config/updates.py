@@ -58,7 +58,7 @@ class Updates(Section, frozen=True, kw_only=True):
     projection: Annotated[float | None, Real(above=0, at_most=1e100)] = None
     """Limit on the Euclidean length of a report (rho in the paper). The learner scales a longer report down to this
     length. The default is the largest length that a report can have, so that none is changed. A smaller value needs
-    less noise, but biases the average. The command then prints a warning with the share of reports that were scaled
+    less noise, but biases the average. The command then prints a warning with the fraction of reports that were scaled
     down."""
 
     central_epsilon: Annotated[float, Real(above=0)] = 2.0
@@ -93,7 +93,7 @@ class Updates(Section, frozen=True, kw_only=True):
     default grows with the number of peers, so that their requests do not overload the learner."""
 
     masked: Annotated[bool, Truth()] = False
-    """Whether the peers add the noise themselves and hide their updates under masks that cancel in the sum; see
+    """Whether the peers add the noise themselves and hide their updates by secure aggregation; see
     docs/optional/updates-in-depth.md#updates-under-masks. ``mechanism.tolerated_loss`` and
     ``mechanism.colluding_share`` say how many peers may be missing or malicious. This mode is off by default, because
     it runs only on the engines ``population`` and ``virtual``."""

@@ -24,7 +24,7 @@ class Use:
         pipeline: Whether the peers release labels or private updates.
         engine: The engine, for a command that has a choice.
         source: Where a deployed learner's rows come from: the configured ``data``, a table of public ``features``, or
-            the ``plan`` that ``deploy`` wrote. It plays no part when uses are compared.
+            the ``plan`` that ``deploy`` wrote. It is ignored when uses are compared.
     """
 
     command: str

@@ -11,7 +11,7 @@ the payload, so a signature for one purpose is invalid for any other. The format
 Domain and kind are not sent: the reader states which kind it expects, and other kinds do not verify. A payload is
 decoded only after it was verified.
 
-A signer can create several valid envelopes of one payload. To distinguish contradictory records from repeated ones,
+A signer can create several valid envelopes of one payload. To distinguish equivocation from a retransmission,
 compare the payloads, not the envelopes. Only the signer can create a valid envelope.
 """
 

@@ -1,4 +1,4 @@
-"""Rejects a request whose nonce was used before, for as long as the request could still be valid."""
+"""Replay protection: rejects a request whose nonce was used before, for as long as the request could still be valid."""
 
 from collections import OrderedDict
 

@@ -1,7 +1,7 @@
 """Secrets that two members share, and what derives from them: masks, and a private channel through the learner.
 
-Each pair of members shares a *pair mask*, which one adds and the other subtracts, so that it cancels in the sum. Each
-member also adds an *own mask*, which the learner learns only for members that are summed.
+In secure aggregation, each pair of members shares a *pair mask*, which one adds and the other subtracts, so that it
+cancels in the sum. Each member also adds an *own mask*, which the learner learns only for members that are summed.
 
 A pair's secret is that of X25519 (RFC 7748). Masks, keys and tags are SHAKE-256 (FIPS 202) of a secret of 32 bytes and
 an ``info`` that says what they are for. A mask is a vector of uniform 32-bit numbers. Vectors add modulo 2^32.

@@ -49,7 +49,7 @@ _TRUTH = {"true": "1", "false": "0"}
 
 
 class _Invalid(Exception):
-    """The content is no example. The text says why."""
+    """The content is not an example. The message says why."""
 
 
 class _Object(dict[str, Any]):
@@ -71,7 +71,7 @@ class _Written(float):
 
 
 def read(file: str, *, field: str) -> tuple[list[float] | dict[str, Any], str]:
-    """Returns the features, as a list or by name, and the label. A label that is no text is returned as its text."""
+    """Returns the features, as a list or by name, and the label. The label is converted to a string."""
     with refusing_path(file, "read", field=field):
         data = Path(file).read_bytes()
     try:

@@ -17,7 +17,7 @@ _PEERS_A_SEED = 4
 
 
 def through_seeds(shards: Sequence[Sequence[int]], *, degree: int, rng: random.Random) -> list[list[int]]:
-    """Returns the first contacts of each peer. ``shards`` has the numbers of each shard's peers, counted from 0."""
+    """Returns each peer's bootstrap peers. ``shards`` has the numbers of each shard's peers, counted from 0."""
     shuffled_shards = [rng.sample(peers, len(peers)) for peers in shards]
     in_turn = [peer for row in zip_longest(*shuffled_shards) for peer in row if peer is not None]
     size = len(in_turn)

@@ -32,8 +32,8 @@ class ShardContent(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fie
 class Member(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """Settings of one peer in a container. ``key`` is its secret, in hex.
 
-    With an ``enrolment``, in hex, the peer takes part only in rounds that need enrolments by the same key. A peer
-    without an open port, such as one of private updates, has the port 0 and no contacts.
+    With an ``enrolment``, in hex, the peer takes part only in rounds that need enrolments by the same key. An
+    outbound-only peer, such as one of private updates, has the port 0 and no contacts.
     """
 
     key: str

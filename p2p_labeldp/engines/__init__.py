@@ -1,7 +1,7 @@
 """Engines run a whole round on one computer.
 
 population.py       with NumPy arrays, without messages
-virtual.py          with the state machines on an in-memory network
+virtual.py          as a deterministic simulation: the sans-I/O state machines on an in-memory network
 virtual_nodes.py    a user's own nodes on that network
 link_faults.py      the faults of ``[conditions]``, for that network and for processes
 processes/          with real processes and sockets

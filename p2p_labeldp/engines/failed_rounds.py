@@ -1,4 +1,4 @@
-"""Tells a local round that has failed from one in which the peers chose not to report."""
+"""Distinguishes a local round that has failed from one in which the peers chose not to report."""
 
 from collections.abc import Iterable
 

@@ -5,10 +5,10 @@ takes no time, and only the number of gossip exchanges counts. Each length has a
 start of a process. The other part grows with the gossip period, for steps that need several exchanges, or with the
 number of peers, for work that each peer does once.
 
-Against a malicious learner, every peer calls all members of its cluster, so the exchange also grows with the squares of
-the clusters' sizes. A long exchange costs time only if a member is missing, because the learner otherwise fixes the
-pool as soon as all members reach each other. It needs no large margin either, because the learner waits longer by
-itself while the members still reach more of each other.
+Against a malicious learner, every peer sends a request, real or dummy, to each member of its cluster, so the exchange
+also grows with the squares of the clusters' sizes. A long exchange costs time only if a member is missing, because the
+learner otherwise fixes the pool as soon as all members reach each other. It needs no large margin either, because the
+learner waits longer by itself while further pairs of members are still making contact.
 """
 
 import os
@@ -38,7 +38,7 @@ REPORTS_A_SECOND = 150
 CALLS_A_SECOND = 1000
 PAIRS_A_SECOND = 4000  # of a masked sum: a signature and two key exchanges (0.3 ms of CPU time); half stays free
 # Shortest phases with message loss or delay. With a join phase of 60 s, the last of 455 peers sometimes came too late
-# for a timetable at 20 % loss. A deployment has at least these lengths.
+# for the shortened deadlines (``protocol.timetable``) at 20 % loss. A deployment has at least these lengths.
 _LOSSY_SECONDS = 120.0, 30.0, 20.0, 20.0
 
 
@@ -47,7 +47,7 @@ class Pace:
     """Gossip period and lengths of the phases, in seconds.
 
     Args:
-        gossip_period: Pause between two gossip exchanges of a peer.
+        gossip_period: Interval between two gossip exchanges of a peer.
         join: Time for peers to join, until the learner signs the rosters.
         exchange: Time to request and send flipped labels.
         closing: Further time for members to tell the learner whom they have reached.

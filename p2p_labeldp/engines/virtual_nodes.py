@@ -1,4 +1,4 @@
-"""Runs a user's nodes on the virtual network, crashes and restarts them, and shows them to a watcher."""
+"""Runs a user's nodes in a deterministic simulation, injects crashes and restarts, and calls a watcher."""
 
 from __future__ import annotations
 

@@ -16,7 +16,7 @@ sizes only.
 ``config_checks`` refuses impossible settings, ``suggested_clusters`` chooses the default number of clusters, and
 ``training`` chooses how the model is trained. ``deployed_learner`` takes the same steps for the learner of a real
 round, and ``low_turnout`` tells it what absent peers would cost. ``organiser`` shows who has joined such a round,
-and starts it early. ``single_cluster`` gives the shares of the classes where a model cannot use the features.
+and starts it early. ``single_cluster`` gives the class proportions where a model cannot use the features.
 """
 
 from p2p_labeldp.experiment.config_checks import ENGINES, MAX_PROCESSES, check_engine, with_kind

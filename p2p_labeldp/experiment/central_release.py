@@ -68,7 +68,8 @@ def play(
     """Releases all labels, with random choices from the seed, or from the operating system if it is None.
 
     Clusters must be numbered from 0, and none may be empty. Only masked feature sums need the ``features``. With two
-    classes and ``risks``, they sum the terms of a risk model, and each label is drawn from the risk of its row.
+    classes and ``risks``, they sum the derived features of a risk model, and each label is drawn from the risk of its
+    row.
     """
     if isinstance(mechanism, MaskedFeatureSums):
         assert features is not None
@@ -104,7 +105,7 @@ def play(
 def _release_feature_sum(
     mechanism: MaskedFeatureSums, features: npt.NDArray[np.float64], labels: Labels, seed: int | None
 ) -> tuple[Integers, LabelSums]:
-    """Releases the noisy sum of the terms of class 1. Returns labels drawn from the fitted risks, and the sum."""
+    """Releases the noisy sum of class 1's derived features. Returns labels drawn from the fitted risks, and the sum."""
     terms = Terms.of(features)(features)
     variance = len(terms) * mechanism.share_variance / GRID**2
     rows = (GRID * directions(terms, variance)).astype(np.int64)  # rounds towards 0, so no norm grows

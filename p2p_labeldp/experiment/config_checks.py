@@ -65,7 +65,7 @@ def check_supported(config: Config, engine: str) -> None:
 
 
 def check_discovery(config: Config, *, quorum: bool) -> None:
-    """Refuses the learner's shortcut in a round without a ``quorum``, whose peers gossip until the join deadline."""
+    """Refuses discovery through the learner without a ``quorum``, because peers then gossip until the join deadline."""
     if config.network.discovery == "learner" and not quorum:
         raise ConfigurationError(
             "'learner' given, but it has no effect without a quorum; set exchange.quorum, or leave it out",
@@ -74,7 +74,7 @@ def check_discovery(config: Config, *, quorum: bool) -> None:
 
 
 def check_mail(config: Config, sizes: list[int]) -> None:
-    """Refuses ``exchange.mail`` if a cluster will be too large for it, to judge by its rows or by the quorum."""
+    """Refuses relaying (``exchange.mail``) if the rows or the expected peers make a cluster too large for it."""
     quorum = config.exchange.quorum
     largest = max(sizes) if not quorum else math.ceil(quorum * max(sizes) / max(sum(sizes), 1))
     if config.exchange.mail and largest > letters.MAX_MEMBERS:

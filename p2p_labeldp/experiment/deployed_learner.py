@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger(__name__)
 
-_RETRY_SECONDS = 1.0  # between attempts to save a result
+_RETRY_SECONDS = 1.0  # retry interval if the result cannot be saved
 
 
 async def lead(
@@ -227,7 +227,7 @@ def open_round_warning(prepared: PreparedRun, keys: Keys) -> str:
 
 
 async def _save_with_retries(done: Run, out: RunDirectory, stopped: asyncio.Event) -> None:
-    """Saves a result whose reports are in no state file. It tries until it succeeds, since peers have their receipts.
+    """Saves a result whose reports are in no state file. It keeps retrying, since peers already have their receipts.
 
     Raises:
         OSError: The learner was stopped, and the result is in the temporary directory. The message names the place.

@@ -43,7 +43,7 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
     traffic = [event for event in events if isinstance(event, Traffic)]
     gossip = gossip_spread.of_events(events, fan_out=prepared.study.terms.fan_out)
     if prepared.study.terms.mail and gossip is not None and not gossip.knew_cluster:
-        gossip = None  # peers without a port do not gossip, so nothing has failed
+        gossip = None  # outbound-only peers do not gossip, so nothing has failed
     classes = prepared.split.label_space.classes
     shares = (
         single_cluster.estimate_shares(collected.rosters, noisy, events, classes) if prepared.config.resamples else []
@@ -142,7 +142,7 @@ def learn_from_sites(
 
 
 def _label_name(reading: TableReading) -> str:
-    """Returns the name of the label, unless it is the one that stands in for a missing name."""
+    """Returns the name of the label, unless it is the placeholder for a missing name."""
     return "" if reading.label == "label" else reading.label
 
 

@@ -1,7 +1,8 @@
 """The events that a real learner keeps in memory during its round, and then saves with the result.
 
-Anybody with a key can send requests that the learner refuses, ten a second for a whole day. So only the first refusals
-are kept, which is enough to find a mistake in a setting. The others are counted.
+Anybody with a key can send requests that the learner refuses, ten a second for a whole day. Keeping them all would
+allow a denial of service by exhausting its memory. So only the first refusals are kept, which is enough to find a
+mistake in a setting. The others are counted.
 """
 
 from p2p_labeldp.events import Event, Rejected

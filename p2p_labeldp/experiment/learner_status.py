@@ -1,4 +1,4 @@
-"""Lines of progress of a real learner. They are plain lines, so that they also suit the log of a container.
+"""Progress messages of a deployed learner. They are plain lines, so that they also suit the log of a container.
 
 While clusters wait for missing members, the lines say for whom and until when. There is a line at least once a minute.
 Only after an hour without any change do they become rare, because such a wait can last days.
@@ -25,19 +25,19 @@ if TYPE_CHECKING:
     from p2p_labeldp.runtime.sockets.host import Host
 
 _MAX_LISTED = 10  # clusters with a line of their own, and hosts in such a line
-_WAITING_LINE_SECONDS = 55.0  # below a minute, because a busy learner looks late
+_WAITING_LINE_SECONDS = 55.0  # below a minute, because timers fire late in a busy learner
 _LONG_WAIT_SECONDS = 3600.0
 _number = partial(counted, separators=True)
 
 
 class LearnerStatus:
-    """Says how far a round is whenever that has changed, and every 15 seconds until it has long stood still.
+    """Reports a round's progress on every change, and every 15 seconds unless the round has long been stalled.
 
     Args:
         deadlines: Those of the manifest. Phases can end earlier.
         say: Gets each line.
         watcher: Also gets the learner's host, unless it is None.
-        patience: That of the manifest.
+        patience: The round's grace period after its deadlines, in seconds.
         warn: Gets the lines about waiting clusters. By default ``say`` does.
         meanwhile: Called with the learner and ``now``, whenever it is seen to wait.
         how_to_end: Tells the operator what ends the round.
@@ -92,7 +92,7 @@ class LearnerStatus:
                 self._reports += 1
 
     async def report_periodically(self) -> None:
-        """Looks at the round at intervals, until it is cancelled."""
+        """Reports the state of the round at intervals, until it is cancelled."""
         while True:
             await asyncio.sleep(SECONDS_BETWEEN_LOOKS)
             if self._host is not None and self._host.unready is None:
@@ -119,7 +119,7 @@ class LearnerStatus:
             self._warn("warning: " + low_turnout.explain_declined_merging(grouping))
 
     def report_progress(self, now: float, *, joined: int, progress: PhaseProgress | None = None) -> None:
-        """Says a line if one is due, ``now`` seconds after the round opened."""
+        """Emits a progress message if one is due, ``now`` seconds after the round opened."""
         state = self._describe_state(joined, progress)
         if state != self._line.said:
             self._changed_at = now
@@ -138,7 +138,7 @@ class LearnerStatus:
         return _WAITING_LINE_SECONDS if unchanged_seconds <= _LONG_WAIT_SECONDS else waiting.GONE_SECONDS
 
     def report_waits(self, collector: Collector, now: float) -> None:
-        """Says which clusters wait and for whom, if that has changed. With mail, it adds the last time for a roster."""
+        """Says which clusters wait and for whom, if that has changed. With relaying, it adds the roster deadline."""
         self._report_absence(collector, now)
         awaited = collector.find_blocking_members(now)
         before = self._awaited
@@ -197,7 +197,7 @@ class LearnerStatus:
 def _describe_members(collector: Collector, members: list[bytes]) -> str:
     """Names members by their hosts, which an operator can look after. A host's only member gets its id and port too.
 
-    Members without a port have only their ids.
+    Outbound-only members have only their ids.
     """
     by_host: dict[str, list[Address]] = {}
     for member in members:

@@ -1,9 +1,11 @@
 """Says what it costs if fewer peers come than the learner's table has rows, and which setting avoids that.
 
 If the table has a row for each expected peer, its clusters can be as small as the minimum size. Such a cluster cannot
-report if a single member stays away. The estimate assumes that each peer comes by chance, whatever its cluster.
+report if a single member stays away. The estimate assumes that each peer joins independently, with the same probability
+in every cluster.
 
-In a round with mail the learner merges such clusters (``protocol.learner.merging``), but only for peers without a port.
+In a round with relaying, the learner merges such clusters (``protocol.learner.merging``), but only for outbound-only
+peers.
 """
 
 from collections.abc import Callable, Sequence
@@ -16,11 +18,11 @@ from p2p_labeldp.remedies import remedy
 
 TURNOUT = 0.8
 _MERGE_SIZE_FACTOR = 3  # times the minimum size; clusters below that size can then always form two rosters
-_MAX_LOST_FRACTION = 0.01  # share of the peers that come
+_MAX_LOST_FRACTION = 0.01  # fraction of the peers that come
 
 
 def lost_fraction(sizes: Sequence[int], minimum_size: int, turnout: float = TURNOUT) -> float:
-    """Returns the expected share of the peers that come whose cluster is then smaller than ``minimum_size``."""
+    """Returns the expected fraction of the peers that come whose cluster is then smaller than ``minimum_size``."""
     from scipy.special import bdtr
 
     rows = np.array([size for size in sizes if size])

@@ -10,7 +10,7 @@ from p2p_labeldp.experiment.tolerated_colluders import possible_groups
 from p2p_labeldp.mechanisms.masked_counts import Group
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 
-_EXPECTED_DROPOUT = Fraction(1, 5)  # share of real peers that a round should be able to lose
+_EXPECTED_DROPOUT = Fraction(1, 5)  # fraction of real peers that a round should be able to lose
 _ADVISED_LOSS = 0.25
 _FEWER_MEMBERS_REMEDY = "lower mechanism.colluders, mechanism.colluding_share or mechanism.tolerated_loss"
 

@@ -45,7 +45,7 @@ class ResultSoFar:
         self._saving: asyncio.Task[None] | None = None
 
     def update(self, collector: Collector, now: float) -> None:
-        """Begins to save, if there are new reports. It leaves time between two savings, because training is work."""
+        """Starts saving if there are new reports. Saves are rate-limited, because each one trains a model."""
         busy = self._saving is not None and not self._saving.done()
         if self._out is None or busy:
             return

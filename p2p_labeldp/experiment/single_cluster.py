@@ -1,4 +1,4 @@
-"""What a round of resampling with a single cluster gives instead of a useful model: the share of each class."""
+"""What a round of resampling with a single cluster gives instead of a useful model: the class proportions."""
 
 from collections.abc import Iterable, Sequence
 
@@ -22,7 +22,7 @@ _MAX_PLANNED_SIZE = 200  # a larger roster takes seconds to plan, and its few fl
 def estimate_shares(
     rosters: Sequence[CollectedRoster], noisy: NoisyReports, events: Iterable[Event], classes: Sequence[str]
 ) -> list[ClassShare]:
-    """Returns the shares in the pool of a round's only roster; nothing if it has other rosters or no reports.
+    """Returns the class proportions in the pool of a round's only roster; empty if it has other rosters or no reports.
 
     If ``events`` name no pool, all members count.
     """

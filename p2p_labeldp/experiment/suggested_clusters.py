@@ -53,7 +53,7 @@ LEAST_COUNTED = 20
 _TEXT_BYTES = 23  # of a centre's number in JSON, with a margin
 _ROWS_FOR_COLUMNS = 12  # the description of the columns takes the room of about so many centres
 MUCH = 0.8
-"""Share of the largest possible flip probability above which a flipped label is almost pure noise."""
+"""Fraction of the largest possible flip probability above which a flipped label is almost pure noise."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

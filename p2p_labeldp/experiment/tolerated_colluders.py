@@ -1,9 +1,9 @@
-"""Chooses how many malicious members a deployed round of masked counts tolerates, whichever peers are in a roster.
+"""Chooses the corruption threshold of deployed secure aggregation: how many malicious members each roster tolerates.
 
-``mechanism.colluding_share`` is a share of a roster, and the learner decides who is in that roster. If it serves only
-20 of 455 peers, 5 % are one member, so two malicious peers can uncover another member's value. A deployed round
-therefore states a number too, which follows from all peers that are expected. A peer can demand this number with
-``--colluders``, and so refuses a learner that signs a smaller one.
+``mechanism.colluding_share`` is a fraction of a roster, and the learner decides who is in that roster. If it serves
+only 20 of 455 peers, 5 % are one member, so two malicious peers can uncover another member's value. A deployed round
+therefore states an absolute threshold too, which follows from all peers that are expected. A peer can demand this
+threshold with ``--colluders``, and so refuses a learner that signs a smaller one.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ if TYPE_CHECKING:
 
 
 def adopt_signed_threshold(prepared: PreparedRun, signed: Manifest | None) -> PreparedRun:
-    """Returns the round with the number of its manifest in the configuration, so that its guarantees use this number.
+    """Returns the round with its manifest's threshold in the configuration, so that its guarantees use that value.
 
-    ``signed`` is the manifest if the round is already proposed or begun. Its number is kept, because version 0.2.0
+    ``signed`` is the manifest if the round is already proposed or begun. Its threshold is kept, because version 0.2.0
     signed none, and such a round must be able to finish.
     """
     planned = prepared.deployed_masking
@@ -49,9 +49,9 @@ def adopt_signed_threshold(prepared: PreparedRun, signed: Manifest | None) -> Pr
 
 
 def threshold_for_known_peers(prepared: PreparedRun) -> int:
-    """Returns the number for a round whose peers are the prepared rows, as in ``deploy``; 0 without masked counts.
+    """Returns the threshold for a round whose peers are the prepared rows, as in ``deploy``; 0 without masked counts.
 
-    If each cluster is a group, it is that of the smallest cluster, because the number holds for all groups.
+    If each cluster is a group, it is that of the smallest cluster, because one threshold holds for all groups.
     """
     mechanism = prepared.mechanism
     sizes = prepared.sizes
@@ -76,7 +76,7 @@ def possible_groups(parameters: RoundParameters) -> list[Group]:
 
 
 def peer_options(parameters: RoundParameters) -> list[str]:
-    """Returns the options with which a peer demands the number that every group of this round tolerates, if any."""
+    """Returns the options with which a peer demands the threshold that every group of this round meets, if any."""
     colluders = min((group.colluders for group in possible_groups(parameters)), default=0)
     if not colluders:
         return []

@@ -43,7 +43,7 @@ class LabelSums:
         variance: Variance of the noise of each total, apart from that of resampling.
         flips: Flip probability of each group, if its members report each other's labels.
         groups: Group of each row, shape (n,), if every row has a report.
-        coefficients: The result of ``fit`` for the terms of these rows, if it is known already.
+        coefficients: The result of ``fit`` for the derived features of these rows, if it is known already.
     """
 
     weights: Any
@@ -151,10 +151,11 @@ def directions(terms: Floats, variance: float) -> Floats:
     """Returns each row's weights in a sum of features: vectors of norm 1, shape (n, 1 + t), for centred ``terms``.
 
     The noise of the sum has the same ``variance`` in all directions, so the norm is a budget. It is shared among the
-    principal directions of the terms by water-filling, which minimises the expected squared error of the log odds under
-    the prior of ``LabelSums.fit``. Many rows can afford to whiten the terms. Few rows spend all on the main directions.
+    principal directions of the derived features by water-filling, which minimises the expected squared error of the log
+    odds under the prior of ``LabelSums.fit``. Many rows can afford to whiten the derived features. Few rows spend all
+    on the main directions.
 
-    The first entry is for the intercept. The norm only weights a row: the model stays linear in the terms.
+    The first entry is for the intercept. The norm only weights a row: the model stays linear in the derived features.
     """
     values, vectors = np.linalg.eigh(terms.T @ terms / len(terms))
     values = np.maximum(values[::-1], 1e-12)

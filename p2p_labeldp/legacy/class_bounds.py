@@ -77,8 +77,8 @@ class EarlierBounds:
     def bound(self, first: int, last: int) -> float:
         """Returns a bound on delta that holds if between ``first`` and ``last`` members answer.
 
-        No peer reports if too few requests are answered. So the bound is at most the delta of the flip alone, times the
-        probability that enough requests are answered.
+        No peer reports if too few requests are answered. So the bound is at most the delta of randomized response
+        alone, times the probability that enough requests are answered.
         """
         if self._roster.case is Case.POOL:  # each member of the pool selects among all members
             reports, selectable = [(last, 1.0)], self._roster.members

@@ -5,10 +5,10 @@ request for a label, and the peer still answers itself: its report, if there is 
 So a peer probes other members, and its calls do not show which of them is the label request.
 
 A cluster has s members, of which h must hold an answer; d = s - h may be missing. Let k be ``number_of_probes``, but at
-most s - 2, and t be ``tolerated_silence``. The peer selects one of all s members. If it selects itself, it calls a
-uniform other member instead, the *stand-in*. It probes a uniform set of k of the remaining s - 2 members. It reports
-only if the selected member answered and is ready, no silent member is ready, and at most t probed members are silent or
-not ready.
+most s - 2, and t be ``tolerated_silence``. The peer selects one of all s members. If it selects itself, it sends a
+dummy request to a uniformly chosen other member instead, the *stand-in*. It probes a uniform set of k of the remaining
+s - 2 members. It reports only if the selected member answered and is ready, no silent member is ready, and at most t
+probed members are silent or not ready.
 
 Derivation. The learner lets a peer reach only m ready members, the peer itself included. Of the others, u = min(d, s-m)
 are not ready. f is the flip probability, K the number of classes, q = f/(K-1).

@@ -1,4 +1,4 @@
-"""Detects a learner that signs two rosters for one cluster, or two timetables, and spreads the proof."""
+"""Detects equivocation by the learner (two rosters for one cluster, or two timetables), and gossips the proof."""
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError

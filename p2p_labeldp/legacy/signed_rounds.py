@@ -1,10 +1,10 @@
 """Lets a deployed learner finish a round that an earlier version has already signed.
 
 A learner refuses a manifest or a state file that differs from its configuration. But defaults have changed since
-version 0.2.0: real parties tolerate a larger loss, and some phases are longer. Up to 0.3.0, no round had a patience.
-And version 0.1.0 did not sort a table before it split it, so it found other clusters. The same command must still
-finish the round that it began before the update, so the learner keeps what was signed wherever that is what the earlier
-version would have chosen.
+version 0.2.0: real parties tolerate a larger loss, and some phases are longer. Up to 0.3.0, no round had a grace period
+(``patience``). And version 0.1.0 did not sort a table before it split it, so it found other clusters. The same command
+must still finish the round that it began before the update, so the learner keeps what was signed wherever that is what
+the earlier version would have chosen.
 """
 
 from __future__ import annotations

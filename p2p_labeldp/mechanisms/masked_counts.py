@@ -1,9 +1,10 @@
 """Noisy class counts for each cluster, computed so that no party sees the exact counts.
 
-Each member adds a share of the noise to its own label (``noise_shares``). Members add up their values under masks, so
-that only the sums become known. Epsilon holds at delta = 0 against the learner with up to ``colluding_share`` of the
-members, and without a trusted party. A changed label changes two counts by one, each at a cost of 1/scale. With two
-classes only the second class is counted; the first count is the cluster's public size minus the second.
+Each member adds a share of the noise to its own label (``noise_shares``). Members add up their values by secure
+aggregation (a *masked sum*), so that only the sums become known. Epsilon holds at delta = 0 against the learner with up
+to ``colluding_share`` of the members, and without a trusted party. A changed label changes two counts by one, each at a
+cost of 1/scale. With two classes only the second class is counted; the first count is the cluster's public size minus
+the second.
 
 A *group* is a set of members whose noise shares are added up. Without ``one_group`` each cluster is a group. With it,
 all clusters are one, and each member adds a share to the counts of all clusters. Malicious peers choose their cluster

@@ -2,7 +2,7 @@
 
 Each member turns its standardised features x into integers, g = trunc(1024 x/|x|) with 205 appended for the intercept.
 It puts g into the row of its label, adds a share of discrete Gaussian noise to every number, and all members add up
-their values under masks. The loss of logistic regression depends on the labels through this sum only.
+their values by secure aggregation. The loss of logistic regression depends on the labels through this sum only.
 
 A changed label moves g from one row to another. With two classes only the second row is summed: the first row is the
 public sum of all g minus the second. ``accounting.gaussian_shares`` has the guarantee.

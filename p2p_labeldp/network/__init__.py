@@ -1,4 +1,4 @@
-"""Runs the peers and the learner of ``protocol`` on the real host (``runtime.sockets``), with their state files.
+"""Runs the peers and the learner of ``protocol`` over real sockets (``runtime.sockets``), with their state files.
 
 peers.py, learner.py     run the peers of a process, or a learner
 label_peer.py            runs one peer of labels, and update_peer.py one of updates; peer_context.py has what they share

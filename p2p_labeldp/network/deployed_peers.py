@@ -50,10 +50,10 @@ def opened(
     once: bool = False,
     leave: bool = False,
 ) -> Iterator[PeerSetup]:
-    """Gives the setup of a peer, and keeps its state file open meanwhile.
+    """Yields the setup of a peer, and keeps its state file open until the block ends.
 
-    ``secret`` is the content of the file ``key``, and ``place`` has host and port, or is None for a peer without a
-    port. If the owner has ``given`` a row, the features come from it. ``enrolment`` is the name of its file, or its
+    ``secret`` is the content of the file ``key``, and ``place`` has host and port, or is None for an outbound-only
+    peer. If the owner has ``given`` a row, the features come from it. ``enrolment`` is the name of its file, or its
     content in the file of a shard. The other arguments are the options of the command ``peer``.
 
     Raises:

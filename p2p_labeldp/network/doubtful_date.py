@@ -1,4 +1,4 @@
-"""Keeps a restarted learner from acting on a wrong date.
+"""Protects a restarted learner against clock skew.
 
 After a restart, only the wall clock shows how old the round is, and just after a reboot that clock can be days ahead.
 A learner that believed it would end the round and erase its key, and all spent labels would be lost. So it leaves the
@@ -6,11 +6,13 @@ round as it is, until one of these things happens:
 
 * A peer sends a request. The server accepts it only if the two clocks agree.
 * The clock is set back.
-* The learner has waited for as long as the round had left at its last stored event. The round is then over by any date.
+* The learner has waited for as long as the round had left at its last stored event. The round is then over whatever the
+  clock says.
 * The operator ends the round.
 
-A date that is ahead but within the limit would still shorten the round. With mail, the learner therefore waits after
-any long gap, which costs nothing because its peers ask by themselves. Other rounds can have steps that it must begin.
+A clock that is ahead, but not beyond the round's time limit, would still shorten the round. In a round with relaying
+(``mail``), the learner therefore waits after any long downtime, which costs nothing because its peers poll. In other
+rounds it waits only if the clock is beyond the limit, because it may have to initiate the next step.
 """
 
 import asyncio
@@ -28,7 +30,7 @@ from p2p_labeldp.wording import clock_time, duration
 
 _log = logging.getLogger(__name__)
 
-_CLOCK_POLL_SECONDS = 1.0  # between two readings of the clock
+_CLOCK_POLL_SECONDS = 1.0  # how often to check whether the clock was corrected
 
 
 def needs_clock_confirmation(manifest: Manifest, stored_at: float) -> bool:

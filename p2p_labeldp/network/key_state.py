@@ -2,10 +2,10 @@
 
 Before its first round a peer writes ``KEY.used`` next to its key file, with its id and the random id of its state file.
 Later starts need the same state file, unless the user declares it lost. This detects a state file that was deleted,
-moved or replaced. It does not detect a key that was copied without ``KEY.used``, a deletion of both files, or an older
-copy of the same state file. In these cases the peer derives its random choices from the key's secret again: it repeats
-its flip only at the same flip probability, and its choice of member only in the same round and roster. Otherwise it
-releases its label a second time.
+moved or replaced. It does not detect a key that was copied without ``KEY.used``, a deletion of both files, or a
+rollback to an older copy of the same state file. In these cases the peer derives its random choices from the key's
+secret again: it repeats its flip only at the same flip probability, and its choice of member only in the same round and
+roster. Otherwise it releases its label a second time.
 """
 
 import json

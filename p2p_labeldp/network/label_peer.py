@@ -31,7 +31,7 @@ FINISH_SECONDS = 1.0  # for the last receipt, after SIGTERM; the whole process h
 async def run_label_peer(
     context: PeerContext, setup: PeerSetup, key: SigningKey, host: Host, visit: visits.Visit
 ) -> None:
-    """Runs the peer until it has an outcome, or until its visit is over. The caller closes ``host``."""
+    """Runs the peer until it has an outcome, or pauses as ``visits`` describes. The caller closes ``host``."""
     setup.check_learner(time.time())
     if setup.leave:
         await leaving.leave(setup, context.client, key, context.sink)
@@ -59,7 +59,7 @@ async def _listen(context: PeerContext, setup: PeerSetup, host: Host) -> PeerSet
 async def _run_without_port(
     context: PeerContext, setup: PeerSetup, key: SigningKey, host: Host, visit: visits.Visit
 ) -> None:
-    """Runs a deployed peer without a port. Only its cluster or the round's limit can end its round."""
+    """Runs a deployed outbound-only peer. Only its cluster or the round's time limit can end its round."""
     unstoppable = replace(context, sink=visit, stopped=None)
     failure: Ended | None = None
 
@@ -150,7 +150,7 @@ async def _run_round(
 async def _check_reachability(
     context: PeerContext, setup: PeerSetup, key: SigningKey, host: Host, *, timeout_seconds: float
 ) -> Ending | None:
-    """Asks the learner to call the peer. Returns the peer's outcome if it must not join."""
+    """Asks the learner to connect back to the peer. Returns the peer's outcome if it must not join."""
     address = Address(key.peer_id, setup.host, setup.port)
     check = reachability.is_reached(
         host, context.client, key, own=address, learner=setup.learner, patience=timeout_seconds

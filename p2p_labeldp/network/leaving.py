@@ -1,6 +1,6 @@
 """Takes a deployed peer out of its round at its owner's request, and erases its secrets.
 
-The peer does not resume the round for this. It erases first, so that neither a missing learner nor a wrong clock can
+The peer does not resume the round for this. It erases first, so that neither an unreachable learner nor clock skew can
 prevent that. Then it sends the notice of a peer that is stopped by Ctrl-C, so that its cluster need not wait for it.
 The notice has no content, and is the same whether or not the peer would have reported. So it shows neither a label nor
 a selection.
@@ -54,7 +54,7 @@ async def leave(setup: PeerSetup, client: HttpClient, key: SigningKey, sink: Sin
 
 
 async def _notify_learner(client: HttpClient, key: SigningKey, learner: Address) -> bool:
-    """Returns whether the learner has taken the notice, or has said that the round is over."""
+    """Returns whether the learner has acknowledged the notice, or has said that the round is over."""
     loop = asyncio.get_running_loop()
     notice = wire.encode(Refusal("left"))
     end = loop.time() + visits.FIRST_ANSWER_SECONDS

@@ -1,4 +1,4 @@
-"""A peer's first requests: for the manifest, again and again until the round is open, and then for the columns."""
+"""A peer's first requests: it polls for the manifest until the round is open, and then fetches the columns."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ from p2p_labeldp.runtime.sockets.http import HttpClient
 from p2p_labeldp.runtime.sockets.http.client import Refused, reports_transit
 from p2p_labeldp.runtime.waiting import GONE_SECONDS, QUIET_SECONDS, idle_backoff
 
-RETRY_SECONDS = 0.5, 4.0  # first and longest pause between manifest requests; hundreds of peers can wait for a round
+RETRY_SECONDS = 0.5, 4.0  # initial and maximum retry interval; hundreds of peers can wait for a round
 RETRY_GROWTH = 2.0
 FIRST_ANSWER_SECONDS = retries.silence(1)
 SILENT_SECONDS = 3.0  # time without a manifest after which the user is told the reason
@@ -52,10 +52,10 @@ async def retry_until_reply(
     end: float,
     silent: Callable[[], None] = lambda: None,
 ) -> bytes:
-    """Repeats a silent request by the rule of ``runtime.retries``, and calls ``silent`` after each pause.
+    """Retries an unanswered request with the backoff of ``runtime.retries``. Calls ``silent`` after each interval.
 
-    Returns the first reply, or raises the first error. A timeout counts only if no other try is open. No try is made
-    after ``end``, by the loop's clock, or while the last one waits for a connection.
+    Returns the first reply, or raises the first error. A timeout counts only if no other attempt is in flight. No
+    attempt is made after ``end``, by the loop's clock, or while the last one waits for a connection.
     """
     loop = asyncio.get_running_loop()
     tries: set[asyncio.Task[bytes]] = set()
@@ -107,12 +107,12 @@ async def fetch_manifest(
     insist: bool = False,
     limits: FlipLimits | None = None,
 ) -> ManifestReply:
-    """Requests the manifest of the round from the learner, again and again until the learner sends it.
+    """Requests the manifest of the round, and retries with backoff until the learner sends it.
 
     ``host`` and ``port`` are where the peer with ``key`` can be reached. ``waiting`` is called once with the reason,
     if there is no manifest after ``SILENT_SECONDS``. ``state``, ``insist`` and ``limits`` are those of ``GetManifest``.
-    A learner of version 0.5.0 cannot read the last, and one of 0.2.0 none of them, so it is asked again without. The
-    pauses of a peer that is ``resuming`` its round grow sooner.
+    A learner of version 0.5.0 cannot read the last, and one of 0.2.0 none of them, so it is asked again without. A peer
+    that is ``resuming`` its round backs off sooner.
 
     Raises:
         ClockSkew: The clocks of peer and learner differ too much.
@@ -137,7 +137,7 @@ async def fetch_manifest(
     silent = partial(tell, f"{format_address(learner)} does not answer")
     while loop.time() < end:
         try:
-            last_try = min(end, max(loop.time(), slow_from))  # from then on, the pause below follows every try
+            last_try = min(end, max(loop.time(), slow_from))  # later attempts back off in the sleep below
             reply = wire.decode(await retry_until_reply(client, key, learner, request, end=last_try, silent=silent))
         except (ClockSkew, LocalProtocolError):
             raise
@@ -184,7 +184,7 @@ async def fetch_reading(client: HttpClient, key: SigningKey, learner: Address) -
 async def _retry_until_final_reply(
     client: HttpClient, key: SigningKey, learner: Address, request: Message
 ) -> Message | None:
-    """Repeats a request until the learner has answered it. Returns None if its version does not know the request."""
+    """Retries a request until the learner has answered it. Returns None if its version does not know the request."""
     loop = asyncio.get_running_loop()
     body = wire.encode(request)
     began = loop.time()

@@ -16,7 +16,7 @@ from p2p_labeldp.protocol.messages import GetManifest, ManifestReply
 from p2p_labeldp.runtime.sockets.lossy_sender import LossySender
 from p2p_labeldp.runtime.sockets.shared_clock import NEVER_SECONDS
 
-CLOCK_RETRY_SECONDS = 10.0  # between two requests of a peer that waits for its clock to be set
+CLOCK_RETRY_SECONDS = 10.0  # retry interval while the learner rejects requests because of clock skew
 
 
 async def wait_for_round(context: PeerContext, setup: PeerSetup, key: SigningKey) -> ManifestReply:
@@ -48,7 +48,7 @@ async def wait_for_round(context: PeerContext, setup: PeerSetup, key: SigningKey
 
 
 async def wait_for_update_run(context: PeerContext, setup: PollingPeer) -> ManifestReply:
-    """Like ``wait_for_round``. A run has no limit, so the peer waits for its clock as long as for a learner."""
+    """Like ``wait_for_round``. A run of updates has no time limit, so the usual timeout also covers clock skew."""
     timeout_seconds = (setup.patience or context.manifest_timeout) if context.clock is None else NEVER_SECONDS
     until = time.monotonic() + timeout_seconds
     while True:

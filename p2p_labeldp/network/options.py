@@ -122,7 +122,7 @@ def policy_of(
 
 
 def tls_of(certificate: str | None, key: str | None, authority: str | None) -> Tls | None:
-    """Loads the TLS certificate, key and authority from their files. Returns None if no file is given."""
+    """Loads the TLS certificate, its key and the CA certificate. Returns None if no file is given."""
     if certificate is None and key is None and authority is None:
         return None
     if certificate is None or key is None or authority is None:
@@ -147,7 +147,8 @@ def load_peer_tls(
 ) -> Tls | None:
     """Like ``tls_of``, for a peer. ``is_secure`` says that the learner's address begins with ``https://``.
 
-    A peer without a port needs no certificate, and no authority either if the system knows that of the learner.
+    An outbound-only peer needs no certificate of its own. It needs no CA file either if the system trusts the learner's
+    certificate authority.
     """
     if not has_port and certificate is None and key is None and (is_secure or authority is not None):
         from p2p_labeldp.runtime.sockets import tls

@@ -1,13 +1,14 @@
-"""Settles the features of a deployed peer after it has the manifest, and before it joins.
+"""Determines the features of a deployed peer after it has the manifest, and before it joins.
 
 A manifest has only the number of features, and peers of earlier versions would refuse one with more fields. So the peer
 asks the learner to describe its columns, and converts or checks its owner's row with them (``own_row``). What follows
 from a value that does not fit depends on whether the features are secret:
 
-* In a round of labels they are public. The peer stops and names the value, so that its owner can correct it while the
-  label is still free.
+* In a round of labels they are public. The peer stops and names the value, so that its owner can correct it before the
+  label is spent.
 * In private updates the learner must not find out. It could describe the ages 0 to 40, and see who stops. So the peer
-  goes on with the value as unknown, and only warns its owner. It also takes the same time for all values.
+  treats the value as missing, and only warns its owner. The conversion is also padded to a fixed duration, as a defence
+  against a timing side channel.
 
 The numbers of an encoded row are used as they are in both cases, with a warning. A peer that has joined never asks
 again, because a learner could then change its features in the middle of a round.
@@ -37,8 +38,9 @@ from p2p_labeldp.remedies import joined
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.http import HttpClient
 
-# The time that a secret conversion is given. It grows with the description, because a learner could otherwise make the
-# conversion outlast it. It is about ten times what the slowest descriptions that we know need on one core.
+# The duration to which the conversion of a secret row is padded. It grows with the description, because a learner could
+# otherwise make the conversion outlast it. It is about ten times what the slowest descriptions that we know need on one
+# core.
 _BASE_SECONDS = 0.25
 _SECONDS_PER_COLUMN = 0.01
 _SECONDS_PER_TEXT = 0.001
@@ -69,7 +71,7 @@ class GivenRow:
 
 
 class RowOwner(Protocol):
-    """What this module needs of a peer of either pipeline."""
+    """What this module needs from a peer of labels or updates."""
 
     @property
     def name(self) -> Name: ...
@@ -118,7 +120,7 @@ async def resolve_features(
 
     Raises:
         OtherNames: The names of the row are not those of the round.
-        ConfigurationError: A value does not fit and is no secret, or the row needs a description and gets none.
+        ConfigurationError: A value does not fit and is not secret, or the row needs a description and gets none.
         RoundIsOver: The row needs a description, and the round is over.
         TransportError: The learner did not answer.
     """

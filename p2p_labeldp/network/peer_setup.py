@@ -40,10 +40,10 @@ class PeerSetup:
     Args:
         coins: Source of the peer's random choices.
         label_space: The classes that the round must have.
-        host: Host at which other peers reach it. A peer without a port has the host and port of ``NOWHERE``.
+        host: Host at which other peers reach it. An outbound-only peer has the host and port of ``NOWHERE``.
         port: Port at which it listens and is reached; 0 for any free port.
         bind: Address to listen on. By default this is ``host``.
-        contacts: Addresses of the peers that it asks first to find its cluster.
+        contacts: Addresses of its bootstrap peers, through which it finds its cluster.
         ordinal: Its index in a local run.
         study: True if it joins only local runs, False if it joins only real rounds.
         sequence: Sequence number of its peer record, larger than at any earlier start with the same key.
@@ -51,10 +51,10 @@ class PeerSetup:
         store: Its state file. Peers of a local run have none.
         enrolment: Enrolment signed for this peer; empty for open rounds.
         given: The row that its owner has given, from which it gets its features when it has the manifest.
-        once: Whether a peer without a port stops as soon as it has done all that is possible for the moment.
+        once: Whether an outbound-only peer stops as soon as it has done all that is possible for the moment.
         leave: Whether the peer only leaves the round in its state file.
         only_round: Id of the round whose question its owner has answered. None: it joins the learner's open round.
-        is_attended: Whether a person waits for a peer without a port, so that it keeps asking every few seconds.
+        is_attended: Whether a person is waiting at an outbound-only peer, so that it keeps polling every few seconds.
         on_no_manifest: Gets the reason, in place of the log, if the learner sends no manifest for some seconds.
     """
 
@@ -175,7 +175,7 @@ class PeerSetup:
     def check_learner(self, now: float) -> None:
         """Checks that the peer has not spent its label in a round of another learner that goes on at Unix time ``now``.
 
-        A peer without a roster can change to another learner, because its label is free and nobody depends on it.
+        A peer without a roster can change to another learner, because its label is unspent and nobody depends on it.
 
         Raises:
             ConfigurationError: It has, so the manifest of this learner would make it give up that round.

@@ -16,12 +16,12 @@ if TYPE_CHECKING:  # its module loads aiohttp, which a run without sockets does 
     from p2p_labeldp.network.own_features import GivenRow
 
 NOWHERE = "not-listening", 1
-"""The address that such a peer gives. Its learner never calls it, and programs rely on this value."""
+"""The placeholder address of such a peer. Its learner never connects to it, and programs rely on this value."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class PollingPeer(ABC):
-    """A peer without a server, which therefore needs no open port.
+    """An outbound-only peer, which polls its learner and runs no server.
 
     Args:
         name: Name of the peer in events.

@@ -1,11 +1,11 @@
 """A deployed peer joins a round only after a request of the learner has reached it.
 
-A peer behind a firewall can call others. If it joined, its members would spend their labels and wait for it in vain.
-So it first asks the learner to call it back, and shows its record to nobody until then. The learner gains no power
-by this: it could also keep a peer out by withholding the manifest.
+A peer behind NAT or a firewall can open connections but not accept them. If it joined, the other members would spend
+their labels and wait for it in vain. So it first asks the learner for a callback, and shows its record to nobody until
+then. The learner gains no power by this: it could also keep a peer out by withholding the manifest.
 
-When thousands of peers start together, the learner needs a minute for their calls. As long as calls arrive for other
-peers of the same process, a peer is probably just waiting for its turn. So it neither asks again nor warns.
+When thousands of peers start together, the learner needs a minute for their callbacks. As long as these arrive for
+other peers of the same process, a peer is probably just waiting for its turn. So it neither asks again nor warns.
 """
 
 import asyncio
@@ -25,9 +25,9 @@ from p2p_labeldp.runtime.sockets.host import Host
 from p2p_labeldp.runtime.sockets.http.client import HttpClient, Refused, describe_remote_fault, reports_transit
 from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
 
-PAUSE_SECONDS = 1.0, 4.0  # first and longest pause between two requests for a call
+PAUSE_SECONDS = 1.0, 4.0  # initial and maximum retry interval
 REPLY_SECONDS = 5.0
-SILENT_SECONDS = 5.0  # time without a call after which the user is told
+SILENT_SECONDS = 5.0  # time without a callback after which the user is told
 _REPLY_TIME_FACTOR = (
     20.0  # multiple of the time of the learner's reply, if that is longer: a busy learner also calls late
 )
@@ -39,10 +39,10 @@ _last_call_at: WeakKeyDictionary[asyncio.AbstractEventLoop, float] = WeakKeyDict
 async def is_reached(
     host: Host, client: HttpClient, key: SigningKey, *, own: Address, learner: Address, patience: float
 ) -> bool:
-    """Asks the learner for a call to ``own`` until a request arrives, or until joining ends after ``patience`` seconds.
+    """Requests a callback to ``own`` until any request arrives, or until joining ends after ``patience`` seconds.
 
-    Returns False if the learner has promised a call and none came. If it makes no promise, nothing is known against the
-    address: learners of version 0.1.0 make none, and no learner makes one after joining.
+    Returns False if the learner has promised a callback and none came. If it makes no promise, nothing is known against
+    the address: learners of version 0.1.0 make none, and no learner makes one after joining.
 
     Raises:
         PeerUnreachable: The learner never replied.

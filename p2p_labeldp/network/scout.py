@@ -19,8 +19,8 @@ ASKING_AT_ONCE = 64  # maximum number of concurrent manifest requests of a proce
 class Scout:
     """Limits how many peers of a process request the manifest at once.
 
-    The first peer asks alone, again and again until the round is open. Then the others ask, a few at a time. Otherwise
-    the requests of thousands of peers would time out while they wait for a connection.
+    The first peer polls alone until the round is open. Then the others ask, a few at a time. Otherwise the requests of
+    thousands of peers would time out while they wait for a connection.
 
     Args:
         opened: Set when the round is open, if a launcher on this computer has started the learner.

@@ -26,7 +26,7 @@ async def fetch_manifest(
     """Requests the manifest of an open round. Unlike ``manifest_request``, this can wait on the simulated clock.
 
     Raises:
-        TransportError: The peer got no manifest within ``patience`` seconds.
+        TransportError: The peer got no manifest within ``timeout_seconds``.
     """
     request = wire.encode(setup.manifest_request())
     body = await sender.retry_until_reply(key, setup.learner, request, timeout=timeout_seconds)

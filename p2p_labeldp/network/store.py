@@ -109,9 +109,9 @@ _NOT_CHECKPOINTED = (
 """Events that may stay in the write-ahead log until the next other event, because a party stores so many of them.
 
 After every other event, that log is moved into the state file. Users who move or copy the file after a crash can leave
-the log behind. The party would then decide again: a peer could confirm a second list, and a learner could release a
-second model for one round. The log also still contains erased data. This list names the exceptions, so that a new
-kind of event is safe unless somebody decides otherwise.
+the log behind. That is a rollback, after which the party could equivocate: a peer could confirm a second list of
+members in secure aggregation, and a learner could release a second model for one round. The log also still contains
+erased data. This list names the exceptions, so that a new kind of event is safe unless somebody decides otherwise.
 """
 _SYSTEM_ERRORS = ("SQLITE_CANTOPEN", "SQLITE_FULL", "SQLITE_IOERR", "SQLITE_NOMEM", "SQLITE_PERM", "SQLITE_READONLY")
 """Errors that say nothing about the content of the file."""
@@ -388,7 +388,8 @@ class KeptReceipt:
         flips: Flip probabilities with which the label was released in that round, by roster (hex).
         sums: Epsilons of the masked sums that included the label in that round, by roster (hex).
         label_id: Name of that label.
-        ledger: All releases in the state file, also those of other rounds, except for the void rounds of a study.
+        ledger: All releases in the state file, also those of other rounds, except for the rounds of a study that its
+            sites voted to abort.
     """
 
     peer_id: str

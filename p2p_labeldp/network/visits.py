@@ -1,11 +1,12 @@
-"""Stops a deployed peer without a port, while its round goes on.
+"""Pauses a deployed outbound-only peer while its round goes on.
 
-A peer with a port that stops is missed at once, because members call it. A peer without one is only expected to poll
-again some time. So whatever stops it, it stores no outcome, and the same command continues its round. It publishes
-``Away`` and the outcome ``waiting``, and that is all. There are three such cases:
+If a peer that accepts connections stops, the other members notice at once, because their requests fail. An
+outbound-only peer is only expected to poll again at some time. So whatever stops it, it stores no outcome, and the same
+command continues its round. It publishes ``Away`` and the outcome ``waiting``, and that is all. There are three such
+cases:
 
-* It only visits, and has done all that is possible for now.
-* Its visit has failed, for example because the learner did not answer or the clock is wrong.
+* It was started for one short session, a *visit* (``--once``), and has done all that is possible for now.
+* Its visit has failed, for example because of clock skew, or because the learner did not answer.
 * Its owner or its system has stopped it.
 """
 
@@ -21,8 +22,8 @@ from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.sockets.host import Host, Sink
 from p2p_labeldp.runtime.sockets.stop_signals import first_of
 
-FIRST_ANSWER_SECONDS = 5.0  # for which a visit asks for the manifest
-MAX_VISIT_SECONDS = 30.0  # of a visit whose later requests get no reply; a visit usually takes less than a second
+FIRST_ANSWER_SECONDS = 5.0  # timeout of a visit's manifest request
+MAX_VISIT_SECONDS = 30.0  # timeout of a whole visit, which usually takes less than a second
 SECONDS_PER_PEER = 1.0  # added for each further peer of the process, because they take turns
 TIMED_OUT = "the learner stopped answering during the visit"
 

@@ -15,7 +15,7 @@ in bulk for all peers:
     GOSSIP             seed of the generator that selects gossip partners               no
     FAULTS             faults that the virtual network injects                          no
     DATA               number 0: train/test split; 1: clustering; 2: training           yes
-    TOPOLOGY           number 0: graph of first contacts                                no
+    TOPOLOGY           number 0: graph of bootstrap peers                               no
     ATTACK             number 0: data and releases of a simulated attack                no
     CURATOR            number 0: seed of a curator's mechanism for all labels;          no
                        1: noise of a model that a curator trains

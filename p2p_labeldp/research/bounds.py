@@ -49,7 +49,7 @@ def paper_cluster_size(*, epsilon: float, flip_probability: float) -> float:
 
 
 def rule_of_thumb_flip(*, cluster_size: int, epsilon: float) -> float:
-    """Estimates the flip probability that s members need as c ln(s)/(s eps^2), at most 1/2. It is no guarantee.
+    """Estimates the flip probability that s members need as c ln(s)/(s eps^2), at most 1/2. It is not a guarantee.
 
     Use it only to sanity-check a plan. The constant c is 2 for eps <= 0.5 (enough up to s = 10^5), 3.3 for other eps <
     1 (enough for all tabulated values), and 1 for eps >= 1.
@@ -113,7 +113,7 @@ def three_categories(classes: Classes) -> Pair:
 
     Unlike in the bound of ``accounting.multiclass``, the learner sees neither how many others drew a or b, nor whether
     the victim output one of them. For K = 3 this is the learner's whole view, and the worst data in all enumerated
-    cases (s <= 16). Both statements fail for K >= 4, so this distribution is no guarantee.
+    cases (s <= 16). Both statements fail for K >= 4, so this distribution is not a guarantee.
     """
     s, q, flip, mass = classes.cluster_size, classes.other, classes.pair_flip, classes.pair_mass
     r = s if classes.reports is None else classes.reports

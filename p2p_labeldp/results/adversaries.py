@@ -1,4 +1,4 @@
-"""The adversaries that guarantees hold against: their printed names, their order, and those of a study among sites.
+"""The adversaries that guarantees hold against: their printed names, their order, and those of a cross-silo study.
 
 Saved files have the names of their views, such as ``learner+1``.
 
@@ -175,7 +175,7 @@ def ordered(views: Iterable[ViewResult]) -> list[ViewResult]:
 
 
 def among_sites(views: Iterable[ViewResult], *, relay: bool) -> list[ViewResult]:
-    """Adapts a round's guarantees to a study among sites: a colluding site or relay replaces the colluding member.
+    """Adapts a round's guarantees to a cross-silo study: a colluding site or relay replaces the colluding member.
 
     A site can have many rows and take part in several attempts, so the bound for one colluding member does not apply. A
     relay sees who exchanges messages with whom. Against the learner with either of them, the local epsilon holds.

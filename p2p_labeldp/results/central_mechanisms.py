@@ -1,8 +1,8 @@
 """Guarantees of every mechanism but resampling: by cluster, by adversary, and as an accountant's entry.
 
 A mechanism has one epsilon at delta = 0 against all adversaries, because it holds even if an adversary knows all other
-labels. There are two exceptions: a curator sees the true labels, and masked sums lack noise if more members are
-malicious than planned for. The guarantee of a user's mechanism is only its claim.
+labels. There are two exceptions: a curator sees the true labels, and secure aggregation has too little noise if the
+corruption threshold is exceeded. The guarantee of a user's mechanism is only its claim.
 """
 
 import math
@@ -100,7 +100,7 @@ def ledger_entry(
     """Returns an accountant's entry for a release with these guarantees; None if it has no privacy."""
     if isinstance(mechanism, MaskedFeatureSums):
         if mechanism.num_classes == 2:
-            features *= 2  # a risk model sums up to two terms for each feature
+            features *= 2  # a risk model sums up to two derived features per feature
         norm = math.sqrt(squared_sensitivity(mechanism.num_classes)) / 2
         numbers = mechanism.numbers(features)
         return MaskedSums.of(mechanism.group, share_variance=mechanism.share_variance, norm=norm, numbers=numbers)

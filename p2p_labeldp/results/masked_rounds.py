@@ -1,4 +1,4 @@
-"""Guarantees of a round of masked counts.
+"""Guarantees of a round of masked counts, which are computed by secure aggregation.
 
 They depend on the size of each group, the peers that share one masked sum, and not on the cluster sizes.
 """

@@ -33,7 +33,7 @@ class PeerGuarantee:
         adversary: The rule of the roster, named by the learner that it protects against. None stands for the rule of
             version 0.2.0, or for no rule if the peers do not ``exchange`` labels.
         open_to_all: Whether the learner could let anyone join. None where there is no such question: in a simulation,
-            and in a study, whose office admits the sites.
+            and in a study, whose coordinator admits the sites.
         exchange: Whether the peers exchange flipped labels, which they do not in a masked sum.
     """
 

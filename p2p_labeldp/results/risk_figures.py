@@ -52,11 +52,11 @@ class RiskFigures(msgspec.Struct, frozen=True, kw_only=True):
     auc: Estimate
     """Share of the pairs of a case and another row in which the case has the higher risk. A tie counts half."""
     observed_to_expected: Estimate | None = None
-    """Number of cases divided by the sum of the risks; null if the scores are no risks."""
+    """Number of cases divided by the sum of the risks; null if the scores are not risks."""
     slope: Estimate | None = None
     """Calibration slope: below 1 the risks are too extreme, above 1 too cautious. Null if the rows do not tell."""
     groups: list[RiskGroup] = []
-    """Groups of equal size, by ascending risk; empty if the scores are no risks."""
+    """Groups of equal size, by ascending risk; empty if the scores are not risks."""
 
     @property
     def caution(self) -> str:

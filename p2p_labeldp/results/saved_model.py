@@ -37,7 +37,10 @@ from p2p_labeldp.results.result import NoisyReports, from_json
 COLUMNS = "columns.json"
 MODEL = "model.npz"
 VERSION = 2
-"""Format version of both files. A change of their meaning needs a new one. Version 1 has no terms or calibration."""
+"""Format version of both files.
+
+A change of their meaning needs a new one. Version 1 has no derived features or calibration.
+"""
 UPDATES_VERSION = 3
 """Format version of a model from private updates. Earlier programs must refuse it, because they would not clip rows."""
 CLASS_CALIBRATION_VERSION = 4

@@ -33,7 +33,7 @@ class Cause(StrEnum):
     NOT_REACHED = "not_reached"
     """Enough members asked for the pool, but too few of them reached each other in time."""
     NOT_ENDORSED = "not_endorsed"
-    """There was a pool that is large enough, but no majority endorsed it in time."""
+    """There was a pool that is large enough, but no majority voted for it in time."""
     NOT_REPORTED = "not_reported"
     """The cluster agreed on its pool, but no report arrived."""
     STOPPED = "stopped"

@@ -69,7 +69,7 @@ def text_of(value: object) -> str:
 
 
 def _without_type(value: Any) -> Any:
-    """Returns a whole float as an integer. In pandas, one gap turns all integers of a column into floats."""
+    """Returns a whole float as an integer. In pandas, one missing value turns all integers of a column into floats."""
     is_whole = isinstance(value, float | np.floating) and value.is_integer() and abs(float(value)) < 1e15
     return int(value) if is_whole else value
 

@@ -1,4 +1,4 @@
-"""Plans the noise of updates under masks, and states their guarantees."""
+"""Plans the noise of updates with secure aggregation, and states their guarantees."""
 
 import math
 

@@ -63,7 +63,7 @@ class Local(msgspec.Struct, frozen=True, kw_only=True):
 class Reconstruction(msgspec.Struct, frozen=True, kw_only=True):
     """Bound on guessing a uniformly distributed direction from as many reports as the most frequent peer sent.
 
-    It is no guarantee of the run. Updates of real data point in few directions, and can be guessed far more often.
+    It is not a guarantee of the run. Updates of real data point in few directions, and can be guessed far more often.
     """
 
     breach_distance: float
@@ -120,7 +120,7 @@ class FederatedResult(msgspec.Struct, frozen=True, kw_only=True):
     local: Local | None
     """Local guarantee; null under masks, where the learner sees no single update."""
     reconstruction: Reconstruction | None
-    """Bound for uniform directions, which is no guarantee of this run; null under masks."""
+    """Bound for uniform directions, which is not a guarantee of this run; null under masks."""
     parameters_digest: str
     """SHA-256 of the trained model's doubles. The same seed gives the same digest on every engine."""
     seconds: float

@@ -173,7 +173,7 @@ def to_json(result: SharedResult, *, indent: int | None = None) -> str:
 def _make_saved_model(model_parameters: Vector, public: PublicRows, parameters: FederationTerms) -> SavedModel:
     """Returns the model as arrays. With two classes, its scores are turned into risks by the public rows.
 
-    That is needed because clipped gradients and few steps give scores that rank well but are no probabilities.
+    That is needed because clipped gradients and few steps give scores that rank well but are not probabilities.
     """
     weights = model_parameters.reshape(-1, len(parameters.shift) + 1)
     classes = len(parameters.classes)

@@ -114,7 +114,7 @@ def of_config(config: Config, *, seed: int | None) -> TableSplit:
     """Reads the table ``data.csv``, and the public table if the configuration names one.
 
     Raises:
-        ConfigurationError: A file is no table, or the unprotected rows are ambiguous or too few.
+        ConfigurationError: A file is not a table, or the unprotected rows are ambiguous or too few.
     """
     data = config.data
     public_file = config.updates.public_table

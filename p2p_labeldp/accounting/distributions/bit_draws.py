@@ -61,9 +61,9 @@ def bit_sums(n: int) -> BitSums:
 
 
 def _mix_binomials(tops: Ints, fractions: Floats, weights: Floats) -> Floats:
-    """Returns, for each N in ``tops``, the weighted mixture of T ~ Bin(N, share) over ``fractions``, which are below 1.
+    """Returns, for each N in ``tops``, the weighted mixture of T ~ Bin(N, q) over the ``fractions`` q < 1.
 
-    P(T = t) = C(N, t) sum over shares of weight (share/(1-share))^t (1-share)^N: a product of two matrices, one for t
+    P(T = t) = C(N, t) sum over q of weight (q/(1-q))^t (1-q)^N: a product of two matrices, one for t
     and one for N. Each row is scaled by its largest factor at the smallest N, so that no number overflows.
     """
     smallest_top = int(tops[0])

@@ -64,12 +64,12 @@ def divergences(
     keep = (1 - flip - e * flip)[:, None]
     lose = (e * (1 - flip) - flip)[:, None]
     start, distribution = _flipped_ones_distribution(low, unlike, np.maximum(flip, 1e-300), cut)
-    # Ones among all flipped labels, the victim's included. A share of 1 has no odds: then all N reports are ones.
+    # Ones among all flipped labels, the victim's included. A fraction of 1 has no odds: then all N reports are ones.
     ones = start[:, None] + np.arange(distribution.shape[1] + 1)
     usable = (ones >= 0) & (ones < low[:, None])
     fraction = np.where(usable, ones, 0) / low[:, None]
     middle = np.clip(((distribution * ones[:, :-1]).sum(axis=1) + 0.5) / low, 0.25 / low, 1 - 0.25 / low)
-    # P(T = t | share) = P(T = t | middle) (miss/middle's)^N (odds/middle's)^t: no factor overflows
+    # P(T = t | fraction) = P(T = t | middle) (miss/middle's)^N (odds/middle's)^t: no factor overflows
     log_miss = np.where(usable, np.log1p(-fraction), -np.inf) - np.log1p(-middle)[:, None]
     with np.errstate(divide="ignore"):
         log_odds = np.maximum(np.log(fraction) - np.log1p(-fraction), -1e290)
@@ -107,7 +107,7 @@ def _window_of_reports(
 
 
 def _powers(log_odds: Floats, first: Ints, count: int) -> Floats:
-    """Returns odds^t for t = first .. first + count - 1, shape (n, shares, count).
+    """Returns odds^t for t = first .. first + count - 1, shape (n, fractions, count).
 
     Each power is a product of two factors, which saves calls of exp.
     """

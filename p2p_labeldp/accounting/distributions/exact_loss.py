@@ -27,7 +27,7 @@ REMOVE = "remove"
 TABLE_WORK = 3e8  # most multiplications for trying all label counts: 670 members, well under a tenth of a second
 TABLE_ENTRIES = 5e6  # limits the table for a small cluster with many rounds
 LEAST_TAIL = 1e-305
-COARSE = 1e-8  # share of delta that is truncated from a block's distributions; 1e-12 for single counts
+COARSE = 1e-8  # fraction of delta that is truncated from a block's distributions; 1e-12 for single counts
 EPSILON_SLACK = 3e-10  # by how much branch and bound may exceed the exact eps
 MOST_VARIANCE = 1e5  # largest variance of the reported ones for an exact result: about 5 s, proportional to it
 MOST_COUNTS = 27_000  # most values in the lower tail of the reported ones for an exact result: about 5 s
@@ -61,7 +61,7 @@ def checked_cluster(cluster_size: int, flip_probability: float, reports: int | N
 
 
 def local_delta(flip_probability: float, epsilon: float) -> float:
-    """Returns [1 - f - e^eps f]_+, the delta of the flip alone, which holds against any adversary."""
+    """Returns [1 - f - e^eps f]_+, the delta of randomized response alone, which holds against any adversary."""
     return max(0.0, 1 - flip_probability - factor_of(epsilon) * flip_probability)
 
 

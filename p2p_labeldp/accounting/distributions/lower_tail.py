@@ -2,7 +2,7 @@
 
 The events T <= c distinguish the victim's two labels best, so only lower tails are needed. ``walk`` starts where the
 tail is negligible and moves upward, vectorised over the number M of flipped ones. It computes exact binomial
-probabilities every ``BLOCK`` counts, and uses P(t+1) = P(t) (r-t)/(t+1) q/(1-q) in between, where q is the share of
+probabilities every ``BLOCK`` counts, and uses P(t+1) = P(t) (r-t)/(t+1) q/(1-q) in between, where q is the fraction of
 flipped ones. All terms are positive. A bound on the truncated mass is returned, to be added to delta.
 """
 
@@ -91,10 +91,10 @@ def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
         return
     r = mixture.reports
     pool = mixture.pool
-    fraction = np.arange(low, low + distribution.size + 1) / pool  # share of flipped ones, with the victim's 0 or 1
+    fraction = np.arange(low, low + distribution.size + 1) / pool  # fraction of flipped ones, with the victim's 0 or 1
     weights = np.zeros((2, distribution.size + 1))
     weights[0, :-1] = weights[1, 1:] = distribution
-    # If the share of ones is 0 or 1, T is a point mass at 0 or r. These two cases are handled separately.
+    # If the fraction of ones is 0 or 1, T is a point mass at 0 or r. These two cases are handled separately.
     inner = (fraction > 0) & (fraction < 1)
     odds = np.where(inner, fraction, 0.0) / np.where(inner, 1 - fraction, 1.0)
     start, below = _first_count(r, weights, fraction, tail)
@@ -143,7 +143,7 @@ def _relevant_components(
 
 
 def _scaled_pmf_by_fraction(reports: int, fraction: Floats, inner: npt.NDArray[np.bool_], count: int) -> Floats:
-    """Returns 2^450 P(Bin(reports, share) = count) for each share. Valid if count < reports or the share is below 1."""
+    """Returns 2^450 P(Bin(reports, q) = count) for each fraction q. Valid if count < reports or q < 1."""
     distribution = np.zeros(fraction.size)
     distribution[inner] = np.exp(log_pmf(reports, fraction[inner], count) + LOG_SCALE)
     if count == 0:
@@ -154,8 +154,8 @@ def _scaled_pmf_by_fraction(reports: int, fraction: Floats, inner: npt.NDArray[n
 def _first_count(r: int, weights: Floats, fraction: Floats, tail: float) -> tuple[int, float]:
     """Returns the smallest number of reports with label 1 to evaluate, and a bound on the probability of fewer.
 
-    The bound is conditional on the victim's flipped label being 0. For each share q of ones among the flipped labels,
-    it uses P(Bin(r,q) <= c) <= P(Bin(r,q) = c)/(1 - rho) with rho = c (1-q)/((r-c+1) q), if rho is below 1.
+    The bound is conditional on the victim's flipped label being 0. For each fraction q of ones among the flipped
+    labels, it uses P(Bin(r,q) <= c) <= P(Bin(r,q) = c)/(1 - rho) with rho = c (1-q)/((r-c+1) q), if rho is below 1.
     """
     if tail <= 0:
         return 0, 0.0
@@ -205,6 +205,6 @@ def _last_count(mixture: Mixture) -> int:
     if mixture.reports is None:
         return mixture.pool
     low, distribution = mixture.others(TAIL)
-    fraction = min(1.0, (low + distribution.size) / mixture.pool)  # largest share of ones, including the victim
+    fraction = min(1.0, (low + distribution.size) / mixture.pool)  # largest fraction of ones, including the victim
     mean = mixture.reports * fraction
     return math.ceil(mean + half_width(mean * (1 - fraction), TAIL))

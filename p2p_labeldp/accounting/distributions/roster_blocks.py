@@ -44,7 +44,7 @@ BATCH = 192  # blocks whose arrays are computed together; they stay in the proce
 STEPS = np.cumsum([0, 1, 1, 1, 1, 1, 2, 2, 3, 4, 6, 9, 14])  # offsets of the nodes from the first one
 MANY_NODES = 64  # most steps in the number of reports at which a single case is evaluated
 TERMS = 12  # terms of a binomial tail that are summed; a geometric series bounds the rest
-CUT = 1e-4  # mass that can be truncated from each distribution, as a share of the target delta
+CUT = 1e-4  # mass that can be truncated from each distribution, as a fraction of the target delta
 FIRST_BLOCKS = ((0, 0, 11), (1, 1, 5), (2, 3, 4), (4, 8, 3), (9, 20, 2), (21, 70, 1), (71, 10**9, 1))
 """Initial blocks: the range j1, j2 of label counts, and the number of parts into which the pools are divided."""
 
@@ -62,7 +62,7 @@ class Rosters:
         known: Number of members whose flipped labels the learner knows.
         late: Whether to check the case of late members instead of missing ones.
         agreed: Whether the members agree on their pool, which then has at least ``holding`` members.
-        smallest_only: Whether to check only the agreed pool of exactly ``holding`` members. This is no guarantee.
+        smallest_only: Whether to check only the agreed pool of exactly ``holding`` members. This is not a guarantee.
     """
 
     size: Ints

@@ -12,8 +12,8 @@ The last example has no amplification at all. So a statement about a data set ne
 - a uniformly random order that stays secret: delta(eps) is the mean over positions of the delta at mu_j;
 - a fixed order, evaluated at its worst position, or with m steps of noise alone appended: mu_j, j from m + 1 up.
 
-Quantiles over positions describe most examples, but are no guarantee for the data set. A random order at delta = 1/n is
-not meaningful either, because publishing one random example satisfies it. Print the value at delta = 1/(10 n) beside
+Quantiles over positions describe most examples, but are not a guarantee for the data set. A random order at delta = 1/n
+is not meaningful either, because publishing one random example satisfies it. Print the value at delta = 1/(10 n) beside
 it.
 
 Clipping gradients breaks the theorem for three classes or more: a clipped step can move points apart. Bound the
@@ -77,7 +77,7 @@ class Iteration:
     def quantile_epsilon(self, share: str | float | Fraction, delta: float) -> float:
         """Returns the smallest epsilon that holds for at least a ``share`` of the positions, with 0 < share <= 1.
 
-        For a share below 1 this is no guarantee for the data set: the other positions have a larger epsilon.
+        For a share below 1 this is not a guarantee for the data set: the other positions have a larger epsilon.
         """
         exact = share if isinstance(share, Fraction) else Fraction(str(share))
         if not 0 < exact <= 1:

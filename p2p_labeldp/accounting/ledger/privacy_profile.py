@@ -48,7 +48,7 @@ _NEGLIGIBLE_DELTA = 1e-16
 """Delta below which the points of a profile are left out."""
 _STRIDE = 8
 _MIN_EPSILON_FRACTION = 0.005
-"""With more than two classes, the best bound is evaluated at every eighth epsilon, down to this share of the last."""
+"""For K > 2 classes, the best bound is evaluated at every eighth epsilon, down to this fraction of the last."""
 
 
 def _grid_steps() -> npt.NDArray[np.int64]:

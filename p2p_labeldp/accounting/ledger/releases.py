@@ -239,14 +239,14 @@ class SeenInPart(Release, frozen=True, kw_only=True):
 
 
 class MaskedSums(SeenInPart, frozen=True, kw_only=True, tag="masked_sums"):
-    """Masked sums of features or updates, with Gaussian noise that the members add in shares."""
+    """Secure aggregation of features or updates, with Gaussian noise that the members add in shares."""
 
     sums: NoisySteps
     """The release that the learner sees together with at most ``colluders`` members."""
     own: NoisySteps
     """The release that the learner can see with more colluders: one member's values with only its own noise."""
     colluders: int
-    """Number of malicious members that the noise allows for."""
+    """Corruption threshold: the number of malicious members that the noise allows for."""
 
     @classmethod
     def of(

@@ -2,8 +2,8 @@
 
 Releases must be independent given the labels: each has random values of its own. Each distribution dominates its
 release for every data set. So their convolution dominates the composition, also if a release was chosen after the
-results of others (Zhu, Dong, Wang 2022, theorem 10). Basic composition adds up the epsilons at equal shares of delta.
-It is used where it gives a smaller epsilon: for a tiny delta, and for losses too large for dp-accounting's grid.
+results of others (Zhu, Dong, Wang 2022, theorem 10). Basic composition adds up the epsilons at equal fractions of
+delta. It is used where it gives a smaller epsilon: for a tiny delta, and for losses too large for dp-accounting's grid.
 """
 
 from __future__ import annotations

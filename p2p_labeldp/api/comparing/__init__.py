@@ -1,7 +1,7 @@
 """Compares mechanisms on one table at one epsilon, and says which party each one trusts.
 
 ``methods`` describes the mechanisms, ``trials`` runs them, ``confidence_interval`` bounds their mean accuracy,
-``difference`` compares resampling with flipping alone, for which ``flip_likelihood`` has a strong fit, and
+``difference`` compares resampling with randomized response, for which ``flip_likelihood`` has a strong fit, and
 ``row`` has the results.
 
 A comparison reads all true labels, and its accuracies are not private. Show it only to people who may see the labels.

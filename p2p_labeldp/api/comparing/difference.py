@@ -1,4 +1,4 @@
-"""Whether resampling gives a better model than flipping alone, which needs no exchange and no trust in other members.
+"""Whether resampling beats plain randomized response, which needs no exchange and no trust in other members.
 
 Both are tested on the same held-out rows in each trial. Hard rows lower both scores, so two separate intervals can
 overlap although one mechanism wins every trial. The interval is therefore calculated from the differences.
@@ -16,11 +16,11 @@ _NO_WINNER = "Neither resampling nor flipping alone is shown to be better"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PairedDifference:
-    """The score of resampling minus that of flipping alone (``uniform_rr``), on the same held-out rows.
+    """The score of resampling minus that of randomized response (``uniform_rr``), on the same held-out rows.
 
-    With logistic regression, and unless the method ``plain`` or ``means`` is demanded, flipping alone also gets fits
-    that know the flip probability. Its best fit counts, so the difference can be smaller than that of the two rows.
-    This choice is made on the held-out rows, which favours flipping alone slightly.
+    With logistic regression, and unless the method ``plain`` or ``means`` is demanded, randomized response also gets
+    fits that know the flip probability. Its best fit counts, so the difference can be smaller than that of the two
+    rows. This choice is made on the held-out rows, which favours randomized response slightly.
 
     The 95 % interval is for the mean difference on tables of this size, whose rows are drawn independently from the
     same population. It does not bound the result of a single run. It is approximate, and tends to be too wide:

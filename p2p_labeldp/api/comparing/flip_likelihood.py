@@ -1,7 +1,7 @@
-"""A strong fit for flipping alone, so that resampling does not win a comparison only because it is fitted better.
+"""A strong baseline for randomized response, so that resampling does not win only because it is fitted better.
 
-This is logistic regression on the terms of the method ``risk``, with a likelihood that knows the noise. If a label is
-redrawn uniformly from K classes with probability r, a class of probability p is reported with probability
+This is logistic regression on the derived features of the method ``risk``, with a likelihood that knows the noise. If a
+label is redrawn uniformly from K classes with probability r, a class of probability p is reported with probability
 (1 - r) p + r / K. A report that contradicts a confident model is then explained as a flip, and hardly moves the fit.
 
 Only comparisons use this fit. The learner of a round keeps the ordinary loss.

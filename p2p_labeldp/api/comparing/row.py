@@ -82,7 +82,7 @@ class Comparison(Tabular):
         seed: Seed of the first trial; None for randomness of the operating system.
         model: Name of the model that is trained on released labels.
         left_out: Mechanisms that cannot run on these data, each with the reason.
-        against_flipping: How much better resampling did than the best fit of flipping alone, with an interval.
+        against_flipping: How much better resampling did than the best fit of randomized response, with an interval.
 
     Example:
         >>> from p2p_labeldp import compare

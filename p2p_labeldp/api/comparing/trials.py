@@ -72,7 +72,7 @@ class _Trial(NamedTuple):
     """Results of one trial: for each mechanism's key a score, or the reason why it could not run.
 
     ``alternatives`` has a mechanism's scores with the further methods of ``_other_methods``. ``strong_flipping`` has
-    those of flipping alone with each fit of ``flip_likelihood``.
+    those of randomized response with each fit of ``flip_likelihood``.
     """
 
     scores: dict[str, _Score]
@@ -273,7 +273,7 @@ def _best_scores(kind: Kind, trials: Sequence[_Trial]) -> list[_Score]:
     """Returns a mechanism's scores with the method that was most accurate over all trials.
 
     The cluster means help a mechanism with much noise, and harm one with little. Choosing on the held-out rows favours
-    the other mechanisms slightly, so resampling never beats flipping alone only because it was trained in a better way.
+    the other mechanisms slightly, so resampling never beats randomized response only because it was trained better.
     """
     usual = [trial.scores[kind.key] for trial in trials]
     by_method = zip(*(trial.alternatives.get(kind.key, []) for trial in trials), strict=True)
@@ -281,7 +281,7 @@ def _best_scores(kind: Kind, trials: Sequence[_Trial]) -> list[_Score]:
 
 
 def _against_flipping(trials: Sequence[_Trial]) -> PairedDifference:
-    """Pairs the scores of resampling with those of the best fit of flipping alone."""
+    """Pairs the scores of resampling with those of the best fit of randomized response."""
     resampling = [trial.scores[kinds.RESAMPLING] for trial in trials]
     metric = "auc" if any(score.auc is not None for score in resampling) else "accuracy"
     in_row = _values(_best_scores(uniform_rr.KIND, trials), metric)

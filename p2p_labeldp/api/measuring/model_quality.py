@@ -42,7 +42,7 @@ def measured(
     Args:
         prepare: Returns the round of a seed, for the population engine.
         release: Returns a user's mechanism for a seed, or None if the engine runs the round.
-        leaving: Share of each cluster's members that are not in its pool.
+        leaving: Fraction of each cluster's members that are not in its pool.
     """
     trials = []
     sizes = []

@@ -69,7 +69,7 @@ class MeasureSettings:
 
     Args:
         config: Configuration with the data, the model, and the flip probability or target epsilon. Its cluster settings
-            are ignored. With ``conditions.leaving``, this share of each cluster is missing from its pool.
+            are ignored. With ``conditions.leaving``, this fraction of each cluster is missing from its pool.
         trials: Number of audited rounds of a cluster. Default: ``TRIALS``; with the engines ``virtual`` and
             ``processes``, as many clusters as fit into one round; for other mechanisms than resampling, 20,000.
         seed: Seed of all random choices.

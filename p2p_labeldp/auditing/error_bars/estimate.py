@@ -1,4 +1,7 @@
-"""An estimate of epsilon with a confidence interval. Its upper end is no guarantee: another attack can do better."""
+"""An estimate of epsilon with a confidence interval.
+
+Its upper end is not a guarantee, because another attack can do better.
+"""
 
 from dataclasses import asdict, dataclass
 from typing import Any

@@ -1,7 +1,7 @@
 """The dialogue of ``peer`` without a file, in which a person types their answers.
 
-The organiser runs the learner, and may cheat. So the organiser supplies only an address, everything that comes from
-that address is quoted, and the limits are the program's own. The peer's state machine is the same as with a file.
+The organiser runs the learner, and may be malicious. So the organiser supplies only an address, everything that comes
+from that address is quoted, and the limits are the program's own. The peer's state machine is the same as with a file.
 
     conversation      the order of the steps; start here
     options           the few options that the dialogue accepts

@@ -30,7 +30,7 @@ MINIMUM_SIZE = DIALOGUE_MINIMUM_SIZE
 def missing_settings(
     round_: Manifest | RoundParameters, *, epsilon: float = EPSILON, minimum_size: int = MINIMUM_SIZE
 ) -> list[str]:
-    """Returns the options that the learner needs, so that its round fits a peer without a port and these limits."""
+    """Returns the options that the learner needs, so that its round fits an outbound-only peer and these limits."""
     settings = []
     if round_.masking is not None:
         settings.append("--set mechanism.kind=resampling")

@@ -1,6 +1,6 @@
 """Warns if an option that takes one value is given several times, because only the last value is used.
 
-This is no error, since a script may append an option to replace an earlier one.
+This is not an error, since a script may append an option to replace an earlier one.
 """
 
 import sys

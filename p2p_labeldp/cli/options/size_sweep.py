@@ -1,7 +1,7 @@
 """The sizes and the length of a measurement, and the quick one that shows epsilon falling with the cluster size.
 
 The usual defaults give narrow intervals, and take minutes. The bundled configuration ``QUICK_CONFIGURATION`` is a first
-look, so it has defaults of its own. They are no keys of its file, because saved rows are recognised by the hash of the
+look, so it has defaults of its own. They are not keys of its file, because saved rows are recognised by the hash of the
 configuration, which must stay the same when the user adds a size.
 """
 

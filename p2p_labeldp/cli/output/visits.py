@@ -1,4 +1,4 @@
-"""Tells the owner of peers without a port whether they must come back, and by when."""
+"""Tells the owner of outbound-only peers whether they must come back, and by when."""
 
 import time
 from collections.abc import Callable

@@ -67,7 +67,7 @@ def look(wanted: ImageSet, file: DataFile, directory: Path) -> Found:
         content = read(path, most=file.size + 1)
     except (EOFError, zlib.error):
         content = b""
-    except OSError as exc:  # gzip also raises an OSError, without an errno, if the file is no gzip file
+    except OSError as exc:  # gzip also raises an OSError, without an errno, if the file is not gzipped
         raise ConfigurationError(f"{str(path)!r} can't be read: {exc.strerror or exc}", field="data.name") from exc
     if len(content) < file.size:
         detail = f"{str(path)!r} is truncated: {len(content)} of {file.size} bytes can be read; fetch it again"

@@ -60,7 +60,7 @@ def read(path: str | Path, *, label: str, choices: Choices, share: float, words:
     """Reads a file of any kind, and holds out a ``share`` of its rows.
 
     Raises:
-        ConfigurationError: The file is no table, or has too few rows.
+        ConfigurationError: The file is not a table, or has too few rows.
     """
     return of_content(content(path, member=choices.sheet), label=label, choices=choices, share=share, words=words)
 

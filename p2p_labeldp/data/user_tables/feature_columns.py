@@ -3,7 +3,7 @@
 A numeric column becomes one feature. Its missing values are replaced by the median and marked in an extra feature. A
 column of a few texts becomes a 0/1 column for each text, or one column if there are two. Five kinds of columns are left
 out, each with a note: hidden ones, the index of a data frame, those that never change, identifiers, and those of too
-many texts. A question is asked where only the owner of the table can know the answer: numbers mixed with words, and
+many texts. A question is asked where only the owner of the table can know the answer: numbers mixed with strings, and
 mostly empty columns.
 """
 
@@ -38,7 +38,7 @@ class Features:
 
     ``names``, ``columns`` (shape (n,) each) and ``source`` (the name of the table's column) have one item for each
     feature. ``readings`` has one for each column that is used, and ``summaries`` one for each column except the label.
-    ``notes`` are the texts of those ``findings`` that are no questions.
+    ``notes`` are the texts of those ``findings`` that are not questions.
     """
 
     names: list[str] = field(default_factory=list)
@@ -132,7 +132,7 @@ def _why_none_is_left(result: Features, rows: Rows, as_asked: set[str]) -> str:
 
 
 def _with_signs(cells: Cells, choice: ColumnChoice) -> ColumnChoice:
-    """Makes a minus a category, not a gap, in a column of test results such as -, + and ++."""
+    """Makes a minus a category, not a missing value, in a column of test results such as -, + and ++."""
     if len(cells.texts) > MAX_CATEGORIES or choice.kind == "number" or any(map(str.isdecimal, cells.texts)):
         return choice
     minus: dict[str, str] = {text: text for text in ("-", "--") if text in cells.texts}

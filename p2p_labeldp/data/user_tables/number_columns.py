@@ -27,7 +27,7 @@ _CODE = re.compile(r"^(\d+[eE]\d+|0\d\d+)$", re.MULTILINE)
 MAX_CODES = 20  # different texts, up to which codes are categories
 DATES = (36_526, 54_789)  # 2000 to 2049, as spreadsheets count days
 MAX_DAYS = 4_400  # twelve years: incomes and postal codes of this size usually differ by more
-_COMMON = 0.3  # share of the rows above which a word or code is no exception
+_COMMON = 0.3  # fraction of the rows above which a string or code counts as common
 _REPEATED = [float(sign + digit * length) for sign in "+-" for digit in "9876" for length in range(2, 9)]
 CODES = (*_REPEATED, 99.9, 999.9, 9999.9, 99.99, 999.99, -99.9, -999.9, -9.0, -8.0, -7.0, -1.0)
 _CODES = np.array(CODES)
@@ -116,7 +116,7 @@ def _notes(column: Column, reading: NumberColumn, values: Floats, unusual: _Form
 def _with_value_labels(column: Column, reading: NumberColumn) -> tuple[NumberColumn, list[Finding]]:
     """Reads the value labels of a scale, such as 0 = 'no pain' and 10 = 'worst pain', as their numbers.
 
-    A label stays a word if its number lies apart from the others, as 99 = 'refused' does.
+    A label stays a string if its number lies apart from the others, as 99 = 'refused' does.
     """
     labels = column.rows.value_labels.get(column.name)
     values = reading.values(column.cells) if labels else np.zeros(0)
@@ -155,7 +155,10 @@ def _replacements(column: Column) -> dict[str, float | None]:
 
 
 def _unusual(column: Column, reading: NumberColumn, values: Floats) -> _Forms:
-    """Finds the texts that are not plain numbers. Maps the index of each to its parsed form, or to None for a word."""
+    """Finds the texts that are not plain numbers.
+
+    Maps the index of each to its parsed form, or to None for a non-numeric string.
+    """
     forms: _Forms = {}
     if column.cells.plain and not (values == UNKNOWN).any():
         return forms
@@ -182,7 +185,7 @@ def _is_numeric(column: Column, values: Floats, unusual: _Forms) -> bool:
 
 
 def _question(column: Column, words: list[int]) -> Decision:
-    """Leaves out a numeric column that also contains words, with a question to the user."""
+    """Leaves out a numeric column that also contains strings, with a question to the user."""
     name = column.name
     text = column.cells.texts[words[0]]
     more = "" if len(words) == 1 else f" and {counted(len(words) - 1, 'other text')}"

@@ -111,7 +111,7 @@ def _remarks(columns: list[Cells], filled: npt.NDArray[np.int64]) -> list[int]:
 def _summaries(columns: list[Cells]) -> list[int]:
     """Finds rows of numbers that have a word such as 'Subtotal' in place of an id.
 
-    The first column must consist of ids. In a column of words, 'Total hip' is an ordinary category.
+    The first column must consist of ids. In a column of strings, 'Total hip' is an ordinary category.
     """
     first, *others = columns
     sample = [text for text in first[:_SAMPLE] if text]
@@ -127,7 +127,10 @@ def _summaries(columns: list[Cells]) -> list[int]:
 
 
 def _words_for_numbers(columns: list[Cells], row: int, others: slice) -> str | None:
-    """Detects a row with words where ``others`` have numbers, such as a row of units. Returns one of them, or None."""
+    """Detects a row with strings where ``others`` have numbers, such as a row of units.
+
+    Returns one of these strings, or None.
+    """
     words = []
     for column in columns:
         sample = [text for text in column[others] if not is_missing(text)]

@@ -62,7 +62,7 @@ class Value:
 
     @classmethod
     def of(cls, given: Any) -> Value:
-        """Reads a text, a number, a truth value, a date, or any of the ways to say that a value is missing."""
+        """Reads a string, a number, a boolean, a date, or any of the ways to say that a value is missing."""
         try:
             found = float(given)
         except (TypeError, ValueError, OverflowError):
@@ -125,7 +125,7 @@ class Misfit:
     allowed: str
 
     def sentence(self, *, with_value: bool) -> str:
-        """Says what is wrong. The names and the allowed values come from the learner, so they are no secret."""
+        """Says what is wrong. The names and the allowed values come from the learner, so they are not secret."""
         return f"{quote(self.name)} {f'is {self.value}' if with_value else 'does not fit'}, but must be " + self.allowed
 
 
@@ -245,7 +245,10 @@ def _by_column(row: OwnRow, columns: Columns) -> list[Value]:
 
 
 def _category(value: Value, column: CategoryColumn) -> Converted:
-    """Converts one value. A gap is always allowed, because the learner's table can lack a person's category."""
+    """Converts one value.
+
+    A missing value is always allowed, because the learner's table can lack a person's category.
+    """
     if (features := _convert_value(value, column)) is not None:
         return Converted(features=features)
     if is_missing(column.texts.get(value.text, value.text)):
@@ -304,7 +307,7 @@ def _convert_value(value: Value, column: ColumnReading, *, decimal: str | None =
 
 
 def _cell_for(value: Value, column: ColumnReading) -> str:
-    """Returns the text of a value. A truth value becomes 1 or 0, unless the column has a meaning for its word."""
+    """Returns the text of a value. A boolean becomes 1 or 0, unless the column has a meaning for it as a string."""
     word = value.text.lower()
     if word not in _TRUTH_VALUES or value.text in column.texts:
         return value.text

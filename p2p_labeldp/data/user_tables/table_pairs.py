@@ -97,7 +97,7 @@ def read(protected: str, public: str, *, label: str, choices: Choices, words: di
     """Reads both files. ``words`` order the protected rows.
 
     Raises:
-        ConfigurationError: A file is no table or lacks the label, or an option fits neither.
+        ConfigurationError: A file is not a table or lacks the label, or an option fits neither.
     """
     with suppress(OSError):
         if os.path.samefile(public, protected):

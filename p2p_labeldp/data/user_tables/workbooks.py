@@ -162,7 +162,7 @@ def _rows(sheet: CalamineSheet) -> Iterator[list[Any]]:
         for row in sheet.iter_rows():
             yield row
             line += 1
-    except BaseException as exc:  # a panic of the library's Rust code is no Exception, and its class has no module
+    except BaseException as exc:  # a Rust panic in the library is not an Exception, and its class has no module
         if not isinstance(exc, OverflowError) and type(exc).__name__ != "PanicException":
             raise
         raise table_error(

@@ -71,7 +71,7 @@ def check_processes(
 ) -> None:
     """Refuses a table whose rows would be more than ``most`` processes, with ``packed`` peers in each.
 
-    ``needs_peers`` says that the population engine is no remedy, because a setting would have no effect there.
+    ``needs_peers`` says that the population engine would not help, because a setting would have no effect there.
     """
     processes = -(-peers // packed)
     if table.named(engine).has_processes and processes > most:

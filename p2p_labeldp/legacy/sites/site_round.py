@@ -179,7 +179,7 @@ class SiteRound:
             raise PeerUnreachable("not a peer of this round")
         try:
             return (await self._routes.ask(site, carry, Data, timeout=timeout)).body
-        except Declined as exc:  # usually the site has not entered the round yet, which is no fault to log
+        except Declined as exc:  # usually the site has not entered the round yet, which is not worth logging
             raise PeerUnreachable(str(exc)) from None
 
     def deliver(self, site: bytes, message: Carry) -> Data | No:

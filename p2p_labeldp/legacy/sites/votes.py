@@ -2,8 +2,8 @@
 
 After the closing phase each of the n sites of a round signs one vote, for or against sending the reports. It is on disk
 before it is sent. A site sends reports only when it has seen more than n/2 votes for. It uses its labels in another
-round only when it has seen at least n/2 votes against: the round is then *void*. The site keeps its flipped labels, and
-selects members anew. It exchanges a label in at most A rounds, the study's ``attempts``.
+round only when it has seen at least n/2 votes against: the round is then aborted, or *void*. The site keeps its flipped
+labels, and selects members anew. It exchanges a label in at most A rounds, the study's ``attempts``.
 
 Claim. Let sites follow the protocol, and let each roster alone have (epsilon, delta/A) against the learner. Then the
 whole study has (epsilon, delta) against the learner, also if it hides votes or causes void rounds. A roster has this

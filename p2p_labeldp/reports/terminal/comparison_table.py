@@ -48,7 +48,7 @@ def compared(record: Record, *, title: str) -> list[RenderableType]:
 
 
 def verdict(record: Record) -> str:
-    """Says whether resampling beats flipping alone, and which mechanism with a proof has the highest score."""
+    """Says whether resampling beats randomized response, and which mechanism with a proof has the highest score."""
     metric, metric_name = ("auc", "AUC") if _has_auc(record) else ("accuracy", "accuracy")
     scores = {row["key"]: row[metric] for row in record["rows"]}
     lines = []

@@ -11,8 +11,8 @@ and model.
     WAITING    trained    ENDED       the opening contains the trained model
     any        outcome    ENDED       the learner did not answer, the policy refuses the run, or the peer is closed
 
-Waiting. No guarantee depends on how long a run takes, so a deployed peer waits for a learner that is away. The pauses
-between its requests grow, and it gives up only when they have failed for the whole of its patience.
+Waiting. No guarantee depends on how long a run takes, so a deployed peer waits for a learner that is away. It retries
+with backoff, and gives up only when its requests have failed for the whole grace period (``patience``).
 
 Sampling. The peer itself decides whether it takes part, by a random choice with the probability that is accounted for.
 A learner that decided could select the same peer in every round. The learner only learns of the decision when it

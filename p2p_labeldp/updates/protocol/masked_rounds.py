@@ -1,4 +1,4 @@
-"""State machines for rounds of updates under masks. Each round is one masked sum of all peers (``protocol.summing``).
+"""State machines for updates with secure aggregation. Each round is one sum over all peers (``protocol.summing``).
 
 The learner's first request of a round contains the model. The round's id is the digest of this opening, so masks cancel
 only among peers that updated the same model. Each round has new mask keys, because a missing peer's key is revealed.
