@@ -8,6 +8,9 @@ from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, Malform
 
 SECRET = bytes(range(32))
 INFO = box_info("label", b"round")
+ADA = Keys(SECRET)
+BEN = Keys(bytes(32))
+EVE = Keys(b"\x01" * 32)
 
 
 def test_keys_implement_key_ring_and_derive_from_the_secret():
@@ -15,28 +18,30 @@ def test_keys_implement_key_ring_and_derive_from_the_secret():
     assert keys.public == SigningKey(derive_seed(SECRET, "ed25519")).public
     assert keys.sealing_public == SealingKey(derive_seed(SECRET, "x25519")).public
     assert keys.peer_id == peer_id(keys.public)
-    again, other = Keys(SECRET), Keys(bytes(32))
-    assert (keys.public, keys.sealing_public) == (again.public, again.sealing_public)
-    assert keys.public != other.public
-    assert keys.sealing_public != other.sealing_public
+
+
+def test_only_the_same_secret_gives_the_same_keys():
+    keys = Keys(SECRET)
+    assert keys.public == ADA.public
+    assert keys.sealing_public == ADA.sealing_public
+    assert keys.public != BEN.public
+    assert keys.sealing_public != BEN.sealing_public
 
 
 def test_other_keys_can_verify_a_signature():
-    ada, ben = Keys(SECRET), Keys(bytes(32))
-    signed = ben.verify("record", ada.sign("record", b"payload"))
-    assert (signed.peer_id, signed.public, signed.payload) == (ada.peer_id, ada.public, b"payload")
-    assert ada.sign("record", b"payload") == envelope.sign(ada.signing_key, "record", b"payload")
+    record = ADA.sign("record", b"payload")
+    assert record == envelope.sign(ADA.signing_key, "record", b"payload")
+    assert BEN.verify("record", record) == envelope.Signed(peer_id=ADA.peer_id, public=ADA.public, payload=b"payload")
     with pytest.raises(AuthenticationFailed):
-        ben.verify("roster", ada.sign("record", b"payload"))
+        BEN.verify("roster", record)
     with pytest.raises(MalformedMessage):
-        ben.verify("record", ada.sign("record", b"payload"), max_bytes=100)
+        BEN.verify("record", record, max_bytes=100)
 
 
 def test_only_the_recipient_can_decrypt():
-    ada, ben, eve = Keys(SECRET), Keys(bytes(32)), Keys(b"\x01" * 32)
-    ciphertext = ada.seal(ben.sealing_public, b"\x01", info=INFO)
-    assert ben.open(ciphertext, info=INFO) == b"\x01"
-    for keys in (ada, eve):
+    ciphertext = ADA.seal(BEN.sealing_public, b"\x01", info=INFO)
+    assert BEN.open(ciphertext, info=INFO) == b"\x01"
+    for keys in (ADA, EVE):
         with pytest.raises(AuthenticationFailed):
             keys.open(ciphertext, info=INFO)
 

@@ -7,13 +7,14 @@ from hypothesis import strategies as st
 from p2p_labeldp.crypto.nonces import NonceCache, NonceCacheFull
 from p2p_labeldp.errors import ConfigurationError, ReplayedMessage
 
-ADA, BEN = b"a" * 32, b"b" * 32
+ADA = b"a" * 32
+BEN = b"b" * 32
 NOW = 1_700_000_000.0
-KEPT = 60 + 2 * 30
+KEPT_SECONDS = 60 + 2 * 30  # the validity of a request, and the allowed clock skew in both directions
 
 
-def nonce(i: int) -> bytes:
-    return i.to_bytes(16, "big")
+def nonce(number: int) -> bytes:
+    return number.to_bytes(16, "big")
 
 
 def test_repeated_nonce_is_refused_unless_the_sender_differs():
@@ -22,43 +23,53 @@ def test_repeated_nonce_is_refused_unless_the_sender_differs():
     cache.accept(ADA, nonce(2), now=NOW)
     cache.accept(BEN, nonce(1), now=NOW)
     with pytest.raises(ReplayedMessage):
-        cache.accept(ADA, nonce(1), now=NOW + KEPT)
+        cache.accept(ADA, nonce(1), now=NOW + KEPT_SECONDS)
 
 
 def test_nonce_is_kept_as_long_as_a_request_with_it_is_valid():
     cache = NonceCache()
     cache.accept(ADA, nonce(1), now=NOW)
     with pytest.raises(ReplayedMessage):
-        cache.accept(ADA, nonce(1), now=NOW + KEPT)
-    cache.accept(ADA, nonce(2), now=NOW + KEPT + 1)
+        cache.accept(ADA, nonce(1), now=NOW + KEPT_SECONDS)
+    cache.accept(ADA, nonce(2), now=NOW + KEPT_SECONDS + 1)
     assert len(cache) == 1
+
+
+def test_a_larger_allowed_clock_skew_keeps_a_nonce_longer():
+    cache = NonceCache(allowed_skew_seconds=600)
+    cache.accept(ADA, nonce(1), now=NOW)
+    with pytest.raises(ReplayedMessage):
+        cache.accept(ADA, nonce(1), now=NOW + 60 + 2 * 600)
 
 
 def test_full_cache_refuses_new_nonces_and_keeps_old_ones():
     cache = NonceCache(3)
-    for i in range(3):
-        cache.accept(ADA, nonce(i), now=NOW + i)
+    for number in range(3):
+        cache.accept(ADA, nonce(number), now=NOW + number)
     with pytest.raises(NonceCacheFull):
         cache.accept(ADA, nonce(3), now=NOW + 3)
-    for i in range(3):
+    for number in range(3):
         with pytest.raises(ReplayedMessage):
-            cache.accept(ADA, nonce(i), now=NOW + 3)
-    cache.accept(ADA, nonce(3), now=NOW + KEPT + 0.5)  # the first nonce has expired and made room
+            cache.accept(ADA, nonce(number), now=NOW + 3)
+    cache.accept(ADA, nonce(3), now=NOW + KEPT_SECONDS + 0.5)  # the first nonce has expired and made room
     with pytest.raises(NonceCacheFull):
-        cache.accept(ADA, nonce(4), now=NOW + KEPT + 0.5)
+        cache.accept(ADA, nonce(4), now=NOW + KEPT_SECONDS + 0.5)
 
 
 @given(st.lists(st.tuples(st.integers(0, 5), st.integers(0, 100)), max_size=40), st.integers(1, 4))
 def test_no_nonce_is_accepted_twice_within_its_validity(arrivals, capacity):
-    cache, accepted, now = NonceCache(capacity), {}, NOW
-    for i, step in arrivals:
-        now += step
+    cache = NonceCache(capacity)
+    accepted_at = {}
+    now = NOW
+    for number, pause in arrivals:
+        now += pause
         try:
-            cache.accept(ADA, nonce(i), now=now)
+            cache.accept(ADA, nonce(number), now=now)
         except (ReplayedMessage, NonceCacheFull):
             continue
-        assert i not in accepted or now > accepted[i] + KEPT
-        accepted[i] = now
+        if number in accepted_at:
+            assert now > accepted_at[number] + KEPT_SECONDS
+        accepted_at[number] = now
         assert len(cache) <= capacity
 
 

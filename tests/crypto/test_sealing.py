@@ -23,12 +23,12 @@ def test_rfc_9180_a_2_1_opens():
     private = X25519PrivateKey.from_private_bytes(
         bytes.fromhex("8057991eef8f1f1af18f4a9491d16a1ce333f695d4db8e38da75975c4478e0fb")
     )
-    enc = bytes.fromhex("1afa08d3dec047a643885163f1180476fa7ddb54c6a8029ea33f95796bf2ac4a")
+    encapsulated_key = bytes.fromhex("1afa08d3dec047a643885163f1180476fa7ddb54c6a8029ea33f95796bf2ac4a")
     ciphertext = bytes.fromhex(
         "1c5250d8034ec2b784ba2cfd69dbdb8af406cfe3ff938e131f0def8c8b60b4db21993c62ce81883d2dd1b51a28"
     )
     plaintext = openssl.hpke._decrypt_with_aad(
-        sealing._SUITE, enc + ciphertext, private, info=b"Ode on a Grecian Urn", aad=b"Count-0"
+        sealing._SUITE, encapsulated_key + ciphertext, private, info=b"Ode on a Grecian Urn", aad=b"Count-0"
     )
     assert plaintext == b"Beauty is truth, truth beauty"
 
@@ -59,9 +59,10 @@ def test_sealed_data_with_any_changed_bit_does_not_open():
     # This includes the top bit of the ephemeral key. X25519 ignores it (RFC 7748, section 5), but HPKE's KEM context
     # does not.
     ciphertext = seal(KEY.public, b"\x01", info=INFO)
-    for i in range(8 * len(ciphertext)):
+    for bit in range(8 * len(ciphertext)):
         altered = bytearray(ciphertext)
-        altered[i // 8] ^= 1 << i % 8
+        byte, shift = divmod(bit, 8)
+        altered[byte] ^= 1 << shift
         with pytest.raises(AuthenticationFailed):
             KEY.open(bytes(altered), info=INFO)
 
@@ -82,29 +83,29 @@ def test_public_keys_of_low_order_are_refused():
     for public in (bytes(32), b"\x01" + bytes(31)):
         with pytest.raises(MalformedMessage):
             seal(public, b"\x01", info=INFO)
-        for _ in range(2):
+        for _ in range(2):  # the cache of checked keys must not remember a refused one
             with pytest.raises(MalformedMessage):
                 check_public(public)
     check_public(KEY.public)
 
 
-FORKING = r"""
+FORKING_PROGRAM = r"""
 import os, sys
 from p2p_labeldp.crypto.sealing import seal
 
 public, info = map(bytes.fromhex, sys.argv[1:])
 
 
-def tell():
+def print_ciphertext():
     os.write(1, seal(public, b"\x01", info=info).hex().encode() + b"\n")
 
 
-tell()
-tell()
+print_ciphertext()
+print_ciphertext()
 for _ in range(2):
     child = os.fork()
     if child == 0:
-        tell()
+        print_ciphertext()
         os._exit(0)
     assert os.waitpid(child, 0)[1] == 0
 """
@@ -114,20 +115,22 @@ for _ in range(2):
 def test_equal_contents_give_different_results_even_in_forked_processes():
     """This uses another process, because the one that runs the tests may have threads, and forking it could cause a
     deadlock."""
-    command = [sys.executable, "-c", FORKING, KEY.public.hex(), INFO.hex()]
-    said = subprocess.run(command, capture_output=True, text=True, check=True).stdout
-    ciphertexts = [bytes.fromhex(line) for line in said.splitlines()]
+    command = [sys.executable, "-c", FORKING_PROGRAM, KEY.public.hex(), INFO.hex()]
+    output = subprocess.run(command, capture_output=True, text=True, check=True).stdout
+    ciphertexts = [bytes.fromhex(line) for line in output.splitlines()]
     assert [KEY.open(ciphertext, info=INFO) for ciphertext in ciphertexts] == [b"\x01"] * 4
-    assert len({ciphertext[:32] for ciphertext in ciphertexts}) == 4
+    ephemeral_keys = {ciphertext[:32] for ciphertext in ciphertexts}
+    assert len(ephemeral_keys) == 4
 
 
 @given(st.lists(st.binary(max_size=5), max_size=4), st.lists(st.binary(max_size=5), max_size=4))
-def test_different_parts_never_have_the_same_info(one, other):
-    assert (box_info("label", *one) == box_info("label", *other)) == (one == other)
+def test_different_parts_never_have_the_same_info(parts, other_parts):
+    has_same_info = box_info("label", *parts) == box_info("label", *other_parts)
+    assert has_same_info == (parts == other_parts)
 
 
 def test_info_has_a_fixed_format():
-    assert box_info("ab", b"c").hex() == b"p2p-labeldp box".hex() + "00000002" + b"ab".hex() + "00000001" + b"c".hex()
+    assert box_info("ab", b"c") == b"p2p-labeldp box" + b"\0\0\0\2ab" + b"\0\0\0\1c"
 
 
 @pytest.mark.parametrize("size", [0, 31, 33])

@@ -8,7 +8,7 @@ import http_message_signatures as library
 import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from http_message_signatures._components import _parse_component_ids
-from support.inputs.signed_request import BEN, NOW, QUESTION, answer, ask
+from support.inputs.signed_request import BEN, NOW, REQUEST, request_headers, response_headers
 
 from p2p_labeldp.crypto import http_signatures
 from p2p_labeldp.crypto.http_signatures import (
@@ -24,7 +24,7 @@ from p2p_labeldp.crypto.identity import SigningKey, verify
 # Vectors of the standards
 
 
-def test_rfc_9421_b_2_6():
+def test_rfc_9421_b_2_6_gives_its_signed_bytes_and_signature():
     key = SigningKey(base64.urlsafe_b64decode("n4Ni-HpISpVObnQMW0wOhCKROaIKqKtW_2ZYb2p9KcU="))
     assert key.public == base64.urlsafe_b64decode("JrQLj5P_89iXES9-vFgrIy29clF9CC_oPPsw3c5D0bs=")
     components = ('"date"', '"@method"', '"@path"', '"@authority"', '"content-type"', '"content-length"')
@@ -59,20 +59,23 @@ def test_rfc_9421_b_2_6():
     ],
 )
 def test_digests_of_the_rfcs(body, digest):
-    assert content_digest(body) == f"sha-256=:{digest}:" == library.ContentDigest.create(body)
+    assert content_digest(body) == f"sha-256=:{digest}:"
+    assert content_digest(body) == library.ContentDigest.create(body)
 
 
 # Comparison with the library
 
 
-class Keys(library.HTTPSignatureKeyResolver):
+class HexKeyResolver(library.HTTPSignatureKeyResolver):
     def resolve_public_key(self, key_id):
         return Ed25519PublicKey.from_public_bytes(bytes.fromhex(key_id))
 
 
-def library_accepts(message, components):
+def bytes_verified_by_library(message, components):
     """Verifies a message with the library and returns the signed bytes that it computed from the message."""
-    verifier = library.HTTPMessageVerifier(signature_algorithm=library.algorithms.ED25519, key_resolver=Keys())
+    verifier = library.HTTPMessageVerifier(
+        signature_algorithm=library.algorithms.ED25519, key_resolver=HexKeyResolver()
+    )
     verifier.max_clock_skew = datetime.timedelta(days=36500)  # so that the test does not depend on the current time
     (result,) = verifier.verify(message, max_age=None, expect_tag="p2p-labeldp", require_components=components)
     base, _, _ = verifier._build_signature_base(
@@ -83,33 +86,38 @@ def library_accepts(message, components):
     return base.encode()
 
 
-def our_base(monkeypatch, make):
+@pytest.fixture
+def signed_bytes(monkeypatch):
+    """A list that gets the signed bytes of each message that the test signs."""
     bases = []
-    real = signature_base
-    monkeypatch.setattr(http_signatures, "signature_base", lambda *args: bases.append(real(*args)) or bases[-1])
-    return make(), bases[0]
+
+    def record_base(components, values, params):
+        base = signature_base(components, values, params)
+        bases.append(base)
+        return base
+
+    monkeypatch.setattr(http_signatures, "signature_base", record_base)
+    return bases
 
 
 def as_request(headers):
-    url = f"http://{QUESTION['authority']}{QUESTION['path']}"
+    url = f"http://{REQUEST['authority']}{REQUEST['path']}"
     return SimpleNamespace(method="POST", url=url, headers=dict(headers))
 
 
-def test_signed_bytes_of_a_request_equal_those_of_the_library(monkeypatch):
-    headers, base = our_base(monkeypatch, ask)
-    assert library_accepts(as_request(headers), REQUEST_COMPONENTS) == base
+def test_signed_bytes_of_a_request_equal_those_of_the_library(signed_bytes):
+    headers = request_headers()
+    assert bytes_verified_by_library(as_request(headers), REQUEST_COMPONENTS) == signed_bytes[-1]
 
 
-def test_signed_bytes_of_a_response_equal_those_of_the_library(monkeypatch):
-    request = ask()
-    headers, base = our_base(monkeypatch, lambda: answer(request, status=404))
+def test_signed_bytes_of_a_response_equal_those_of_the_library(signed_bytes):
+    request = request_headers()
+    headers = response_headers(request, status=404)
     message = SimpleNamespace(status_code=404, headers=headers, request=as_request(request))
-    assert library_accepts(message, RESPONSE_COMPONENTS) == base
+    assert bytes_verified_by_library(message, RESPONSE_COMPONENTS) == signed_bytes[-1]
 
 
-def test_signed_bytes_of_a_refusal_equal_those_of_the_library(monkeypatch):
-    headers, base = our_base(
-        monkeypatch, lambda: sign_refusal(BEN, status=400, content_type="text/plain", body=b"unsigned", now=NOW)
-    )
+def test_signed_bytes_of_a_refusal_equal_those_of_the_library(signed_bytes):
+    headers = sign_refusal(BEN, status=400, content_type="text/plain", body=b"unsigned", now=NOW)
     message = SimpleNamespace(status_code=400, headers=headers, request=None)
-    assert library_accepts(message, REFUSAL_COMPONENTS) == base
+    assert bytes_verified_by_library(message, REFUSAL_COMPONENTS) == signed_bytes[-1]
