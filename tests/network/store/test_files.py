@@ -17,10 +17,39 @@ from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import AskedFor, TookPool
 
 
-def test_every_commit_reaches_the_disk(open_store):
+@pytest.fixture
+def unsafe_defaults(monkeypatch):
+    """Imitates a build of SQLite that neither syncs nor overwrites by default. Many do both without being asked."""
+    connect = sqlite3.connect
+
+    def connect_with_unsafe_defaults(*arguments, **options):
+        db = connect(*arguments, **options)
+        db.execute("PRAGMA synchronous=OFF")
+        db.execute("PRAGMA secure_delete=OFF")
+        return db
+
+    monkeypatch.setattr(sqlite3, "connect", connect_with_unsafe_defaults)
+
+
+def test_every_commit_reaches_the_disk(open_store, unsafe_defaults):
     db = open_store()._db
     assert db.execute("PRAGMA journal_mode").fetchone() == ("wal",)
     assert db.execute("PRAGMA synchronous").fetchone() == (2,)  # FULL
+    assert db.execute("PRAGMA fullfsync").fetchone() == (1,)
+
+
+def test_erased_data_is_overwritten(open_store, unsafe_defaults):
+    db = open_store()._db
+    assert db.execute("PRAGMA secure_delete").fetchone() == (1,)
+
+
+def test_an_error_of_the_system_is_not_blamed_on_the_content_of_the_file(open_store, monkeypatch):
+    with pytest.raises(ConfigurationError, match="can't be opened"):
+        open_store("missing folder/state")
+
+    monkeypatch.setattr(stores.open_files, "are_used_up", lambda: True)
+    with pytest.raises(ConfigurationError, match="can't be opened: too many open files"):
+        open_store("missing folder/state")
 
 
 @needs("file modes")
@@ -90,6 +119,14 @@ def test_a_file_that_is_not_this_peers_state_is_refused_and_not_changed(make, te
         open_store()
     assert before is None or (tmp_path / "state").read_bytes() == before
     open_store("other")
+
+
+def test_a_file_of_the_very_next_version_is_refused(open_store):
+    store = open_store()
+    store._db.execute(f"PRAGMA user_version={stores.SCHEMA_VERSION + 1}")
+    store.close()
+    with pytest.raises(ConfigurationError, match="update p2p-labeldp"):
+        open_store()
 
 
 def test_an_empty_file_from_an_interrupted_start_can_be_used(open_store, tmp_path):

@@ -3,6 +3,7 @@
 import sqlite3
 
 import pytest
+from support.features import has_mode
 from support.inputs.stored_events import ME, A, B, joined, release
 
 from p2p_labeldp.errors import ConfigurationError
@@ -67,3 +68,27 @@ def test_files_without_a_receipt_are_refused_with_the_reason(open_store, tmp_pat
     another.close()
     with pytest.raises(ConfigurationError, match="is not a state file"):
         stores.read_receipt(tmp_path / "another")
+
+
+def test_a_database_of_another_program_is_refused_even_if_it_has_the_same_tables(open_store):
+    store = open_store()
+    store(joined())
+    store(ended())
+    store._db.execute("PRAGMA application_id=1")
+    store.close()
+    with pytest.raises(ConfigurationError, match="is not a state file"):
+        stores.read_receipt(store.path)
+
+
+def test_the_copy_of_a_receipt_has_neither_the_flipped_label_nor_the_peers_address(open_store, tmp_path):
+    store = open_store()
+    for event in (joined(host="the peer's host"), release(value=1), ended()):
+        store(event)
+    copy = tmp_path / "receipt"
+    store.copy_receipt_to(copy)
+
+    receipt = stores.read_receipt(copy)
+    assert receipt == stores.read_receipt(store.path)
+    assert receipt.ledger.flipped("label") == 0
+    assert b"the peer's host" not in copy.read_bytes()
+    assert has_mode(copy, 0o600)

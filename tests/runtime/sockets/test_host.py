@@ -88,6 +88,37 @@ async def test_with_a_working_store_the_answer_is_sent_after_storing():
     assert ended == []
 
 
+class Reporting(Answering):
+    """Flips at its start, and then sends a request."""
+
+    name = 0
+
+    def start(self, now):
+        self.persist(FLIP)
+        self.send(Address(CLIENT.peer_id, "learner", 1), Done(), lambda *_: None, now, now + 60.0)
+
+
+@pytest.mark.parametrize(("is_disk_full", "expected_steps"), [(False, ["stored", "sent"]), (True, [])])
+async def test_a_request_leaves_only_after_the_event_before_it_is_stored(is_disk_full, expected_steps):
+    steps = []
+
+    def store(_event):
+        if is_disk_full:
+            raise OSError(28, "No space left on device")
+        steps.append("stored")
+
+    async def post(*_arguments, **_options):
+        steps.append("sent")
+        return wire.encode(Done())
+
+    host = Host(key=SERVER, client=SimpleNamespace(post=post), sink=lambda _event: None, store=store)
+    with contextlib.suppress(OSError):
+        host.start(Reporting(), elapsed=0.0)
+    await asyncio.gather(*host._tasks)
+    await host.close()
+    assert steps == expected_steps
+
+
 async def test_a_failing_store_is_not_called_again():
     asked = []
 
