@@ -75,6 +75,18 @@ def create(path: Path, content: bytes) -> None:
     sync_name(path)
 
 
+def create_directory(path: Path, *, mode: int = 0o777) -> None:
+    """Creates a directory and its parents, unless they exist, and returns when the new names are on disk.
+
+    Otherwise a power failure could lose the directory, and with it a file that was synced in it.
+    """
+    missing = [directory for directory in (path, *path.parents) if not os.path.exists(directory)]
+    path.mkdir(mode=mode, parents=True, exist_ok=True)
+    for directory in missing:
+        with suppress(PermissionError):  # a user may be allowed to write to the parent, but not to open it
+            sync(directory.parent)
+
+
 def _write(descriptor: int, content: bytes) -> None:
     with os.fdopen(descriptor, "wb") as file:
         file.write(content)

@@ -3,6 +3,8 @@
 import os
 from pathlib import Path
 
+from p2p_labeldp import durable_files
+
 
 def state_directory() -> Path:
     """Returns ``$XDG_STATE_HOME/p2p-labeldp``, by default in ``~/.local/state``. Creates it, for the user alone.
@@ -16,5 +18,5 @@ def state_directory() -> Path:
     if not os.path.isabs(base):
         raise FileNotFoundError("the user has no home directory, and XDG_STATE_HOME is not set")
     directory = Path(base, "p2p-labeldp")
-    directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+    durable_files.create_directory(directory, mode=0o700)
     return directory

@@ -137,7 +137,7 @@ def secret_in(key: Path) -> bytes:
     with refusing_path(key, "written", field="key"):
         if not key.exists():
             array_warnings.warn([_about_new_key(key)], UserWarning)
-            key.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+            durable_files.create_directory(key.parent, mode=0o700)
             durable_files.create(key, secure().to_hex().encode() + b"\n")
     return options.keys_of(str(key))[0]
 

@@ -193,6 +193,7 @@ def _for_updates(shard: Shard, policy: Policy, serving: Serving, once: bool) -> 
 def _party(
     shard: Shard, member: Member, state: Path, open_peer: _OpenPeer
 ) -> AbstractContextManager[PeerSetup | UpdatePeer]:
+    from p2p_labeldp import durable_files
     from p2p_labeldp.cli.peer import example_of
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.randomness import Secret
@@ -207,7 +208,7 @@ def _party(
     except ValueError:
         raise ConfigurationError("the enrolment of a peer is not hexadecimal", field="FILE") from None
     with refusing_path(state, "written to", field="--state"):
-        state.mkdir(parents=True, exist_ok=True)
+        durable_files.create_directory(state)
     return open_peer(
         member,
         example=example,

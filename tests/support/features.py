@@ -27,6 +27,8 @@ _LACKING = {
             "uvloop",
             "files with holes",  # unless a program asks for them; `truncate` would fill the disk
             "the module resource",
+            "the module fcntl",
+            "syncs of directories",
         },
     ),
     "this system": (not FORKS, {"/proc", "forked peers"}),
