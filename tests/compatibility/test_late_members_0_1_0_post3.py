@@ -9,7 +9,7 @@ import json
 from pathlib import Path
 
 import pytest
-from support.results.verdicts import why_not
+from support.results.verdicts import failed_checks
 from support.rounds.faulty_peers import Scene
 
 from p2p_labeldp import config, experiment
@@ -49,12 +49,14 @@ def test_a_statement_verifies_with_the_corrected_epsilon_beside_the_stated_one()
 
 
 def test_the_same_numbers_fail_in_a_statement_of_this_version(tmp_path):
-    assert "epsilons" in why_not(changed(tmp_path, lambda stated: stated["versions"].update(p2p_labeldp="0.2.0")))
+    assert "epsilons" in failed_checks(changed(tmp_path, lambda stated: stated["versions"].update(p2p_labeldp="0.2.0")))
 
 
 @pytest.mark.slow
 def test_a_flip_probability_that_was_too_small_for_the_earlier_formula_still_fails(tmp_path):
-    assert "epsilons" in why_not(changed(tmp_path, lambda stated: stated["clusters"][0].update(flip_probability=0.05)))
+    assert "epsilons" in failed_checks(
+        changed(tmp_path, lambda stated: stated["clusters"][0].update(flip_probability=0.05))
+    )
 
 
 @pytest.fixture

@@ -1,195 +1,212 @@
 """A statement with its own files passes. It fails if any file is changed."""
 
+import dataclasses
 import shutil
 from hashlib import sha256
 
-import msgspec
 import pytest
-from support.results.signed_runs import play, sign, write
-from support.results.verdicts import FILES, refused, statuses, why_not
+from msgspec.structs import replace
+from support.results.signed_runs import PEERS, run_signed_round
+from support.results.verdicts import FILES, STRANGER, failed_checks, is_refused, statuses
 
 from p2p_labeldp import events
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, PrivacyError
 from p2p_labeldp.events import Accepted, Asked, Ended, Listed, Signed
+from p2p_labeldp.experiment import save_run
 from p2p_labeldp.results.result import from_json, with_codes
 from p2p_labeldp.results.run_directory import claimed
-from p2p_labeldp.results.statement import Engine, Status, content, verify
+from p2p_labeldp.results.statement import (
+    Engine,
+    Status,
+    verify,
+)
 
-# --- valid runs ----------------------------------------------------------------------------------------------------
+CHECKS_OF_STATEMENT = ["signature", "terms", "deltas", "holding minima", "flips", "epsilons", "views", "rule"]
+CHECKS_OF_FILES = ["config.json", "result.json", "facts", "sizes", "reports", "outcomes", "noisy.csv", "who asked whom"]
+CHECKS_OF_EVIDENCE = ["manifest", "rosters", "receipts"]
 
 
-def test_a_signed_round_passes_every_check(one):
-    scene, _, directory = one
-    assert sorted(path.name for path in directory.iterdir()) == sorted(FILES)
-    verdict = verify(directory, learner=scene.learner.hex())
+def digest_of(file):
+    return sha256(file.read_bytes()).hexdigest()
+
+
+# Valid runs
+
+
+def test_a_signed_round_passes_every_check(saved):
+    assert {path.name for path in saved.directory.iterdir()} == set(FILES)
+    verdict = verify(saved.directory, learner=saved.scene.learner.hex())
     assert verdict.holds
-    found = statuses(verdict)
-    assert [name for name, status in found.items() if status is not Status.OK] == ["coins"]
-    assert set(found) == {
-        *("signature", "terms", "deltas", "holding minima", "flips", "epsilons", "views", "rule"),
-        *("config.json", "result.json", "facts", "sizes", "reports", "outcomes", "noisy.csv", "who asked whom"),
-        *("manifest", "rosters", "receipts", "coins"),
-    }
+
+    passed = dict.fromkeys(CHECKS_OF_STATEMENT + CHECKS_OF_FILES + CHECKS_OF_EVIDENCE, Status.OK)
+    assert statuses(verdict) == passed | {"coins": Status.UNCHECKED}
 
 
-@pytest.mark.parametrize("lost", [range(5), range(13)])
-def test_peers_without_a_report_need_no_receipt(round_of, tmp_path, lost):
-    for engine in (Engine.PROCESSES, Engine.DEPLOYMENT):
-        _, run = play(round_of, engine=engine, lost=lost)
-        verdict = verify(write(run, tmp_path / engine.value))
-        assert verdict.holds
-        assert verdict.statement.reports == len(verdict.statement.receipts) < 13
+def test_a_run_is_private_only_if_it_passes_and_has_no_seed(local_round, unsigned_run):
+    assert verify(local_round.file).private
+    assert not verify(local_round.file, learner=STRANGER.peer_id.hex()).private
+    assert not verify(unsigned_run("uniform_rr")).private
+
+
+@pytest.mark.parametrize("adversary", ["malicious", pytest.param(None, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("engine", [Engine.PROCESSES, Engine.DEPLOYMENT])
+@pytest.mark.parametrize("lost_peers", [5, PEERS])
+def test_peers_without_a_report_need_no_receipt(tmp_path, lost_peers, engine, adversary):
+    saved = run_signed_round(tmp_path, engine=engine, adversary=adversary, lost=range(lost_peers))
+    assert verify(saved.directory).holds
+    assert saved.statement.reports < PEERS
+    assert len(saved.statement.receipts) == saved.statement.reports
 
 
 @pytest.mark.slow
+def test_an_unsigned_round_passes_and_lists_what_was_not_checked(unsigned_directory):
+    assert not (unsigned_directory / "evidence.json").exists()
+    verdict = verify(unsigned_directory)
+    assert verdict.holds
+
+    unchecked = {check.name for check in verdict.checks if check.status is Status.UNCHECKED}
+    assert {"signature", "receipts", "coins"} <= unchecked
+    assert ("sizes" in unchecked) == (verdict.statement.engine is Engine.POPULATION)
+    assert "signature" in failed_checks(unsigned_directory, learner="0" * 64)
+
+
+def test_the_file_alone_passes_and_lists_what_was_not_checked(saved):
+    status_by_check = statuses(verify(saved.file))
+    for check in ("signature", "epsilons", "views"):
+        assert status_by_check[check] is Status.OK
+    for check in ("facts", "receipts"):
+        assert status_by_check[check] is Status.UNCHECKED
+
+
+def test_the_file_has_no_peer_names_and_no_digest_of_the_reports(saved):
+    text = saved.file.read_text()
+    for peer_id in saved.scene.ids:
+        assert peer_id.hex()[: events.SHORT_ID] not in text
+    assert digest_of(saved.directory / "noisy.csv") not in text
+    assert digest_of(saved.directory / "facts.jsonl") in text  # the control
+
+
+# Changed events
+
+
+def first_event(saved, kind):
+    return next(event for event in saved.run.facts if isinstance(event, kind))
+
+
+def failures_after_replacing(saved, event, replacements):
+    """Replaces an event by a list of others, has the learner state the new digest, and returns the failed checks."""
+    file = saved.directory / "facts.jsonl"
+    lines = file.read_bytes().splitlines(keepends=True)
+    position = lines.index(events.encode(event) + b"\n")
+    lines[position] = events.encode_lines(replacements)
+    file.write_bytes(b"".join(lines))
+    failures_with_old_digest = failed_checks(saved.directory)
+
+    saved.sign_statement(facts=digest_of(file))
+    remaining_failures = failed_checks(saved.directory)
+    assert "facts" not in remaining_failures
+    assert failures_with_old_digest == remaining_failures | {"facts"}
+    return remaining_failures
+
+
+def test_the_time_of_an_event_is_covered_only_by_the_digest(saved):
+    """This is the control of the next tests."""
+    report = first_event(saved, Accepted)
+    assert failures_after_replacing(saved, report, [replace(report, at=report.at + 1)]) == set()
+
+
 @pytest.mark.parametrize(
-    "name",
+    ("kind", "change", "checks"),
     [
-        *("virtual", "population", "permutation", "cluster_rr", "uniform_rr", "given flip", "no privacy", "no reports"),
-        *("without a seed", "three classes"),
+        (Accepted, {"label": 7}, {"reports", "noisy.csv"}),
+        (Accepted, {"peer": "f" * 64}, {"reports", "receipts"}),
+        (Signed, {"flip_probability": 0.2}, {"sizes"}),
+        (Signed, {"size": 50}, {"sizes"}),
     ],
 )
-def test_an_unsigned_round_passes_and_lists_what_was_not_checked(unsigned, name):
-    verdict = verify(unsigned / name)
-    assert verdict.holds
-    assert not (unsigned / name / "evidence.json").exists()
-    found = statuses(verdict)
-    assert found["signature"] is found["receipts"] is found["coins"] is Status.UNCHECKED
-    assert (found["sizes"] is Status.UNCHECKED) == (verdict.statement.engine is Engine.POPULATION)
-    assert "signature" in why_not(unsigned / name, learner="0" * 64)
+def test_a_changed_event_fails(saved, kind, change, checks):
+    event = first_event(saved, kind)
+    assert checks <= failures_after_replacing(saved, event, [replace(event, **change)])
 
 
-def test_the_file_alone_passes_and_lists_what_was_not_checked(one):
-    _, _, directory = one
-    found = statuses(verify(directory / "guarantee.json"))
-    assert found["signature"] is found["epsilons"] is found["views"] is Status.OK
-    assert found["facts"] is found["receipts"] is Status.UNCHECKED
+@pytest.mark.parametrize(("kind", "checks"), [(Listed, {"sizes", "rosters"}), (Signed, {"sizes"})])
+def test_a_removed_member_or_roster_fails(saved, kind, checks):
+    assert checks <= failures_after_replacing(saved, first_event(saved, kind), [])
 
 
-def test_the_file_has_no_peer_names_and_no_digest_of_the_reports(one):
-    scene, _, directory = one
-    text = (directory / "guarantee.json").read_text()
-    assert not [me for me in scene.ids if me.hex()[:16] in text]
-    assert sha256((directory / "noisy.csv").read_bytes()).hexdigest() not in text
-    assert sha256((directory / "facts.jsonl").read_bytes()).hexdigest() in text  # the control
+def test_a_removed_report_fails(saved):
+    checks = {"reports", "noisy.csv", "receipts"}
+    if saved.statement.engine is Engine.DEPLOYMENT:  # there the outcomes follow from the reports
+        checks.add("outcomes")
+    assert checks <= failures_after_replacing(saved, first_event(saved, Accepted), [])
 
 
-# --- changed files -------------------------------------------------------------------------------------------------
+def test_a_repeated_report_fails(saved):
+    report = first_event(saved, Accepted)
+    assert "reports" in failures_after_replacing(saved, report, [report, report])
 
 
-def edit(directory, change):
-    """Changes the events and their digest, and has the learner sign the statement."""
-    path = directory / "facts.jsonl"
-    told = change([events.decode(line) for line in path.read_bytes().splitlines()])
-    path.write_bytes(b"".join(events.encode(event) + b"\n" for event in told))
+def test_a_report_with_the_other_label_fails(saved):
+    report = first_event(saved, Accepted)
+    forged = replace(report, label=1 - report.label)
+    assert failures_after_replacing(saved, report, [forged]) == {"noisy.csv"}
 
 
-def first(told, kind):
-    return next(place for place, event in enumerate(told) if isinstance(event, kind))
+def test_a_saved_selection_fails(saved):
+    report = first_event(saved, Accepted)
+    selection = Asked(peer=report.peer, mate=1)
+    assert failures_after_replacing(saved, report, [report, selection]) == {"who asked whom"}
 
 
-def dropped(told, kind):
-    place = first(told, kind)
-    return told[:place] + told[place + 1 :]
+def test_false_outcomes_fail(local_round, tmp_path):
+    saved = local_round.copy_to(tmp_path / "round")
+    end = first_event(saved, Ended)
+    forged = replace(end, outcome=events.Outcome.FAILED)
+    assert failures_after_replacing(saved, end, [forged]) == {"outcomes"}
 
 
-def replaced(told, kind, **change):
-    place = first(told, kind)
-    return [*told[:place], msgspec.structs.replace(told[place], **change), *told[place + 1 :]]
+# Changed files
 
 
-CHANGES = {
-    "a report is gone": (lambda told: dropped(told, Accepted), {"reports", "outcomes", "noisy.csv", "receipts"}),
-    "a report twice": (lambda told: [*told, told[first(told, Accepted)]], {"reports"}),
-    "a label": (
-        lambda told: replaced(told, Accepted, label=1 - told[first(told, Accepted)].label),
-        {"noisy.csv"},
-    ),
-    "no label at all": (lambda told: replaced(told, Accepted, label=7), {"reports", "noisy.csv"}),
-    "a stranger": (lambda told: replaced(told, Accepted, peer="f" * 64), {"reports", "receipts"}),
-    "another flip": (lambda told: replaced(told, Signed, flip_probability=0.2), {"sizes"}),
-    "another size": (lambda told: replaced(told, Signed, size=50), {"sizes"}),
-    "a member is gone": (lambda told: dropped(told, Listed), {"sizes", "rosters"}),
-    "no roster": (lambda told: dropped(told, Signed), {"sizes"}),
-    "an ask": (lambda told: [*told, Asked(peer=told[first(told, Accepted)].peer, mate=1)], {"who asked whom"}),
-}
+@pytest.mark.parametrize(
+    ("name", "checks"),
+    [("evidence.json", {"manifest"}), ("facts.jsonl", {"facts"}), ("guarantee.json", {"facts", "manifest"})],
+)
+def test_a_file_of_another_round_fails(local_round, other_round, tmp_path, name, checks):
+    assert not is_refused(other_round.directory)
+    mixed = local_round.copy_to(tmp_path / "mixed").directory
+    shutil.copy(other_round.directory / name, mixed)
+    assert checks <= failed_checks(mixed)
 
 
-@pytest.mark.parametrize("name", CHANGES)
-def test_changed_events_fail_with_and_without_a_changed_digest(one, name):
-    scene, _, directory = one
-    change, failing = CHANGES[name]
-    stated = content.from_file((directory / "guarantee.json").read_bytes()).statement
-    edit(directory, list)
-    assert why_not(directory) == set()
-    edit(directory, change)
-    found = why_not(directory)
-    assert "facts" in found
-    digest = sha256((directory / "facts.jsonl").read_bytes()).hexdigest()
-    sign(msgspec.structs.replace(stated, facts=digest), directory, scene.collector._keys)
-    found = why_not(directory)
-    assert "facts" not in found
-    assert failing <= found | ({"outcomes"} if stated.engine is Engine.PROCESSES else set())
+def test_the_reports_of_another_round_pass_only_if_they_are_the_same(local_round, other_round, tmp_path):
+    mixed = local_round.copy_to(tmp_path / "mixed").directory
+    shutil.copy(other_round.directory / "noisy.csv", mixed)
+    reports_differ = digest_of(mixed / "noisy.csv") != digest_of(local_round.directory / "noisy.csv")
+    assert is_refused(mixed) == reports_differ
 
 
-def test_false_outcomes_fail(kept, tmp_path):
-    directory = shutil.copytree(kept[Engine.PROCESSES][2], tmp_path / "one")
-    edit(directory, lambda told: replaced(told, Ended, outcome=events.Outcome.FAILED))
-    assert why_not(directory) == {"facts", "outcomes"}
+@pytest.mark.parametrize("name", ["config.json", "result.json"])
+def test_a_file_with_another_flip_probability_fails(local_round, tmp_path, name):
+    directory = local_round.copy_to(tmp_path / "round").directory
+    file = directory / name
+    file.write_text(file.read_text().replace("0.1", "0.2"))
+    assert failed_checks(directory) == {name}
 
 
-@pytest.mark.parametrize("name", [name for name in FILES if name != "guarantee.json"])
-def test_a_file_of_another_round_fails(kept, another, tmp_path, name):
-    _, _, directory = kept[Engine.PROCESSES]
-    mixed = shutil.copytree(directory, tmp_path / "mixed")
-    shutil.copy(another[1] / name, mixed / name)
-    if name in ("config.json", "result.json"):  # they can belong to another configuration
-        (mixed / name).write_text((mixed / name).read_text().replace("0.1", "0.2"))
-    same = (mixed / name).read_bytes() == (directory / name).read_bytes()
-    assert refused(mixed) is not same
-    assert not same or name == "noisy.csv"
-    assert not refused(another[1])
+def test_a_signed_statement_without_evidence_fails(saved):
+    (saved.directory / "evidence.json").unlink()
+    assert failed_checks(saved.directory) == {"receipts"}
 
 
-def test_a_statement_of_another_round_fails(kept, another, tmp_path):
-    mixed = shutil.copytree(kept[Engine.PROCESSES][2], tmp_path / "mixed")
-    shutil.copy(another[1] / "guarantee.json", mixed)
-    assert {"facts", "manifest"} <= why_not(mixed)
+def test_an_unsigned_statement_with_evidence_fails(saved, unsigned_run, tmp_path):
+    directory = shutil.copytree(unsigned_run("virtual"), tmp_path / "unsigned")
+    assert not is_refused(directory)
+    shutil.copy(saved.directory / "evidence.json", directory)
+    assert failed_checks(directory) == {"receipts"}
 
 
-def test_missing_or_additional_evidence_fails(one, unsigned, tmp_path):
-    _, _, directory = one
-    too_much = shutil.copytree(unsigned / "virtual", tmp_path / "too much")
-    assert not refused(too_much)
-    shutil.copy(directory / "evidence.json", too_much)
-    assert why_not(too_much) == {"receipts"}
-    (directory / "evidence.json").unlink()
-    assert why_not(directory) == {"receipts"}
-
-
-# --- invalid input ------------------------------------------------------------------------------------------------
-
-
-@pytest.mark.parametrize("name", FILES)
-def test_an_incomplete_directory_is_invalid_input(one, name):
-    _, _, directory = one
-    (directory / name).write_text("{")
-    if name in ("config.json", "noisy.csv"):  # the other files can be read without it
-        assert why_not(directory) == {name}
-        return
-    with pytest.raises(ConfigurationError):
-        verify(directory)
-
-
-def test_a_directory_without_a_statement_is_invalid_input(one):
-    _, _, directory = one
-    (directory / "guarantee.json").unlink()
-    with pytest.raises(ConfigurationError, match=r"guarantee\.json' cannot be read: No such file"):
-        verify(directory)
-    with claimed(directory.parent / "new"), pytest.raises(ConfigurationError):
-        verify(directory.parent / "new")
-
-
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "stored", "forged", "check"),
     [
@@ -198,18 +215,54 @@ def test_a_directory_without_a_statement_is_invalid_input(one):
         ("permutation", '"mechanism": "permute"', '"mechanism": "resampling"', "result.json"),
     ],
 )
-@pytest.mark.slow
-def test_an_unsigned_code_must_agree_with_the_statement(unsigned, tmp_path, name, stored, forged, check):
-    changed = shutil.copytree(unsigned / name, tmp_path / name)
-    assert "method_code" not in (changed / "guarantee.json").read_text()
-    (changed / "result.json").write_text((changed / "result.json").read_text().replace(stored, forged))
-    assert [name for name, status in statuses(verify(changed)).items() if status is Status.FAILED] == [check]
+def test_an_unsigned_code_must_agree_with_the_statement(unsigned_run, tmp_path, name, stored, forged, check):
+    directory = shutil.copytree(unsigned_run(name), tmp_path / name)
+    assert "method_code" not in (directory / "guarantee.json").read_text()
+    file = directory / "result.json"
+    file.write_text(file.read_text().replace(stored, forged))
+    assert failed_checks(directory) == {check}
 
 
 @pytest.mark.slow
-def test_the_codes_of_a_result_are_those_that_the_words_of_its_methods_gave(unsigned):
-    for file in unsigned.glob("*/result.json"):
-        result = from_json(file.read_bytes())
-        assert result.mechanism is not None
-        only_words = [msgspec.structs.replace(view, method_code=None) for view in result.views]
-        assert with_codes(msgspec.structs.replace(result, views=only_words)) == result
+def test_the_codes_of_a_result_are_those_that_the_words_of_its_methods_gave(unsigned_directory):
+    result = from_json((unsigned_directory / "result.json").read_bytes())
+    assert result.mechanism is not None
+    views_without_codes = [replace(view, method_code=None) for view in result.views]
+    assert with_codes(replace(result, views=views_without_codes)) == result
+
+
+# Invalid input
+
+
+@pytest.mark.parametrize("name", ["evidence.json", "facts.jsonl", "guarantee.json", "result.json"])
+def test_a_damaged_file_that_other_checks_need_is_invalid_input(saved, name):
+    (saved.directory / name).write_text("{")
+    with pytest.raises(ConfigurationError):
+        verify(saved.directory)
+
+
+@pytest.mark.parametrize("name", ["config.json", "noisy.csv"])
+def test_any_other_damaged_file_fails_its_own_check(saved, name):
+    (saved.directory / name).write_text("{")
+    assert failed_checks(saved.directory) == {name}
+
+
+def test_a_directory_without_a_statement_is_invalid_input(saved):
+    saved.file.unlink()
+    with pytest.raises(ConfigurationError, match=r"guarantee\.json' cannot be read: No such file"):
+        verify(saved.directory)
+
+
+def test_the_directory_of_an_unfinished_run_is_invalid_input(tmp_path):
+    with claimed(tmp_path / "new"), pytest.raises(ConfigurationError):
+        verify(tmp_path / "new")
+
+
+def test_the_run_of_a_users_mechanism_says_why_it_has_no_statement(local_round, tmp_path):
+    result = local_round.run.result
+    claim = replace(result.views[0], method="not proved", method_code="claimed")
+    run = dataclasses.replace(local_round.run, result=replace(result, mechanism="own", views=[claim]))
+    with claimed(tmp_path) as directory:
+        save_run(run, directory)
+    with pytest.raises(PrivacyError, match="its guarantee is not proved"):
+        verify(tmp_path)

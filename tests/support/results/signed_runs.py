@@ -1,9 +1,10 @@
 """Runs rounds with real keys in this process and saves them like a run."""
 
 import dataclasses
-import json
-from functools import partial
+import shutil
+from pathlib import Path
 
+import msgspec
 import numpy as np
 
 from p2p_labeldp import config
@@ -17,32 +18,93 @@ from p2p_labeldp.results import adversaries, round_guarantees, turnout
 from p2p_labeldp.results.result import Accuracy, NoisyReports, Result, count_outcomes
 from p2p_labeldp.results.run_directory import claimed
 from p2p_labeldp.results.statement import Engine, StatementInputs, content
-from p2p_labeldp.results.statement.evidence_checks import from_file
+from p2p_labeldp.results.statement.content import Statement
 from support.rounds.faulty_peers import Scene
+from support.rounds.synthetic_round import make_round
 
 CONFIG = config.from_mapping({"data": {"name": "digits"}, "mechanism": {"flip_probability": 0.1}})
+SIZES = (5, 8)
+PEERS = sum(SIZES)
 
 
-def play(round_of, *, engine=Engine.PROCESSES, nonce=bytes(16), lost=(), sizes=(5, 8)):
-    """Runs 13 peers in two clusters without a seed. The peers in ``lost`` stop after 20 s."""
+@dataclasses.dataclass(frozen=True)
+class SavedRound:
+    """A finished round and its directory. ``statement`` stays the honest one, whatever a test does to the files."""
+
+    scene: Scene
+    run: Run
+    directory: Path
+    statement: Statement
+
+    @property
+    def file(self) -> Path:
+        """The path of ``guarantee.json``."""
+        return self.directory / content.NAME
+
+    @property
+    def learner_keys(self) -> Keys:
+        return self.run.basis.keys
+
+    def copy_to(self, directory: Path) -> "SavedRound":
+        shutil.copytree(self.directory, directory)
+        return dataclasses.replace(self, directory=directory)
+
+    def sign_statement(self, *, keys: Keys | None = None, **changes: object) -> None:
+        """Writes the statement with changed fields and a valid signature, as a malicious learner can."""
+        statement = msgspec.structs.replace(self.statement, **changes)
+        self.file.write_text(content.to_file(statement, keys or self.learner_keys))
+
+    def receipt_of(self, ordinal: int) -> KeptReceipt:
+        """Returns the receipt as it is in the state file of a peer."""
+        peer_id = self.scene.ids[ordinal]
+        names = {ordinal, peer_id.hex()}  # in a local round, and in a deployment
+        [receipt] = [receipt for name, receipt in self.run.basis.evidence.receipts if name in names]
+        [roster] = [roster for roster in self.scene.collector.rosters.values() if peer_id in roster.members]
+        flips = {roster.digest.hex(): roster.plan.flip_probability}
+        return KeptReceipt(peer_id=peer_id.hex(), round_id=self.statement.round, receipt=receipt, flips=flips)
+
+
+def run_signed_round(directory, *, engine=Engine.PROCESSES, adversary="malicious", nonce=bytes(16), lost=()):
+    """Runs two clusters, and returns them as a ``SavedRound`` without a seed.
+
+    The peers in ``lost`` crash between the rosters and the reports. The ``adversary`` None selects the rule of 0.2.0.
+    """
     deployed = engine is Engine.DEPLOYMENT
-    local = round_of(seed=3, sizes=sizes, study=not deployed, minimum_size=3, adversary=None)
+    local_round = make_round(seed=3, sizes=SIZES, study=not deployed, minimum_size=3, adversary=adversary)
 
-    def own(_ordinal, party):
-        return dataclasses.replace(party, ordinal=0, study=False) if deployed else party
+    def change_setup(_ordinal, setup):
+        return dataclasses.replace(setup, ordinal=0, study=False) if deployed else setup
 
-    scene = Scene(local, make_keys=Keys, nonce=nonce, change_setup=own)
+    scene = Scene(local_round, make_keys=Keys, nonce=nonce, change_setup=change_setup)
+    crash_time = 20.0 if adversary is None else 17.0  # today's peers do not wait for the deadline to report
     for ordinal in lost:
-        scene.network.at(20.0, partial(scene.network.remove, scene.ids[ordinal]))
+        scene.lose(ordinal, crash_time)
     scene.play()
-    return scene, kept_of(scene, engine)
+    return save_round(scene, _assemble_run(scene, engine), directory)
 
 
-def kept_of(scene, engine):
+def save_round(scene, run, directory):
+    """Saves a run, which a test may have falsified, and returns its ``SavedRound``."""
+    with claimed(directory) as run_directory:
+        save_run(run, run_directory)
+    return SavedRound(scene, run, directory, read_statement(directory))
+
+
+def read_statement(directory):
+    return content.from_file((directory / content.NAME).read_bytes()).statement
+
+
+def with_first_cluster(statement, **changes):
+    """Returns a statement in which fields of the first cluster are changed."""
+    first, *others = statement.clusters
+    return msgspec.structs.replace(statement, clusters=[msgspec.structs.replace(first, **changes), *others])
+
+
+def _assemble_run(scene, engine):
     """Returns the run that ``experiment`` would create from the round."""
-    found = collected(scene.collector)
+    outcome = collected(scene.collector)
     recorded = scene.network.facts
-    members = sum(roster.size for roster in found.rosters)
+    members = sum(roster.size for roster in outcome.rosters)
     if engine is Engine.DEPLOYMENT:
         recorded = [event for event in recorded if event.peer == "learner" or isinstance(event, Listed | Accepted)]
         outcomes = turnout.of_events(recorded).outcomes
@@ -50,17 +112,17 @@ def kept_of(scene, engine):
         recorded = list(_shareable_events(recorded))
         outcomes = count_outcomes(recorded, len(scene.local_round))
     noisy = NoisyReports(
-        peers=[report.peer for report in found.reports],
-        clusters=np.array([report.cluster for report in found.reports], dtype=np.int64),
-        features=np.array([report.features for report in found.reports]).reshape(len(found.reports), 2),
-        labels=np.array([report.label for report in found.reports], dtype=np.int64),
+        peers=[report.peer for report in outcome.reports],
+        clusters=np.array([report.cluster for report in outcome.reports], dtype=np.int64),
+        features=np.array([report.features for report in outcome.reports]).reshape(len(outcome.reports), 2),
+        labels=np.array([report.label for report in outcome.reports], dtype=np.int64),
     )
-    clusters = round_guarantees.of_clusters(found.rosters, CONFIG, 2)
+    clusters = round_guarantees.of_clusters(outcome.rosters, CONFIG, 2)
     result = Result(
         peers=members if engine is Engine.DEPLOYMENT else len(scene.local_round),
         outcomes=outcomes,
         clusters=clusters,
-        views=round_guarantees.of_views(found.rosters, clusters, CONFIG, 2),
+        views=round_guarantees.of_views(outcome.rosters, clusters, CONFIG, 2),
         accuracy=Accuracy(private=0.5, non_private=None, majority=None),
         seconds={"total": 1.0},
         messages=scene.network.messages,
@@ -68,45 +130,13 @@ def kept_of(scene, engine):
         config_hash=config_hash(CONFIG),
         seed=None,
         versions=versions(),
-        rule=adversaries.stated_rule(clusters, CONFIG),
+        rule=adversaries.rule_of(scene.local_round.terms.adversary, open_to_all=engine is Engine.DEPLOYMENT).signed,
     )
     basis = StatementInputs(
         engine=engine,
         num_classes=2,
-        rosters=found.rosters,
+        rosters=outcome.rosters,
         evidence=evidence_of(scene.collector),
         keys=scene.collector._keys,
     )
     return Run(result=result, facts=recorded, noisy=noisy, config=CONFIG, basis=basis)
-
-
-def write(run, path):
-    """Saves a run and returns its directory."""
-    with claimed(path) as directory:
-        save_run(run, directory)
-    return path
-
-
-def sign(statement, directory, keys):
-    """Signs a changed statement, like a malicious learner."""
-    (directory / content.NAME).write_text(content.to_file(statement, keys))
-
-
-def document(directory):
-    return json.loads((directory / content.NAME).read_text())
-
-
-def receipt_of(scene, directory, ordinal):
-    """Returns the receipt in the state of a peer."""
-    evidence = from_file((directory / "evidence.json").read_bytes())
-    statement = content.from_file((directory / content.NAME).read_bytes()).statement
-    me = scene.ids[ordinal]
-    names = {ordinal, me.hex()}
-    [receipt] = [receipt for name, receipt in evidence.receipts if name in names]
-    cluster = next(roster for roster in scene.collector.rosters.values() if me in roster.members)
-    return KeptReceipt(
-        peer_id=me.hex(),
-        round_id=statement.round,
-        receipt=receipt,
-        flips={cluster.digest.hex(): cluster.plan.flip_probability},
-    )

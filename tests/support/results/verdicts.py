@@ -5,19 +5,29 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.results.statement import Status, verify
 
 FILES = ("config.json", "evidence.json", "facts.jsonl", "guarantee.json", "noisy.csv", "result.json")
-OTHER = Keys(b"somebody else".ljust(32))
+STRANGER = Keys(b"somebody else".ljust(32))
 
 
 def statuses(verdict):
     return {check.name: check.status for check in verdict.checks}
 
 
-def why_not(directory, **asked):
+def texts(checks):
+    """Returns the text of each check, by its name."""
+    return {check.name: check.text for check in checks}
+
+
+def failures(checks):
+    """Returns the text of each failed check, by its name."""
+    return texts(check for check in checks if check.status is Status.FAILED)
+
+
+def failed_checks(directory, **options):
     """Returns the names of the failed checks."""
-    return {check.name for check in verify(directory, **asked).checks if check.status is Status.FAILED}
+    return set(failures(verify(directory, **options).checks))
 
 
-def refused(directory):
+def is_refused(directory):
     """Returns whether a directory fails or cannot be read."""
     try:
         return not verify(directory).holds
