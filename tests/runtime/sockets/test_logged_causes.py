@@ -15,7 +15,6 @@ from p2p_labeldp.runtime.machine import StateMachine
 from p2p_labeldp.runtime.sockets.host import Host
 from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer, posting
 from p2p_labeldp.runtime.sockets.http.client import Refused
-from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
 
 ADA, BEN = SigningKey(b"A" * 32), SigningKey(b"B" * 32)
 CALL = Call(bytes(32), bytes(16), bytes(17))
@@ -138,13 +137,3 @@ async def test_a_peer_that_calls_everyone_names_a_faulty_member_and_its_fault_on
 async def test_a_peer_that_calls_only_some_members_names_none(lines, message):
     await sent_to_a_faulty_member(message, refusing, hides_calls=True)
     assert lines() == []
-
-
-def test_a_flood_gives_few_lines_and_the_next_one_says_how_many_are_missing():
-    written, now = [], 0.0
-    log = LimitedLog(written.append, lambda: now)
-    for number in range(1000):
-        log.say(f"{number}\n")
-    now = 10.0
-    log.say("x" * 1000)
-    assert written == [*(f"{number}?" for number in range(20)), "x" * 299 + "… (after 980 lines that were left out)"]

@@ -2,6 +2,7 @@
 
 import pytest
 
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.runtime.sockets.http.proxy import proxy_for
 
 
@@ -19,3 +20,16 @@ def test_no_proxy_can_name_a_host_with_its_port(monkeypatch, host, listed, is_di
     monkeypatch.setenv("https_proxy", "http://proxy.example:3128")
     monkeypatch.setenv("no_proxy", listed)
     assert (proxy_for(host, port=8443, secure=True) is None) == is_direct
+
+
+def test_the_proxy_for_plain_requests_is_not_used_for_tls(monkeypatch):
+    monkeypatch.setattr("urllib.request.getproxies", lambda: {"http": "http://proxy.example:3128"})
+    assert proxy_for("learner.example", secure=True) is None
+
+
+@pytest.mark.parametrize("value", ["https://proxy.example:3128", "socks5://proxy.example:1080", "http:///path"])
+def test_a_value_that_names_no_plain_http_proxy_is_refused(monkeypatch, value):
+    monkeypatch.setenv("https_proxy", value)
+    monkeypatch.setenv("no_proxy", "other.example")
+    with pytest.raises(ConfigurationError, match=r"^HTTPS_PROXY: http://"):
+        proxy_for("learner.example", secure=True)
