@@ -1,6 +1,14 @@
-"""A small run of private updates: a few peers, real keys, three parameters, virtual time."""
+"""A small run of private updates, with four peers, real keys and a model of three parameters.
+
+To test one party, create it with ``new_aggregator`` or ``new_contributor``, and hand it the messages of the other side,
+which ``signed_opening`` and ``sealed_contribution`` build. ``run_all_rounds`` runs all parties on the virtual network,
+where a ``Disk`` can crash one of them.
+"""
 
 import random
+from collections.abc import Iterable, Mapping, Sequence
+from functools import partial
+from typing import Any, NamedTuple, NoReturn, TypeVar
 
 import msgspec
 import numpy as np
@@ -8,19 +16,23 @@ import numpy as np
 from p2p_labeldp import randomness
 from p2p_labeldp.engines.virtual import Killed, VirtualNetwork
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.events import Event
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.messages import Contribute
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.effects import Observed, Persist
+from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.protocol import manifest as federation
 from p2p_labeldp.updates.protocol.aggregator import Aggregator
-from p2p_labeldp.updates.protocol.contributor import Contributor
-from p2p_labeldp.updates.protocol.manifest import FederationManifest
+from p2p_labeldp.updates.protocol.contributor import Compute, Contributor, PeerRandomness
+from p2p_labeldp.updates.protocol.manifest import FederationManifest, OpenedFederation
 from support.rounds.hand_driven_round import LEARNER, keys
-from support.rounds.hand_driven_round import ROUND as RUN
+from support.rounds.hand_driven_round import ROUND as RUN_KEYS
 
 SEED = 11
+LEARNER_ADDRESS = Address(LEARNER.peer_id, "learner", 1)
+TARGET_MODEL = np.array([1.0, 2.0, 2.0]) / 3
 MANIFEST = FederationManifest(
     model="logistic_regression",
     classes=("a", "b"),
@@ -41,147 +53,213 @@ MANIFEST = FederationManifest(
     local_rate=0.1,
     round_seconds=10.0,
     poll_seconds=0.5,
-    run_key=RUN.sealing_public,
+    run_key=RUN_KEYS.sealing_public,
     study=True,
     opened=0.0,
     nonce=bytes(16),
 )
 
 
-def manifest(**changes):
+_Event = TypeVar("_Event", bound=Event)
+
+
+def manifest_with(**changes: Any) -> FederationManifest:
     return msgspec.structs.replace(MANIFEST, **changes)
 
 
-def opened(of=MANIFEST):
-    envelope = federation.sign_manifest(of, LEARNER)
-    return envelope, federation.open_federation(envelope, keys=LEARNER, learner=LEARNER.peer_id)
+def signed_manifest(manifest: FederationManifest = MANIFEST) -> bytes:
+    return federation.sign_manifest(manifest, LEARNER)
 
 
-def aggregator(of=MANIFEST, *, log=(), seed=SEED, **terms):
-    envelope, run = opened(of)
+def verified_manifest(manifest: FederationManifest = MANIFEST) -> OpenedFederation:
+    """Returns a manifest as a peer has it after checking the learner's signature."""
+    return federation.open_federation(signed_manifest(manifest), keys=LEARNER, learner=LEARNER.peer_id)
+
+
+# The parties
+
+
+def gradient(parameters: Vector) -> Vector:
+    """Returns the update of every peer, which moves the model towards ``TARGET_MODEL``."""
+    return np.asarray(parameters) - TARGET_MODEL
+
+
+def raise_not_finite(_parameters: Vector) -> NoReturn:
+    """Replaces ``gradient`` for a peer whose row makes its update overflow."""
+    raise ConfigurationError("an entry is NaN or infinite; all entries must be finite", field="update")
+
+
+def new_aggregator(
+    manifest: FederationManifest = MANIFEST, *, choices: randomness.RoundRandomness | None = None, **options: Any
+) -> Aggregator:
+    """Returns a learner that has not started. Its noise comes from ``choices``, by default from ``SEED``."""
     return Aggregator(
-        envelope=envelope,
-        opened=run,
-        initial=np.zeros(of.dimension),
+        envelope=signed_manifest(manifest),
+        opened=verified_manifest(manifest),
+        initial=np.zeros(manifest.dimension),
         keys=LEARNER,
-        run_keys=RUN,
-        randomness=randomness.replay(seed, 0),
-        log=log,
-        **terms,
+        run_keys=RUN_KEYS,
+        randomness=choices or randomness.replay(SEED, 0),
+        **options,
     )
 
 
-def pull(parameters):
-    """An update that pulls the model to (1, 2, 2)/3."""
-    return np.asarray(parameters) - np.array([1.0, 2.0, 2.0]) / 3
-
-
-def contributor(ordinal=0, of=MANIFEST, *, compute=pull, ledger=None, choices=None, budget=None, **terms):
+def new_contributor(
+    ordinal: int = 0,
+    manifest: FederationManifest = MANIFEST,
+    *,
+    compute: Compute = gradient,
+    ledger: UpdateLedger | None = None,
+    choices: PeerRandomness | None = None,
+    budget: float | None = None,
+    **options: Any,
+) -> Contributor:
+    """Returns a peer that has not started. Without a ``ledger``, it gets an empty one with this ``budget``."""
     return Contributor(
-        opened=opened(of)[1],
+        opened=verified_manifest(manifest),
         compute=compute,
         keys=keys(ordinal),
         randomness=choices or randomness.replay(SEED, ordinal),
-        learner=Address(LEARNER.peer_id, "learner", 1),
+        learner=LEARNER_ADDRESS,
         name=ordinal,
         ordinal=ordinal,
-        study=of.study,
+        study=manifest.study,
         ledger=UpdateLedger(budget=budget) if ledger is None else ledger,
-        **terms,
+        **options,
     )
 
 
-def opening_of(number=0, parameters=(0.0, 0.0, 0.0), of=MANIFEST):
-    run = opened(of)[1]
-    return federation.sign_round(number, np.array(parameters), run_id=run.run_id, keys=LEARNER)
+def events_in(effects: Iterable[object], kind: type[_Event]) -> list[_Event]:
+    """Returns the stored and the observed events of one kind among a party's effects."""
+    events = [effect.fact for effect in effects if isinstance(effect, Observed | Persist)]
+    return [event for event in events if isinstance(event, kind)]
 
 
-def content_of(contribution, ordinal=0, of=MANIFEST):
-    """Returns (ordinal, update or None) of a peer's contribution."""
-    return federation.open_contribution(
+# Their messages
+
+
+def signed_opening(
+    number: int = 0, parameters: Sequence[float] = (0.0, 0.0, 0.0), manifest: FederationManifest = MANIFEST
+) -> bytes:
+    """Returns the learner's message that opens a round with this model."""
+    run_id = verified_manifest(manifest).run_id
+    return federation.sign_round(number, np.array(parameters), run_id=run_id, keys=LEARNER)
+
+
+def sealed_contribution(
+    update: Vector | None, ordinal: int, round_id: bytes, manifest: FederationManifest = MANIFEST
+) -> Contribute:
+    """Returns a peer's answer to a round. The ``update`` None is that of a peer that was not sampled."""
+    sealed = federation.seal_contribution(
+        update,
+        ordinal=ordinal,
+        dimension=manifest.dimension,
+        run_key=manifest.run_key,
+        round_id=round_id,
+        keys=keys(ordinal),
+    )
+    return Contribute(round_id, sealed)
+
+
+class Plaintext(NamedTuple):
+    """What the learner reads in a contribution."""
+
+    ordinal: int
+    update: Vector | None
+
+
+def decrypt(contribution: Contribute, ordinal: int = 0, manifest: FederationManifest = MANIFEST) -> Plaintext:
+    """Opens the contribution of the peer ``ordinal`` with the learner's key."""
+    stated_ordinal, update = federation.open_contribution(
         contribution.sealed,
         peer_id=keys(ordinal).peer_id,
-        dimension=of.dimension,
+        dimension=manifest.dimension,
         round_id=contribution.round_id,
-        keys=RUN,
+        keys=RUN_KEYS,
     )
+    return Plaintext(stated_ordinal, update)
 
 
-def contribution(update, ordinal, round_id, of=MANIFEST):
-    """Returns a valid sealed contribution."""
-    sealed_update = federation.seal_contribution(
-        update, ordinal=ordinal, dimension=of.dimension, run_key=of.run_key, round_id=round_id, keys=keys(ordinal)
-    )
-    return Contribute(round_id, sealed_update)
-
-
-def facts_of(effects, kind):
-    return [e.fact for e in effects if isinstance(e, Observed | Persist) and isinstance(e.fact, kind)]
+# Whole runs
 
 
 class Disk:
-    """Stores events, and crashes its party just before or after event number ``dies_at`` is stored."""
+    """Stores a party's events, and can crash that party once.
 
-    def __init__(self, dies_at=None, *, written=True):
-        self.facts, self.dies_at, self.written = [], dies_at, written
+    Args:
+        crash_at: Number of the event, from 0, at which the party crashes. It becomes None after the crash.
+        written: Whether that event still reaches the disk.
+    """
 
-    def __call__(self, event):
+    def __init__(self, crash_at: int | None = None, *, written: bool = True) -> None:
+        self.events: list[Event] = []
+        self.crash_at = crash_at
+        self._written = written
+
+    def __call__(self, event: Event) -> None:
         if not isinstance(event, stored_events.KINDS):
             return
-        dies = self.dies_at is not None and len(self.facts) == self.dies_at
-        if not dies or self.written:
-            self.facts.append(stored_events.decode(stored_events.encode(event)))
-        if dies:
-            self.dies_at = None
+        crashes = len(self.events) == self.crash_at
+        if self._written or not crashes:
+            encoded = stored_events.encode(event)
+            self.events.append(stored_events.decode(encoded))
+        if crashes:
+            self.crash_at = None
             raise Killed
 
 
-def network():
-    return VirtualNetwork(rng=random.Random(0))
+class FinishedRun(NamedTuple):
+    """The learner after its last start, how often it was restarted, and the public events of all parties."""
+
+    learner: Aggregator
+    learner_restarts: int
+    events: list[Event]
 
 
-def play(of=MANIFEST, *, peers=None, until=200.0, disk=None, averaging=aggregator, hurt=None):
+def run_all_rounds(
+    manifest: FederationManifest = MANIFEST,
+    *,
+    peers: Sequence[Contributor] | None = None,
+    until: float = 200.0,
+    disk: Disk | None = None,
+    peer_disks: Mapping[int, Disk] | None = None,
+) -> FinishedRun:
     """Runs all rounds. A party that its disk crashes restarts within a second, with its stored events.
 
     Args:
-        of: The manifest.
         peers: The peers; by default the whole population.
-        until: Virtual seconds.
+        until: Virtual seconds after which the run is stopped.
         disk: Disk of the learner.
-        averaging: Makes the learner.
-        hurt: A peer's ordinal and its disk.
-
-    Returns:
-        The learner's state machine of each start, and the network.
+        peer_disks: Disks of some peers, by ordinal.
     """
-    net, where = network(), Address(LEARNER.peer_id, "learner", 1)
+    if peers is None:
+        peers = [new_contributor(ordinal, manifest) for ordinal in range(manifest.population)]
     disk = disk or Disk()
-    lives = []
+    peer_disks = peer_disks or {}
+    network = VirtualNetwork(rng=random.Random(0))
+    learners = []
 
-    def live():
-        lives.append(averaging(of, log=disk.facts))
-        net.add(lives[-1], where, store=disk)
+    def start_learner() -> None:
+        learner = new_aggregator(manifest, log=disk.events)
+        learners.append(learner)
+        network.add(learner, LEARNER_ADDRESS, store=disk)
 
-    def join(peer):
-        store = hurt[1] if hurt is not None and hurt[0] == peer.name else None
-        net.add(peer, Address(keys(peer.name).peer_id, f"peer-{peer.name}", 1), store=store)
+    def start_peer(peer: Contributor) -> None:
+        address = Address(keys(peer.name).peer_id, f"peer-{peer.name}", 1)
+        network.add(peer, address, store=peer_disks.get(peer.name))
 
-    live()
-    for i, peer in enumerate([contributor(i, of) for i in range(of.population)] if peers is None else peers):
-        net.at(0.01 * i, lambda peer=peer: join(peer))
+    def restart_crashed_parties() -> None:
+        if not network.alive(LEARNER.peer_id):
+            start_learner()
+        for ordinal, peer_disk in peer_disks.items():
+            if not network.alive(keys(ordinal).peer_id):
+                start_peer(new_contributor(ordinal, manifest, ledger=UpdateLedger(peer_disk.events)))
+        if network.now < until:
+            network.at(network.now + 1.0, restart_crashed_parties)
 
-    def look():
-        if not net.alive(LEARNER.peer_id):
-            live()
-        if hurt is not None and not net.alive(keys(hurt[0]).peer_id):
-            join(contributor(hurt[0], of, ledger=UpdateLedger(hurt[1].facts)))
-        if net.now < until:
-            net.at(net.now + 1.0, look)
-
-    net.at(1.0, look)
-    net.run(until=until)
-    return lives, net
-
-
-def nothing_finite(_parameters):
-    raise ConfigurationError("an entry is NaN or infinite; all entries must be finite", field="update")
+    start_learner()
+    for position, peer in enumerate(peers):
+        network.at(0.01 * position, partial(start_peer, peer))
+    network.at(1.0, restart_crashed_parties)
+    network.run(until=until)
+    return FinishedRun(learner=learners[-1], learner_restarts=len(learners) - 1, events=network.facts)

@@ -8,7 +8,7 @@ import msgspec
 import numpy as np
 import pytest
 from support.inputs.twelve_peers import FEATURES, LABELS, TERMS, local_run
-from support.rounds.hand_driven_updates import facts_of
+from support.rounds.hand_driven_updates import events_in
 
 from p2p_labeldp.engines.virtual import Killed, VirtualNetwork
 from p2p_labeldp.errors import ConfigurationError
@@ -137,7 +137,7 @@ def test_peers_refuse_a_run_with_a_larger_epsilon_than_they_accept():
         told, keys = virtual.cast(local_run())[1][0]
         peer = told.contributor(aggregator.opened, keys=keys)
         peer.start(0.0)
-        return peer, facts_of(peer.effects(), Rejected)
+        return peer, events_in(peer.effects(), Rejected)
 
     peer, (refused,) = started(1e5)
     assert peer.outcome.outcome is Outcome.REFUSED

@@ -9,15 +9,15 @@ from support.rounds.hand_driven_updates import (
     MANIFEST,
     SEED,
     Disk,
-    aggregator,
-    contribution,
-    contributor,
-    facts_of,
+    events_in,
+    gradient,
     keys,
-    manifest,
-    opened,
-    play,
-    pull,
+    manifest_with,
+    new_aggregator,
+    new_contributor,
+    run_all_rounds,
+    sealed_contribution,
+    verified_manifest,
 )
 
 from p2p_labeldp import randomness
@@ -29,11 +29,11 @@ from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed
 from p2p_labeldp.updates.protocol import manifest as federation
 from p2p_labeldp.updates.protocol.aggregator import MAX_MISSES, TRANSITIONS, AggregatorState
 
-RUN_ID = opened()[1].run_id
+RUN_ID = verified_manifest().run_id
 
 
-def started(of=MANIFEST, **terms):
-    learner = aggregator(of, **terms)
+def started_learner(manifest=MANIFEST, **options):
+    learner = new_aggregator(manifest, **options)
     learner.start(0.0)
     learner.effects()
     return learner
@@ -43,51 +43,55 @@ def open_round_id(learner):
     return hashlib.sha256(learner.opening).digest()
 
 
-def give(learner, updates, now=1.0):
+def contribute(learner, updates, now=1.0):
     """Sends each peer's contribution: an update, or None for none."""
-    of, round_id = learner.opened.manifest, open_round_id(learner)
+    manifest = learner.opened.manifest
+    round_id = open_round_id(learner)
     return [
-        learner.receive(contribution(update, i, round_id, of), keys(i).peer_id, now) for i, update in updates.items()
+        learner.receive(sealed_contribution(update, i, round_id, manifest), keys(i).peer_id, now)
+        for i, update in updates.items()
     ]
 
 
-def noise(number=0, seed=SEED):
+def seeded_noise(number=0, seed=SEED):
     """Returns the noise that the learner adds to the average of a round in a seeded run."""
     rng = randomness.replay(seed, 0).noise_generator(round_id=b"", number=number, reports=b"")
-    return manifest().average.release([], rng)
+    return manifest_with().average.release([], rng)
 
 
 def test_a_round_releases_the_sum_divided_by_the_expected_cohort_plus_noise():
-    learner = started()
-    one, two = np.array([1.0, 0.0, 0.0]), np.array([0.0, 3.0, 0.0])
-    assert give(learner, {1: two, 0: one, 2: None, 3: None}) == [Done()] * 4
+    learner = started_learner()
+    one = np.array([1.0, 0.0, 0.0])
+    two = np.array([0.0, 3.0, 0.0])
+    assert contribute(learner, {1: two, 0: one, 2: None, 3: None}) == [Done()] * 4
     assert learner.number == 1
     expected_cohort = 0.5 * 4  # not the two who took part, though here they are as many
-    assert learner.parameters == pytest.approx(-((one + two) / expected_cohort + noise()), abs=1e-7)
-    assert (learner.cohorts, learner.participations) == ((2,), {"0": 1, "1": 1})
-    alone = started()
-    give(alone, {0: one, 1: None, 2: None, 3: None})
-    assert alone.parameters == pytest.approx(-(one / expected_cohort + noise()), abs=1e-7)
+    assert learner.parameters == pytest.approx(-((one + two) / expected_cohort + seeded_noise()), abs=1e-7)
+    assert learner.cohorts == (2,)
+    assert learner.participations == {"0": 1, "1": 1}
+    alone = started_learner()
+    contribute(alone, {0: one, 1: None, 2: None, 3: None})
+    assert alone.parameters == pytest.approx(-(one / expected_cohort + seeded_noise()), abs=1e-7)
 
 
 def test_an_empty_cohort_still_releases_noise():
-    learner = started()
-    give(learner, dict.fromkeys(range(4)))
+    learner = started_learner()
+    contribute(learner, dict.fromkeys(range(4)))
     assert learner.cohorts == (0,)
-    assert (learner.parameters == -noise()).all()
+    assert (learner.parameters == -seeded_noise()).all()
     assert (learner.parameters != 0).all()
-    silent = started(manifest(sigma=0.0))  # the noise alone moved it
-    give(silent, dict.fromkeys(range(4)))
+    silent = started_learner(manifest_with(sigma=0.0))  # the noise alone moved it
+    contribute(silent, dict.fromkeys(range(4)))
     assert (silent.parameters == 0).all()
 
 
 def test_a_round_without_answers_releases_noise_at_its_deadline():
-    learner = started()
+    learner = started_learner()
     learner.wake(9.9)
     assert learner.number == 0
     learner.wake(10.0)
     assert learner.number == 1
-    assert (learner.parameters == -noise()).all()
+    assert (learner.parameters == -seeded_noise()).all()
 
 
 def test_the_model_does_not_depend_on_the_order_of_arrival():
@@ -95,56 +99,110 @@ def test_the_model_does_not_depend_on_the_order_of_arrival():
     updates = {i: rng.standard_normal(3) for i in range(4)}
     models = []
     for order in ((0, 1, 2, 3), (3, 1, 0, 2), (2, 3, 1, 0)):
-        learner = started()
-        give(learner, {i: updates[i] for i in order})
+        learner = started_learner()
+        contribute(learner, {i: updates[i] for i in order})
         models.append(learner.parameters.tobytes())
     assert len(set(models)) == 1
 
 
 def test_a_peer_that_reports_twice_counts_once():
-    def averaged(forgetful):
-        learner = started(manifest(sigma=0.0))
-        first, second = np.array([1.0, 0.0, 0.0]), np.array([40.0, 0.0, 0.0])
-        sealed_update = contribution(first, 0, open_round_id(learner))
-        assert learner.receive(sealed_update, keys(0).peer_id, 1.0) == Done()
-        assert learner.receive(sealed_update, keys(0).peer_id, 1.0) == Done()  # a repetition after a lost reply
-        if forgetful:
-            learner._digests.clear()
-        replies = give(learner, {0: second})
-        give(learner, {1: None, 2: None, 3: None})
-        return replies, facts_of(learner.effects(), Rejected), learner
+    learner = started_learner(manifest_with(sigma=0.0))
+    first = sealed_contribution(np.array([1.0, 0.0, 0.0]), 0, open_round_id(learner))
+    assert learner.receive(first, keys(0).peer_id, 1.0) == Done()
+    assert learner.receive(first, keys(0).peer_id, 1.0) == Done()  # a repetition after a lost reply
 
-    replies, rejected, learner = averaged(forgetful=False)
-    assert replies == [Refusal("answered_before")]
-    assert "answered round 0 twice" in rejected[0].about
-    assert (learner.parameters.tolist(), learner.cohorts) == ([-0.5, 0.0, 0.0], (1,))
-    assert averaged(forgetful=True)[2].parameters[0] == -20.0  # a learner that does not remember who answered
+    assert contribute(learner, {0: np.array([40.0, 0.0, 0.0])}) == [Refusal("answered_before")]
+    [rejection] = events_in(learner.effects(), Rejected)
+    assert "answered round 0 twice" in rejection.about
+
+    contribute(learner, {1: None, 2: None, 3: None})
+    assert learner.parameters.tolist() == [-0.5, 0.0, 0.0]
+    assert learner.cohorts == (1,)
+
+
+def test_a_learner_that_forgets_who_answered_takes_the_second_report():
+    """This is the control of the previous test."""
+    learner = started_learner(manifest_with(sigma=0.0))
+    contribute(learner, {0: np.array([1.0, 0.0, 0.0])})
+    learner._digests.clear()
+    contribute(learner, {0: np.array([40.0, 0.0, 0.0]), 1: None, 2: None, 3: None})
+    assert learner.parameters[0] == -20.0
+
+
+def test_a_report_is_also_clipped_in_a_run_with_noise():
+    learner = started_learner(manifest_with(projection=2.0))
+    contribute(learner, {0: np.array([3.0, 4.0, 0.0]), 1: None, 2: None, 3: None})
+    assert learner.parameters + seeded_noise() == pytest.approx([-0.6, -0.8, 0.0], abs=1e-6)
+
+
+def test_each_round_gets_new_noise():
+    for choices in (randomness.replay(SEED, 0), randomness.Secret(bytes(32))):
+        learner = started_learner(choices=choices)
+        learner.wake(10.0)
+        first_step = learner.parameters
+        learner.wake(20.0)
+        second_step = learner.parameters - first_step
+        assert not np.allclose(second_step, first_step)
+
+
+def test_a_deployed_learner_never_adds_the_same_noise_to_two_different_sums():
+    """After a rollback of its state, the noise would otherwise cancel in the difference of two models."""
+
+    def noise_added_to(update):
+        learner = started_learner(choices=randomness.Secret(bytes(32)))
+        contribute(learner, {0: update, 1: None, 2: None, 3: None})
+        return -learner.parameters - update / MANIFEST.planned.expected_cohort
+
+    assert not np.allclose(noise_added_to(np.zeros(3)), noise_added_to(np.ones(3)), atol=1e-6)
+
+
+def test_no_round_is_averaged_beyond_those_that_the_guarantee_counts():
+    learner = started_learner(manifest_with(rounds=1))
+    updates = dict.fromkeys(range(4), np.ones(3))
+    contribute(learner, updates)
+    trained_model = learner.opening
+    assert contribute(learner, updates) == [Refusal("round_over")] * 4
+    assert learner.opening == trained_model
+
+
+def test_a_learner_that_is_closed_early_erases_its_key_and_reads_no_further_update():
+    learner = started_learner()
+    learner.close(0.5)
+    assert learner._run_keys is None
+    assert len(events_in(learner.effects(), RunClosed)) == 1
+    assert contribute(learner, {0: np.ones(3)}) == [Refusal("round_over")]
+    assert learner.participations == {}
+
+
+def test_a_learner_cannot_be_started_twice():
+    with pytest.raises(LocalProtocolError, match="called twice"):
+        started_learner().start(1.0)
 
 
 def test_a_report_larger_than_the_projection_is_shrunk_to_it():
-    learner = started(manifest(sigma=0.0, projection=2.0))
-    give(learner, {0: np.array([3e200, 4e200, 0.0]), 1: None, 2: None, 3: None})
+    learner = started_learner(manifest_with(sigma=0.0, projection=2.0))
+    contribute(learner, {0: np.array([3e200, 4e200, 0.0]), 1: None, 2: None, 3: None})
     assert learner.parameters == pytest.approx([-0.6, -0.8, 0.0])
     assert np.linalg.norm(learner.parameters) * 2.0 <= 2.0
-    wide = started(manifest(sigma=0.0, projection=1e99))
-    give(wide, {0: np.array([3e20, 4e20, 0.0]), 1: None, 2: None, 3: None})
+    wide = started_learner(manifest_with(sigma=0.0, projection=1e99))
+    contribute(wide, {0: np.array([3e20, 4e20, 0.0]), 1: None, 2: None, 3: None})
     assert wide.parameters[0] == -1.5e20
 
 
 @pytest.mark.parametrize("value", [np.nan, np.inf, -np.inf])
 def test_a_report_that_is_not_finite_is_refused(value):
-    learner = started(manifest(sigma=0.0))
-    assert give(learner, {0: np.array([value, 0.0, 0.0])}) == [Refusal("bad_box")]
-    assert "not finite" in facts_of(learner.effects(), Rejected)[0].about
-    assert give(learner, {0: np.array([1.0, 0.0, 0.0]), 1: None, 2: None, 3: None}) == [Done()] * 4
+    learner = started_learner(manifest_with(sigma=0.0))
+    assert contribute(learner, {0: np.array([value, 0.0, 0.0])}) == [Refusal("bad_box")]
+    assert "not finite" in events_in(learner.effects(), Rejected)[0].about
+    assert contribute(learner, {0: np.array([1.0, 0.0, 0.0]), 1: None, 2: None, 3: None}) == [Done()] * 4
     assert learner.parameters.tolist() == [-0.5, 0.0, 0.0]
 
 
 def test_contributions_of_other_peers_or_rounds_are_refused():
-    learner = started()
-    sealed_update = contribution(np.ones(3), 0, open_round_id(learner))
+    learner = started_learner()
+    sealed_update = sealed_contribution(np.ones(3), 0, open_round_id(learner))
     assert learner.receive(sealed_update, keys(1).peer_id, 1.0) == Refusal("bad_box")  # forwarded by another peer
-    other = contribution(np.ones(3), 0, bytes(32))
+    other = sealed_contribution(np.ones(3), 0, bytes(32))
     assert learner.receive(other, keys(0).peer_id, 1.0) == Refusal("round_over")
     replayed = Contribute(open_round_id(learner), other.sealed)
     assert learner.receive(replayed, keys(0).peer_id, 1.0) == Refusal("bad_box")
@@ -156,61 +214,69 @@ def test_contributions_of_other_peers_or_rounds_are_refused():
 
 
 def test_a_late_update_counts_as_a_participation():
-    learner = started()
-    late = [contribution(np.ones(3), 0, open_round_id(learner)), contribution(None, 1, open_round_id(learner))]
+    learner = started_learner()
+    late = [
+        sealed_contribution(np.ones(3), 0, open_round_id(learner)),
+        sealed_contribution(None, 1, open_round_id(learner)),
+    ]
     learner.wake(10.0)
     for _ in range(2):  # once, however often it comes
         assert learner.receive(late[0], keys(0).peer_id, 11.0) == Refusal("round_over")
     assert learner.receive(late[1], keys(1).peer_id, 11.0) == Refusal("round_over")
-    made_up = contribution(np.ones(3), 0, bytes(32))
+    made_up = sealed_contribution(np.ones(3), 0, bytes(32))
     assert learner.receive(made_up, keys(0).peer_id, 11.0) == Refusal("round_over")
-    assert (learner.cohorts, learner.participations) == ((0,), {"0": 1})
-    give(learner, {2: np.ones(3), 3: None}, now=12.0)
+    assert learner.cohorts == (0,)
+    assert learner.participations == {"0": 1}
+    contribute(learner, {2: np.ones(3), 3: None}, now=12.0)
     learner.close(13.0)  # in the midst of a round
-    assert (learner.cohorts, learner.participations) == ((0,), {"0": 1, "2": 1})
+    assert learner.cohorts == (0,)
+    assert learner.participations == {"0": 1, "2": 1}
 
 
 def test_a_late_update_still_counts_after_a_restart():
-    learner = started()
-    late = [contribution(np.ones(3), 0, open_round_id(learner)), contribution(None, 1, open_round_id(learner))]
+    learner = started_learner()
+    late = [
+        sealed_contribution(np.ones(3), 0, open_round_id(learner)),
+        sealed_contribution(None, 1, open_round_id(learner)),
+    ]
     learner.wake(10.0)
-    over = facts_of(learner.effects(), Checkpoint)
+    over = events_in(learner.effects(), Checkpoint)
     for sealed_update, i in ((late[0], 0), (late[0], 0), (late[1], 1)):
         learner.receive(sealed_update, keys(i).peer_id, 11.0)
-    kept = facts_of(learner.effects(), Checkpoint)
+    kept = events_in(learner.effects(), Checkpoint)
     assert len(kept) == 1  # only for the new update; repeated and empty contributions add none
 
     def counted(log):
-        again = aggregator(log=log)
-        again.start(12.0)
-        assert (again.opening, again.cohorts) == (learner.opening, (0,))
-        return again.participations
+        restarted = new_aggregator(log=log)
+        restarted.start(12.0)
+        assert (restarted.opening, restarted.cohorts) == (learner.opening, (0,))
+        return restarted.participations
 
     assert counted(kept) == {"0": 1}
     assert counted(over) == {}  # control: without the checkpoint of the late update
 
 
 def test_no_more_peers_are_admitted_than_the_population_has():
-    learner = started()
+    learner = started_learner()
     for i in range(4):
         assert isinstance(learner.receive(GetRound(RUN_ID), keys(i).peer_id, 0.0), RoundReply)
     assert learner.receive(GetRound(RUN_ID), keys(9).peer_id, 0.0) == Refusal("population_complete")
-    assert give(learner, {9: np.ones(3)}) == [Refusal("population_complete")]
+    assert contribute(learner, {9: np.ones(3)}) == [Refusal("population_complete")]
     assert isinstance(learner.receive(GetRound(RUN_ID), keys(0).peer_id, 0.0), RoundReply)
 
 
 def test_a_peer_that_answered_does_not_get_the_model_again():
-    learner = started()
+    learner = started_learner()
     assert learner.receive(GetRound(RUN_ID), keys(0).peer_id, 0.0) == RoundReply(learner.opening, False)
-    give(learner, {0: None})
+    contribute(learner, {0: None})
     assert learner.receive(GetRound(RUN_ID), keys(0).peer_id, 1.0) == RoundReply(b"", True)
     assert learner.receive(GetRound(RUN_ID), keys(1).peer_id, 1.0) == RoundReply(learner.opening, False)
-    give(learner, {1: None, 2: None, 3: None})
+    contribute(learner, {1: None, 2: None, 3: None})
     assert learner.receive(GetRound(RUN_ID), keys(0).peer_id, 2.0) == RoundReply(learner.opening, False)
 
 
 def test_other_requests_are_refused():
-    learner = started()
+    learner = started_learner()
     assert isinstance(learner.receive(GetManifest("peer", 1), keys(0).peer_id, 0.0), ManifestReply)
     assert learner.receive(GetRound(bytes(32)), keys(0).peer_id, 0.0) == Refusal("another_run")
     assert learner.receive(Done(), keys(0).peer_id, 0.0) == Refusal("not_for_a_learner")
@@ -218,17 +284,17 @@ def test_other_requests_are_refused():
 
 def test_a_peer_that_never_answers_costs_one_deadline():
     def seconds(peers):
-        lives, net = play(peers=peers)
-        assert lives[-1].complete
-        return [event.at for event in net.facts if isinstance(event, Averaged)]
+        run = run_all_rounds(peers=peers)
+        assert run.learner.complete
+        return [event.at for event in run.events if isinstance(event, Averaged)]
 
     with_all = seconds(None)
     assert with_all[-1] < 10.0  # six rounds
-    three = seconds([contributor(i) for i in range(3)])
+    three = seconds([new_contributor(i) for i in range(3)])
     assert three[0] == 10.0
     assert three[-1] < 20.0
 
-    class Patient(type(aggregator())):
+    class Patient(type(new_aggregator())):
         """A learner that waits for every peer in every round."""
 
         def _on_deadline(self, now):
@@ -236,18 +302,20 @@ def test_a_peer_that_never_answers_costs_one_deadline():
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("support.rounds.hand_driven_updates.Aggregator", Patient)
-        assert seconds([contributor(i) for i in range(3)])[-1] == 60.0
+        assert seconds([new_contributor(i) for i in range(3)])[-1] == 60.0
 
 
 def test_a_peer_that_asks_and_never_answers_costs_two_deadlines():
     def waits(most):
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr("p2p_labeldp.updates.protocol.aggregator.MAX_MISSES", most)
-            learner, now, waited = started(), 0.0, 0
+            learner = started_learner()
+            now = 0.0
+            waited = 0
             while not learner.complete:
                 number = learner.number
                 learner.receive(GetRound(RUN_ID), keys(3).peer_id, now)
-                give(learner, {0: None, 1: None, 2: None}, now)
+                contribute(learner, {0: None, 1: None, 2: None}, now)
                 if learner.number == number:
                     waited += 1
                     now = learner.wake_at()
@@ -259,14 +327,14 @@ def test_a_peer_that_asks_and_never_answers_costs_two_deadlines():
 
 
 def test_a_round_waits_again_for_a_peer_that_returns():
-    learner = started()
-    give(learner, {0: None, 1: None, 2: None})
+    learner = started_learner()
+    contribute(learner, {0: None, 1: None, 2: None})
     learner.wake(10.0)
-    give(learner, {0: None, 1: None}, now=11.0)
+    contribute(learner, {0: None, 1: None}, now=11.0)
     learner.receive(GetRound(RUN_ID), keys(3).peer_id, 11.0)
-    give(learner, {2: None}, now=11.0)
+    contribute(learner, {2: None}, now=11.0)
     assert learner.number == 1  # peer 3 asked, so it will answer
-    give(learner, {3: None}, now=12.0)
+    contribute(learner, {3: None}, now=12.0)
     assert learner.number == 2
 
 
@@ -274,35 +342,39 @@ def test_a_round_waits_again_for_a_peer_that_returns():
 
 
 def openings(disk):
-    return [event.opening for event in disk.facts if isinstance(event, Checkpoint)]
+    return [event.opening for event in disk.events if isinstance(event, Checkpoint)]
 
 
-WHOLE = Disk()
-UNHURT = play(disk=WHOLE)[0][-1]
+DISK_WITHOUT_CRASH = Disk()
+LEARNER_WITHOUT_CRASH = run_all_rounds(disk=DISK_WITHOUT_CRASH).learner
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("written", [True, False])
-@pytest.mark.parametrize("dies_at", range(12))
-def test_a_learner_killed_at_any_write_trains_the_same_model(dies_at, written):
-    disk = Disk(dies_at, written=written)
-    lives, _ = play(disk=disk)
-    assert len(lives) == 2
-    assert lives[-1].complete
-    assert lives[-1].parameters.tobytes() == UNHURT.parameters.tobytes()
-    assert (lives[-1].cohorts, lives[-1].participations) == (UNHURT.cohorts, UNHURT.participations)
-    assert [a for i, a in enumerate(openings(disk)) if a not in openings(disk)[:i]] == openings(WHOLE)
+@pytest.mark.parametrize("crash_at", range(12))
+def test_a_learner_killed_at_any_write_trains_the_same_model(crash_at, written):
+    disk = Disk(crash_at, written=written)
+    run = run_all_rounds(disk=disk)
+    assert run.learner_restarts == 1
+    assert run.learner.complete
+    assert run.learner.parameters.tobytes() == LEARNER_WITHOUT_CRASH.parameters.tobytes()
+    assert (run.learner.cohorts, run.learner.participations) == (
+        LEARNER_WITHOUT_CRASH.cohorts,
+        LEARNER_WITHOUT_CRASH.participations,
+    )
+    distinct_openings = list(dict.fromkeys(openings(disk)))
+    assert distinct_openings == openings(DISK_WITHOUT_CRASH)
 
 
 @pytest.mark.parametrize("written", [True, False])
-@pytest.mark.parametrize("dies_at", range(6))
-def test_a_peer_killed_at_any_write_changes_nothing(dies_at, written):
-    disk = Disk(dies_at, written=written)
-    lives, net = play(hurt=(1, disk))
-    assert disk.dies_at is None
-    assert lives[-1].parameters.tobytes() == UNHURT.parameters.tobytes()
-    assert [event.round for event in disk.facts] == list(range(6))
-    assert not any(isinstance(event, Rejected) for event in net.facts)
+@pytest.mark.parametrize("crash_at", range(6))
+def test_a_peer_killed_at_any_write_changes_nothing(crash_at, written):
+    disk = Disk(crash_at, written=written)
+    run = run_all_rounds(peer_disks={1: disk})
+    assert disk.crash_at is None
+    assert run.learner.parameters.tobytes() == LEARNER_WITHOUT_CRASH.parameters.tobytes()
+    assert [event.round for event in disk.events] == list(range(6))
+    assert not any(isinstance(event, Rejected) for event in run.events)
 
 
 def test_a_learner_without_its_checkpoint_trains_another_model():
@@ -311,21 +383,21 @@ def test_a_learner_without_its_checkpoint_trains_another_model():
             try:
                 super().__call__(event)
             except Killed:
-                self.facts.clear()
+                self.events.clear()
                 raise
 
-    lives, _ = play(disk=Blank(7))
-    assert len(lives) == 2
-    assert lives[-1].parameters.tobytes() != UNHURT.parameters.tobytes()
+    run = run_all_rounds(disk=Blank(7))
+    assert run.learner_restarts == 1
+    assert run.learner.parameters.tobytes() != LEARNER_WITHOUT_CRASH.parameters.tobytes()
 
 
 def test_each_round_has_one_model_and_one_draw_of_noise():
-    for dies_at in range(1, 11):
-        disk = Disk(dies_at)
-        play(disk=disk)
+    for crash_at in range(1, 11):
+        disk = Disk(crash_at)
+        run_all_rounds(disk=disk)
         seen = {}
         for opening in openings(disk):
-            current = federation.open_round(opening, of=opened()[1], keys=LEARNER)
+            current = federation.open_round(opening, of=verified_manifest(), keys=LEARNER)
             assert seen.setdefault(current.number, opening) == opening
         assert len(seen) == MANIFEST.rounds + 1
 
@@ -341,35 +413,36 @@ def test_noise_of_a_deployed_learner_depends_on_round_and_sum():
 
 
 def test_a_closed_run_stays_closed_and_its_key_is_erased():
-    lives, _ = play(disk=(disk := Disk()))
-    assert isinstance(disk.facts[-1], RunClosed)
-    assert lives[-1]._run_keys is None  # also erased from memory, so later contributions cannot be opened
-    again = aggregator(log=disk.facts)
-    again.start(0.0)
-    assert again.over
-    assert again.parameters.tobytes() == lives[-1].parameters.tobytes()
-    assert again._run_keys is None
+    disk = Disk()
+    run = run_all_rounds(disk=disk)
+    assert isinstance(disk.events[-1], RunClosed)
+    assert run.learner._run_keys is None  # also erased from memory, so later contributions cannot be opened
+    restarted = new_aggregator(log=disk.events)
+    restarted.start(0.0)
+    assert restarted.over
+    assert restarted.parameters.tobytes() == run.learner.parameters.tobytes()
+    assert restarted._run_keys is None
 
 
 def test_the_run_ends_when_every_peer_has_the_model():
-    peers = [contributor(i) for i in range(4)]
-    lives, _ = play(peers=peers)
-    assert lives[-1].over
+    peers = [new_contributor(i) for i in range(4)]
+    run = run_all_rounds(peers=peers)
+    assert run.learner.over
     for peer in peers:
-        assert peer.model.tobytes() == lives[-1].parameters.tobytes()
-    assert sum(lives[-1].cohorts) == sum(lives[-1].participations.values())
+        assert peer.model.tobytes() == run.learner.parameters.tobytes()
+    assert sum(run.learner.cohorts) == sum(run.learner.participations.values())
 
 
 def test_the_trained_model_is_accurate():
-    of = manifest(sampling_rate=1.0, rounds=40, sigma=0.01, epsilon_direction=30.0, epsilon_magnitude=20.0)
-    lives, _ = play(of, peers=[contributor(i, of) for i in range(4)], until=500.0)
-    assert np.linalg.norm(pull(lives[-1].parameters)) < 0.3  # from 1
+    manifest = manifest_with(sampling_rate=1.0, rounds=40, sigma=0.01, epsilon_direction=30.0, epsilon_magnitude=20.0)
+    run = run_all_rounds(manifest, peers=[new_contributor(i, manifest) for i in range(4)], until=500.0)
+    assert np.linalg.norm(gradient(run.learner.parameters)) < 0.3  # from 1
 
 
 def test_an_illegal_transition_raises_and_keeps_the_state():
     for state in AggregatorState:
         for event in {event for _, event in TRANSITIONS}:
-            learner = aggregator()
+            learner = new_aggregator()
             learner.state = state
             if (state, event) in TRANSITIONS:
                 learner._transition(event)

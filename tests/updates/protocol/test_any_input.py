@@ -6,7 +6,7 @@ import pytest
 from hypothesis import strategies as st
 from hypothesis.stateful import rule, run_state_machine_as_test
 from support.inputs.any_message import ANY
-from support.rounds import hand_driven_updates as little
+from support.rounds import hand_driven_updates as small_run
 from support.rounds.hand_driven_round import LEARNER, keys
 from support.suites.any_input import MESSAGE_SENDERS, SETTINGS, AnyInput, careless
 
@@ -15,12 +15,15 @@ from p2p_labeldp.protocol.messages import Contribute, Done, GetManifest, GetRoun
 from p2p_labeldp.protocol.stored_events import Checkpoint, ContributedAs
 from p2p_labeldp.updates.protocol import aggregator, contributor, manifest
 
-OFTEN = little.manifest(sampling_rate=0.9999)
-RUN = little.opened()[1]
-LAST = little.MANIFEST.rounds
-OPENINGS = [little.opening_of(number, of=OFTEN) for number in (0, 0, 1, 2, 3, LAST)]
-OPENINGS += [little.opening_of(1, (1.0, 0.0, 0.0), OFTEN), little.opening_of(2, (np.nan, 0.0, 0.0), OFTEN)]
-OPENINGS += [little.opening_of(0), b"", b"\0" * 200]
+OFTEN = small_run.manifest_with(sampling_rate=0.9999)
+RUN = small_run.verified_manifest()
+LAST = small_run.MANIFEST.rounds
+OPENINGS = [small_run.signed_opening(number, manifest=OFTEN) for number in (0, 0, 1, 2, 3, LAST)]
+OPENINGS += [
+    small_run.signed_opening(1, (1.0, 0.0, 0.0), OFTEN),
+    small_run.signed_opening(2, (np.nan, 0.0, 0.0), OFTEN),
+]
+OPENINGS += [small_run.signed_opening(0), b"", b"\0" * 200]
 REPLIES = st.one_of(
     ANY,
     st.builds(RoundReply, st.sampled_from(OPENINGS), st.booleans()),
@@ -35,7 +38,7 @@ class ContributorUnderAnyInput(AnyInput):
 
     def make(self):
         self.rounds = 0
-        return little.contributor(1, OFTEN, budget=18.0)
+        return small_run.new_contributor(1, OFTEN, budget=18.0)
 
     def messages(self):
         return REPLIES
@@ -87,7 +90,7 @@ class AggregatorUnderAnyInput(AnyInput):
 
     def make(self):
         self.openings = {}
-        return little.aggregator()
+        return small_run.new_aggregator()
 
     def introduce(self):
         for i in range(1, 5):
@@ -107,7 +110,7 @@ class AggregatorUnderAnyInput(AnyInput):
                 update,
                 ordinal=ordinal,
                 dimension=3,
-                run_key=little.MANIFEST.run_key,
+                run_key=small_run.MANIFEST.run_key,
                 round_id=sealed_for,
                 keys=keys(ordinal),
             )
@@ -134,8 +137,8 @@ class AggregatorUnderAnyInput(AnyInput):
         assert np.isfinite(self.machine.parameters).all()
         arrived = sum(self.machine.participations.values())  # of the open round, and late ones, too
         assert sum(self.machine.cohorts) <= arrived == len(self.machine._counted)
-        assert all(0 <= cohort <= little.MANIFEST.population for cohort in self.machine.cohorts)
-        assert len(self.machine._known) <= little.MANIFEST.population
+        assert all(0 <= cohort <= small_run.MANIFEST.population for cohort in self.machine.cohorts)
+        assert len(self.machine._known) <= small_run.MANIFEST.population
         assert all(event.about.isprintable() for event in self.facts_of(Rejected))
 
     @rule(data=st.data(), sender=MESSAGE_SENDERS)
@@ -145,7 +148,7 @@ class AggregatorUnderAnyInput(AnyInput):
     @rule(sender=st.integers(1, 4))
     def gets_what_it_waits_for(self, sender):
         round_id = self.machine._round_id or bytes(32)
-        self.hears(little.contribution(np.ones(3), sender, round_id), sender)
+        self.hears(small_run.sealed_contribution(np.ones(3), sender, round_id), sender)
 
     @rule()
     def everybody_answers(self):

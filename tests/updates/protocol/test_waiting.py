@@ -6,18 +6,26 @@ import random
 import msgspec
 import numpy as np
 import pytest
-from support.rounds.hand_driven_updates import Disk, aggregator, contributor, facts_of, manifest, opening_of
+from support.rounds.hand_driven_updates import (
+    Disk,
+    events_in,
+    keys,
+    manifest_with,
+    new_aggregator,
+    new_contributor,
+    signed_opening,
+)
 
 from p2p_labeldp import config
 from p2p_labeldp.events import Averaged, Outcome
-from p2p_labeldp.protocol.messages import Refusal, RoundReply
+from p2p_labeldp.protocol.messages import GetRound, Refusal, RoundReply
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.runtime.effects import Persist, Send
 from p2p_labeldp.updates import public_run
 from p2p_labeldp.updates.public_rows import PublicRows
 
 DAY = 86_400.0
-RUN = manifest(study=False, population=8, round_seconds=5.0)
+RUN = manifest_with(study=False, population=8, round_seconds=5.0)
 
 
 def requests_of(peer, now):
@@ -26,7 +34,7 @@ def requests_of(peer, now):
 
 
 def test_a_peer_waits_for_a_day_with_at_most_two_requests_a_minute():
-    peer, times = contributor(of=RUN), []
+    peer, times = new_contributor(manifest=RUN), []
     peer.start(0.0)
     while not peer.over:
         times.append(peer.wake_at())
@@ -41,7 +49,7 @@ def test_a_peer_waits_for_a_day_with_at_most_two_requests_a_minute():
 
 def test_a_peer_does_not_count_its_own_sleep_as_silence_of_the_learner():
     for study in (True, False):
-        peer = contributor(of=manifest(study=study, round_seconds=20.0, poll_seconds=130.0))
+        peer = new_contributor(manifest=manifest_with(study=study, round_seconds=20.0, poll_seconds=130.0))
         peer.start(0.0)
         for now in (0.0, 200.0, 3 * DAY):
             [request] = requests_of(peer, now)
@@ -50,20 +58,20 @@ def test_a_peer_does_not_count_its_own_sleep_as_silence_of_the_learner():
 
 
 def test_a_peer_carries_on_at_its_usual_pace_when_the_learner_is_back():
-    peer = contributor(of=RUN)
+    peer = new_contributor(manifest=RUN)
     peer.start(0.0)
     for now in (0.0, 1000.0):
         [request] = requests_of(peer, now)
         peer.failed(request.send_id, "timeout", now)
     [request] = requests_of(peer, 2000.0)
-    peer.answered(request.send_id, RoundReply(opening_of(of=RUN), False), 2000.0)
+    peer.answered(request.send_id, RoundReply(signed_opening(manifest=RUN), False), 2000.0)
     [contribution] = requests_of(peer, 2001.0)
     peer.failed(contribution.send_id, "timeout", 2001.0)
     assert peer.wake_at() < 2002.0
 
 
 def test_a_peer_does_not_wait_for_a_learner_that_has_begun_another_run():
-    peer = contributor(of=RUN)
+    peer = new_contributor(manifest=RUN)
     peer.start(0.0)
     [request] = requests_of(peer, 0.0)
     peer.answered(request.send_id, Refusal("another_run"), 0.0)
@@ -80,12 +88,12 @@ def played(fault, *, begins, seconds, patience=0.0):
     ledgers = [UpdateLedger(budget=None) for _ in range(RUN.population)]
 
     def started(ordinal, now):
-        peer = contributor(ordinal, RUN, ledger=ledgers[ordinal])
+        peer = new_contributor(ordinal, RUN, ledger=ledgers[ordinal])
         peer._rng = random.Random(ordinal)  # each peer asks at times of its own
         peer.start(now)
         return peer
 
-    learner, peers = aggregator(RUN, patience=patience), [started(i, 0.0) for i in range(RUN.population)]
+    learner, peers = new_aggregator(RUN, patience=patience), [started(i, 0.0) for i in range(RUN.population)]
     learner.start(0.0)
     for tick in itertools.count():
         now = tick / 4
@@ -94,7 +102,7 @@ def played(fault, *, begins, seconds, patience=0.0):
         if fault == "all killed" and now == begins + seconds:
             peers = [started(i, now) for i in range(RUN.population)]
         if fault in ("killed", "all killed") and now == begins + seconds:
-            learner = aggregator(RUN, log=disk.facts, patience=patience)
+            learner = new_aggregator(RUN, log=disk.events, patience=patience)
             learner.start(now)
         if not away or fault in ("cut off", "peers asleep"):
             learner.wake(now)
@@ -106,7 +114,7 @@ def played(fault, *, begins, seconds, patience=0.0):
                     reply = learner.receive(request.message, peer._keys.peer_id, now)
                     peer.answered(request.send_id, reply, of_peers)
         effects = learner.effects()
-        answers += [event.answers for event in facts_of(effects, Averaged)]
+        answers += [event.answers for event in events_in(effects, Averaged)]
         for effect in effects:
             if isinstance(effect, Persist):
                 disk(effect.fact)
@@ -135,11 +143,11 @@ def test_a_patient_learner_spends_no_round_while_it_hears_no_peer(fault):
 
 @pytest.mark.parametrize(("patience", "first_round_ends"), [(0.0, 300.0), (DAY, 300.0 + DAY)])
 def test_a_learner_without_peers_gives_up_after_its_patience(patience, first_round_ends):
-    learner = aggregator(RUN, join_seconds=300.0, patience=patience)
+    learner = new_aggregator(RUN, join_seconds=300.0, patience=patience)
     learner.start(0.0)
     while not learner.over:
         learner.wake(learner.wake_at())
-    assert facts_of(learner.effects(), Averaged)[0].at == first_round_ends
+    assert events_in(learner.effects(), Averaged)[0].at == first_round_ends
 
 
 @pytest.mark.parametrize(
@@ -160,10 +168,26 @@ def test_the_configured_patience_is_signed_and_kept(settings, of_peers, of_learn
     signed = run.parameters().manifest(run_key=RUN.run_key, opened=0.0)
     assert run.patience == of_learner
     assert (b"patience" in msgspec.msgpack.encode(signed)) == (of_peers != DAY)  # version 0.3.0 cannot read this field
-    peer = contributor(of=signed)
+    peer = new_contributor(manifest=signed)
     peer.start(0.0)
     for now in (0.0, of_peers - 1, of_peers + 50):
         assert not peer.over
         [request] = requests_of(peer, now)
         peer.failed(request.send_id, "timeout", now)
     assert peer.over
+
+
+def test_a_peer_that_has_the_trained_model_cannot_keep_the_learner_from_ending():
+    learner = new_aggregator(manifest_with(study=False, rounds=1))
+    learner.start(0.0)
+    poll = GetRound(learner.opened.run_id)
+    learner.receive(poll, keys(0).peer_id, 0.0)
+    learner.receive(poll, keys(1).peer_id, 0.0)  # this peer never returns
+    while not learner.complete:
+        now = learner.wake_at()
+        learner.wake(now)
+
+    for _ in range(10):  # pauses of this length would each count as an outage
+        learner.receive(poll, keys(0).peer_id, now)
+        now += 30.0
+    assert learner.over
