@@ -1,15 +1,20 @@
-"""The label protocol: state machines and their messages, without I/O.
+"""The label protocol: sans-I/O state machines and their messages.
 
 peer/      state machine of a peer, one module for each phase, with its ledger and its limits
 learner/   state machine of the learner
-summing/   masked sums: another protocol for the members of a roster
+summing/   secure aggregation (masked sums): another protocol for the members of a roster
 gossip/    how peers find each other and exchange signed records
 
-messages.py, wire.py       the messages, and their codec; letters.py has the calls that the learner carries
+messages.py, wire.py       the messages, and their codec; letters.py has the calls that the learner relays
 manifest.py, roster.py     signed parameters of a round, and of a cluster
-flip_limits.py             lets the learner choose flips that all members of a roster accept
+flip_limits.py             lets the learner choose a flip probability that all members of a roster accept
 pool.py                    how the members of a roster agree on whose labels can be reported
 report.py, admission.py    sealed reports, and enrolments of peers
 parties.py                 finds the state machines of a round's mechanism
-stored_events.py           events that a restart needs
+stored_events.py           the write-ahead log, from which a party recovers after a crash
+
+Some released names differ from the usual terms. A *call* is a request for a member's label, and to *flip* a label is to
+apply randomized response. ``mail`` is relaying through the learner, for outbound-only peers, and a *letter* is a
+relayed message. ``patience`` is a grace period after the deadlines, and ``holding_minimum`` is the minimum pool size.
+The manifest's ``quorum`` is the number of expected peers, and not a majority.
 """

@@ -1,4 +1,4 @@
-"""Admission to rounds that accept only enrolled peers.
+"""Admission control: a round can accept only enrolled peers, as a defence against Sybil attacks.
 
 The operator signs an *enrolment* for each peer: an envelope with the peer's id, signed with the enrolment key. The
 manifest contains the id of this key, and each peer record contains the peer's enrolment. All peers and the learner

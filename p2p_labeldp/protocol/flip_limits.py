@@ -1,4 +1,4 @@
-"""Lets a peer tell the learner which flips it accepts, so that the learner signs no roster that the peer must refuse.
+"""Negotiates the flip probability, so that the learner signs no roster that a member must refuse.
 
 With more than two classes, versions up to 0.5.0 had a looser bound, and therefore flipped more labels for the same
 epsilon. Today's smaller flip probability gives a better model, but two kinds of peers would refuse it:
@@ -7,12 +7,12 @@ epsilon. Today's smaller flip probability gives a better model, but two kinds of
 - A peer can have a limit that the larger flip probability met, above all one on the local epsilon.
 
 So a peer sends its ``FlipLimits`` when it requests the manifest, and an older peer is known by sending none. Each
-cluster gets enough flips for all its members, but never more than version 0.5.0 planned. No peer can therefore make the
-model worse than it was.
+cluster gets a flip probability that is high enough for all its members, but never more than version 0.5.0 planned. No
+peer can therefore make the model worse than it was.
 
-Anyone can send limits, so they must cost the learner no time. It therefore does not calculate the epsilon of a roster
-for each of them. A limit that the round's target does not meet is met through the local epsilon, which bounds all
-others.
+Anyone can send limits, so processing them must be cheap, or it would allow a denial of service. The learner therefore
+does not calculate the epsilon of a roster for each of them. A limit that the round's target does not meet is met
+through the local epsilon, which bounds all others.
 
 The limits come from a peer's options and from the parameters of its earlier releases, and never from a label. A learner
 that ignores them gains nothing, because each peer still checks its roster.
@@ -49,7 +49,7 @@ def choose_flip_probability(plan: RosterPlan, target_epsilon: float, limits: Col
     """Returns the flip probability for a roster whose members have sent these ``limits``; None stands for sending none.
 
     It is at least that of ``plan``, the smallest that meets ``target_epsilon``. A member that would have refused the
-    flips of 0.5.0 too does not count, because more flips would only harm the model.
+    flip probability of 0.5.0 too does not count, because more noise would only harm the model.
     """
     if plan.num_classes == 2 or not plan.pool:  # every version has the same bound for these
         return plan.flip_probability

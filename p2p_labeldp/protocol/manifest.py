@@ -1,10 +1,11 @@
 """The manifest: the public parameters of a round, signed by the learner. Its digest is the round's id.
 
-A learner that sends different manifests to different peers only splits them into several smaller rounds.
+A learner that equivocates, by sending different manifests to different peers, only splits them into several smaller
+rounds.
 
-Peers of earlier versions refuse a manifest with a field that they do not know. So the round's patience (``waiting``)
-is signed as a part of the ``nonce``, whose bytes those peers ignore. TLS 1.3 uses the random bytes of its first message
-in the same way (RFC 8446, section 4.1.3).
+Peers of earlier versions refuse a manifest with a field that they do not know. So the round's grace period
+(``patience``, see ``runtime.waiting``) is signed as a part of the ``nonce``, whose bytes those peers ignore. TLS 1.3
+uses the random bytes of its first message in the same way (RFC 8446, section 4.1.3).
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ MIN_GOSSIP_SECONDS = 0.001  # with a period below the resolution of the clock, a
 MAX_GOSSIP_SECONDS = 86_400.0
 GRACE_SECONDS = 5.0  # after the report deadline, for the last receipts; then the round is over in any case
 MAX_OPENED = 253_402_300_799.0  # end of the year 9999
-_PATIENT = b"patience"  # begins the nonce of a patient round; four bytes with the seconds follow
+_PATIENT = b"patience"  # begins the nonce if there is a grace period; four bytes with the seconds follow
 
 
 class Deadlines(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -60,7 +61,8 @@ class Deadlines(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
 class Masking(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
     """Parameters of a round of masked counts; ``mechanisms.masked_counts`` explains them.
 
-    ``colluders`` is left out of the encoding if it is 0, because peers of 0.2.0 refuse a manifest that has it.
+    ``colluders`` is a corruption threshold. It is left out of the encoding if it is 0, because peers of 0.2.0 refuse a
+    manifest that has it.
     """
 
     colluding_share: Annotated[float, Meta(ge=0, lt=1)]
@@ -74,11 +76,12 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     ``clustering`` has the public scaling of features, the centroids and their clusters. ``opened`` (Unix seconds) and
     ``nonce`` distinguish rounds with the same settings. With an allowlist, ``enrolment_key`` is the id of the key with
     which the operator enrols peers. Once ``quorum`` peers in total have joined, the phases can end before their
-    deadlines; a quorum of 0 disables this. With ``masking``, peers add up masked counts instead of exchanging labels.
+    deadlines; a quorum of 0 disables this. With ``masking``, peers sum noisy counts by secure aggregation instead of
+    exchanging labels.
 
-    With ``mail``, peers without an open port can take part (``letters``), and the learner waits so many seconds for a
-    member that is away. The encoding leaves this field out if it is 0. Peers of earlier versions therefore refuse only
-    a round with mail, in which they could not have called all members, and they keep their labels.
+    With ``mail``, the learner relays messages for outbound-only peers (``letters``), and waits so many seconds for a
+    member that is offline. The encoding leaves this field out if it is 0. Peers of earlier versions therefore refuse
+    only a round with relaying, in which they could not have called all members, and they keep their labels.
     """
 
     classes: Annotated[tuple[str, ...], Meta(min_length=2, max_length=MAX_CLASSES)]
@@ -121,7 +124,7 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
     @property
     def patience(self) -> int:
-        """Seconds by which the round can outlast its deadlines, while parties are missing."""
+        """The grace period: seconds by which the round can outlast its deadlines, while parties are missing."""
         return int.from_bytes(self.nonce[8:12], "big") if self.nonce.startswith(_PATIENT) else 0
 
     @property
@@ -131,7 +134,7 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
     @property
     def last_roster_at(self) -> float:
-        """Last time at which a peer accepts a roster in a round with mail. It leaves time for all further visits."""
+        """Last time at which a peer accepts a roster if there is relaying. It leaves time for all further steps."""
         return self.limit - (VISITS - 1) * self.mail
 
 

@@ -5,26 +5,27 @@ to decide that alone. A learner could arrange, by blocking messages, that most p
 count it. The reports of the first group would show the learner the labels of everyone else, which are the very noise
 that should hide A's label in the reports of the second group. So the members agree on one set before anyone reports:
 
-1. Each peer calls members (``peer.calls``). Its *reach* is all members except those that have not answered its call.
-2. The learner collects the reaches, and fixes one set of members, the *pool*.
-3. A peer stores the first pool that it gets, whatever it contains, and signs an *endorsement* of it.
-4. Endorsements of that pool by more than half of the members are a *certificate*. The learner passes it on, and a peer
+1. Each peer calls members (``peer.calls``). Its reachable set, or *reach*, is all members except those that have not
+   answered its call.
+2. The learner collects the reachable sets, and fixes one set of members, the *pool*.
+3. A peer stores the first pool that it gets, whatever it contains, and signs a vote for it, an *endorsement*.
+4. Votes for that pool by more than half of the members are a *quorum certificate*. The learner passes it on, and a peer
    that has a certificate of its own pool is *cleared*.
-5. A cleared peer reports if the pool is large enough, lies within its reach, and contains both the peer itself and the
-   member that it selected (``may_report``). Otherwise it abstains.
+5. A cleared peer reports if the pool is large enough, lies within its reachable set, and contains both the peer itself
+   and the member that it selected (``may_report``). Otherwise it abstains.
 
 For example, a roster lists A, B, C, D and E, and requires a pool of at least four. E crashes before it
-answers any call. The other four reach each other, so the learner proposes these four, and three endorsements make the
+answers any call. The other four reach each other, so the learner proposes these four, and three votes make the
 certificate. Peer A has selected C, so it reports. Peer B has selected E, so it abstains.
 
-A learner gains nothing by sending different pools to different peers. Any two majorities share a member, and a member
-endorses only once, so all cleared peers have the same pool. The learner cannot choose the pool to suit the selections
-either, because until a peer is cleared, nothing that the learner can see depends on its selection.
-docs/reference/proof.md has the theorem. A curious learner follows the protocol and sends everyone the same pool. Its
-rosters therefore need no endorsements, and the pool alone clears a peer.
+A learner gains nothing by equivocating, that is, by sending different pools to different peers. Any two majorities
+share a member, and a member votes only once, so all cleared peers have the same pool. The learner cannot choose the
+pool to suit the selections either, because until a peer is cleared, nothing that the learner can see depends on its
+selection. docs/reference/proof.md has the theorem. An honest-but-curious learner follows the protocol and sends
+everyone the same pool. Its rosters therefore need no votes, and the pool alone clears a peer.
 
-In the code, a set of members is an integer, in which bit i stands for the member at *place* i of the roster. The pool
-of the example is 0b01111. Messages carry the same integers as little-endian bytes, which are called *bitmaps*.
+In the code, a set of members is an integer, in which bit i stands for the member at index (*place*) i of the roster.
+The pool of the example is 0b01111. Messages carry the same integers as little-endian bytes, which are called *bitmaps*.
 """
 
 import hashlib
@@ -44,7 +45,7 @@ KIND = "pool"
 
 
 class Endorsement(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """Signed content of an endorsement: the SHA-256 of the signed roster, and that of the pool's bitmap."""
+    """Signed content of a vote: the SHA-256 of the signed roster, and that of the pool's bitmap."""
 
     roster: Hash
     pool: Hash
@@ -86,7 +87,7 @@ def majority(size: int) -> int:
 
 
 def may_report(*, pool: int, reach: int, me: int, selected: int, minimum: int) -> bool:
-    """Decides whether a cleared peer reports. ``me`` and ``selected`` are places.
+    """Decides whether a cleared peer reports. ``me`` and ``selected`` are roster indices.
 
     The peer must have reached the whole pool, and not only its selected member. Otherwise a learner could block the
     calls of a peer, and know that its report can only hold one of the few remaining labels.
@@ -99,27 +100,27 @@ def may_report(*, pool: int, reach: int, me: int, selected: int, minimum: int) -
 
 
 def digest_of(pool: bytes) -> bytes:
-    """Returns the digest by which an endorsement names a pool's bitmap."""
+    """Returns the digest by which a vote names a pool's bitmap."""
     return hashlib.sha256(pool).digest()
 
 
 def endorse(roster: bytes, pool: bytes, *, keys: KeyRing) -> bytes:
-    """Signs the endorsement of a pool's bitmap, for the roster with the digest ``roster``."""
+    """Signs a vote for a pool's bitmap, for the roster with the digest ``roster``."""
     endorsement = Endorsement(roster, digest_of(pool))
     return keys.sign(KIND, msgspec.msgpack.encode(endorsement))
 
 
 def open_endorsement(envelope: bytes, *, verify: Callable[..., Signed]) -> tuple[bytes, Endorsement]:
-    """Returns the id of the signer of an endorsement, and its content. Raises ``ProtocolError`` if it is invalid."""
+    """Returns the id of the signer of a vote, and its content. Raises ``ProtocolError`` if it is invalid."""
     signed = verify(KIND, envelope, max_bytes=MAX_RECORD_BYTES)
     return signed.peer_id, decode_payload(signed.payload, _decoder)
 
 
 def verify_endorsement(envelope: bytes, roster: bytes, pool: bytes, *, verify: Callable[..., Signed]) -> bytes:
-    """Returns the id of the party that has signed an endorsement of this pool and roster.
+    """Returns the id of the party that has signed a vote for this pool and roster.
 
     Raises:
-        ProtocolError: The signature is invalid, or the endorsement is of another pool or roster.
+        ProtocolError: The signature is invalid, or the vote is for another pool or roster.
     """
     signer, content = open_endorsement(envelope, verify=verify)
     if content != Endorsement(roster, digest_of(pool)):
@@ -128,7 +129,7 @@ def verify_endorsement(envelope: bytes, roster: bytes, pool: bytes, *, verify: C
 
 
 def is_certificate(endorsements: Sequence[bytes], roster: OpenedRoster, pool: bytes, *, keys: KeyRing) -> bool:
-    """Whether these are endorsements of ``pool`` by more than half of the roster's members, and nothing else."""
+    """Whether these are a quorum certificate: votes for ``pool`` by a majority of the roster, and nothing else."""
     size = len(roster.members)
     if not majority(size) <= len(endorsements) <= size:  # checked first, because each costs a verification
         return False
@@ -140,7 +141,7 @@ def is_certificate(endorsements: Sequence[bytes], roster: OpenedRoster, pool: by
 def _verify_endorsements(
     endorsements: tuple[bytes, ...], roster: bytes, pool: bytes, verify: Callable[..., Signed]
 ) -> frozenset[bytes]:
-    """Verifies a certificate once for all members in a process. Returns no signer if any endorsement is invalid."""
+    """Verifies a certificate once for all members in a process. Returns no signer if any vote is invalid."""
     try:
         return frozenset(verify_endorsement(envelope, roster, pool, verify=verify) for envelope in endorsements)
     except ProtocolError:

@@ -1,11 +1,11 @@
 """The roster: members of a cluster and the parameters of their guarantee. The learner signs it at the join deadline.
 
-For a cluster of s members it contains delta = 1/s^2, the flip probability and the *holding minimum* h: the smallest
-pool from which members report (``pool``). Peers do not trust these values: they recompute the guarantee for this flip
-probability. They do not check whether a smaller one would be enough.
+For a cluster of s members it contains delta = 1/s^2, the flip probability and the minimum pool size h
+(``holding_minimum``): no member reports from a smaller pool (``pool``). Peers do not trust these values: they recompute
+the guarantee for this flip probability. They do not check whether a smaller one would be enough.
 
-The roster of a masked sum has delta = 0, and the smallest number of summed members in place of h. No label is flipped,
-so its flip probability is the one at which a flipped label would be pure noise.
+A roster for secure aggregation (a masked sum) has delta = 0, and the smallest number of summed members in place of h.
+No label is flipped, so its flip probability is the one at which a flipped label would be pure noise.
 """
 
 from __future__ import annotations
@@ -58,9 +58,9 @@ class Roster(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     ``members`` contains the ids, 32 bytes each, sorted by the peers' indices in a local run and then by id. A peer
     selects a member by its position in this list.
 
-    ``adversary`` names the rule of the round for this cluster. A roster without it follows the rule of 0.2.0, and has
-    the encoding of that version. A roster against a malicious learner has the ``states`` of its members in the same
-    order: the first bytes of the random id of each state file, so that a member that has lost its state refuses it.
+    ``adversary`` names the threat model for this cluster. A roster without it follows the rule of 0.2.0, and has the
+    encoding of that version. A roster against a malicious learner has the ``states`` of its members in the same order:
+    the first bytes of the random id of each state file, so that a member that has lost its state refuses it.
     """
 
     round_id: Hash
@@ -83,7 +83,7 @@ _decoder = msgspec.msgpack.Decoder(Roster)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OpenedRoster:
-    """A verified roster. Calls, endorsements and reports name it by ``digest``, the envelope's SHA-256.
+    """A verified roster. Calls, votes and reports name it by ``digest``, the envelope's SHA-256.
 
     ``roster`` is the signed content. The properties are shortcuts to its fields.
     """
@@ -148,7 +148,7 @@ def make(
 
     Raises:
         ClusterTooSmall: The cluster has only one member.
-        ConfigurationError: The cluster is too large for a certificate.
+        ConfigurationError: The cluster is too large for a quorum certificate.
     """
     check_size(len(members), adversary)
     plan = plan_for(len(members), opened.manifest, rule=Rule.of(adversary))
@@ -171,7 +171,7 @@ def make(
 
 
 def check_size(size: int, adversary: Adversary | None) -> None:
-    """Raises ``ConfigurationError`` if the endorsements of a majority of so many members would not fit in a message."""
+    """Raises ``ConfigurationError`` if the quorum certificate of so many members would not fit in a message."""
     if adversary == "malicious" and size > MAX_CERTIFIABLE_SIZE:
         raise ConfigurationError(
             f"'malicious' allows clusters of at most {MAX_CERTIFIABLE_SIZE} members, but one has {size};"
@@ -318,9 +318,9 @@ def check_guarantee(roster: Roster, size: int, opened: OpenedManifest) -> None:
 
     Raises:
         ClusterTooSmall: The roster has fewer members than the manifest's minimum.
-        PrivacyError: Delta or the holding minimum does not fit the size, or the flip probability is too small for the
+        PrivacyError: Delta or the minimum pool size does not fit the size, or the flip probability is too small for the
             target epsilon.
-        ConfigurationError: The roster is too large for a certificate.
+        ConfigurationError: The roster is too large for a quorum certificate.
     """
     manifest = opened.manifest
     check_size(size, roster.adversary)

@@ -14,7 +14,7 @@ from p2p_labeldp.protocol.admission import Admission
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest, Masking, nonce_for
 
 _BY_KIND_OF_RUN: Any = "by study"  # stands for the default adversary until the other fields are known
-MAX_JOIN_SECONDS = 7200.0  # less than the patience, because no label is spent yet
+MAX_JOIN_SECONDS = 7200.0  # less than the grace period, because no label is spent yet
 
 
 class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
@@ -27,9 +27,9 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
     ``fan_out`` is not in the manifest either. It is the number of a peer's gossip partners in each period. With 0, the
     learner does not wait for gossip, and sends the members' records with the rosters.
 
-    With ``ends_joining``, the learner stops waiting for its quorum once nobody has joined for a long time. With
-    ``flawless_network``, it knows that the clock is simulated and that no message is lost or slow, so it can send the
-    timetable with the rosters. These two are not in the manifest either.
+    With ``ends_joining``, the learner stops waiting for the expected number of peers once nobody has joined for a long
+    time. With ``flawless_network``, it knows that the clock is simulated and that no message is lost or slow, so it can
+    send the timetable with the rosters. These two are not in the manifest either.
     """
 
     classes: tuple[str, ...]
@@ -64,11 +64,11 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
         return {name: value for name, value in fields.items() if name not in unpublished}
 
     def with_patience(self, seconds: int, *, keep_join: bool) -> RoundParameters:
-        """Returns these parameters with a patience of so many seconds.
+        """Returns these parameters with a grace period of so many seconds.
 
         A round with a quorum then waits longer for its peers too, unless the user has set the length of joining
         (``keep_join``). That costs no time if all peers come. With ``mail``, joining lasts at least so long that a peer
-        which only visits now and then comes by.
+        which connects only now and then can join.
         """
         if not seconds or keep_join or not (self.quorum or self.mail):
             return msgspec.structs.replace(self, patience=seconds)

@@ -1,8 +1,9 @@
 """The timetable: earlier deadlines for the rest of a round, which the learner signs once if all peers join early.
 
-The manifest's deadlines are the latest possible ends. In a round with a ``quorum``, the learner can sign its rosters as
-soon as all peers are there. When their members have accepted them, it signs a timetable. At that time no peer has
-selected a member, so the timetable cannot depend on a selection. A peer without a timetable follows the manifest.
+The manifest's deadlines are the latest possible ends. If the manifest names the number of expected peers (``quorum``),
+the learner can sign its rosters as soon as all peers are there. When their members have accepted them, it signs a
+timetable. At that time no peer has selected a member, so the timetable cannot depend on a selection. A peer without a
+timetable follows the manifest.
 
 Peers whose roster is for a malicious learner take no timetable, because they call at once.
 """
@@ -19,7 +20,7 @@ KIND = "timetable"
 # Length of the exchange phase, in multiples of the time in which all rosters were delivered. For its roster a peer
 # verifies the records of all members; in the exchange phase it sends one call, or six under the rule of 0.2.0.
 EXCHANGE_TIMES = 3.0
-LEAST_EXCHANGE_SECONDS = 6.0  # room for several tries of a call, and for a peer's writes to its disk
+LEAST_EXCHANGE_SECONDS = 6.0  # room for several attempts of a call, and for a peer's writes to its disk
 # Peers of a local run share one computer, and wait for its cores instead of the network. The factors below multiply the
 # time in which the rosters were accepted. The exchange needs about half of that time with one peer in each process, and
 # all of it with many peers per process. The rest is a margin for other programs.
@@ -27,11 +28,11 @@ LOCAL_EXCHANGE_TIMES = 1.5
 SHORT_EXCHANGE_TIMES = 3.0
 SHORT_EXCHANGE_SECONDS = 14.0  # up to this length, a larger margin costs little time
 LEAST_LOCAL_EXCHANGE_SECONDS = LEAST_EXCHANGE_SECONDS
-# Between loopback addresses no call is lost, so a deployment needs no room for further tries. Its peers share one disk,
-# and write over four times as often in the exchange as for their rosters. Slow rosters thus restore the usual minimum.
+# Between loopback addresses no call is lost, so a deployment needs no room for retries. Its peers share one disk, and
+# write over four times as often in the exchange as for their rosters. Slow rosters thus restore the usual minimum.
 LOOPBACK_TIMES = 6.0
 LEAST_LOOPBACK_SECONDS = 2.0
-_IDLE_ROSTER_SECONDS = 0.4  # part of the rosters' time that is no work: most peers take only a repeated one
+_IDLE_ROSTER_SECONDS = 0.4  # part of the rosters' time that is idle: most peers accept only the second attempt
 EXCHANGE_SECONDS_A_MEMBER = 0.01  # CPU time of up to six calls; the learner sends each member the timetable too
 REPORT_TIMES = 0.4
 LEAST_REPORT_SECONDS = 0.5

@@ -26,8 +26,8 @@ _DIGITS = re.compile(r"[0-9.]+")
 _ADDRESS = re.compile(r"([0-9a-fA-F]{64})@(?:\[([^\[\]@]+)\]|([^\[\]@:]+)):([0-9]{1,5})")
 
 NOWHERE = "not-listening.invalid", 1
-"""Placeholder address of a peer that accepts no connections. This version never looks it up. A learner of an earlier
-version does, so the name is one that can never exist (RFC 6761)."""
+"""Placeholder address of an outbound-only peer. This version never looks it up. A learner of an earlier version does,
+so the name is one that can never exist (RFC 6761)."""
 MERGEABLE = NOWHERE[0], 2
 """The placeholder of such a peer if it also accepts a roster that joins several clusters. Earlier versions ignore the
 port of this host, so the record can say that without a new field."""
@@ -108,7 +108,7 @@ def parse_host(text: str) -> str:
     """Reads a host that a user wrote, or raises ``ConfigurationError``.
 
     An IPv6 address can have brackets, capitals and leading zeros. It is returned in its usual form, because addresses
-    are signed and compared as texts.
+    are signed and compared as strings.
     """
     text = as_typed(text)
     host = text[1:-1] if text.startswith("[") and text.endswith("]") else text

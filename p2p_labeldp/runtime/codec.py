@@ -16,10 +16,9 @@ from p2p_labeldp.events import printable
 MAX_MESSAGE_BYTES = 1 << 20  # checked before parsing; a manifest with 100 centroids of 784 features fits
 
 _encoder = msgspec.msgpack.Encoder()
-_TAG = re.compile(rb"[\x91-\x9f][\xa1-\xbf]")  # a short array that begins with a short text
-_ERROR_LOCATION = re.compile(
-    r"(.*) - at `\$(?:\[(\d+)\])?([^`]*)`", re.DOTALL
-)  # how msgspec ends an error, such as `$[2][0]`
+_TAG = re.compile(rb"[\x91-\x9f][\xa1-\xbf]")  # a short array that begins with a short string
+# How msgspec ends an error, such as `$[2][0]`
+_ERROR_LOCATION = re.compile(r"(.*) - at `\$(?:\[(\d+)\])?([^`]*)`", re.DOTALL)
 
 
 @dataclass_transform(frozen_default=True)  # otherwise a type checker wants frozen=True in every subclass

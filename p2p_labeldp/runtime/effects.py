@@ -1,6 +1,7 @@
 """Effects that a state machine asks its host to carry out, in order.
 
-An event to persist is on disk before any later message is sent, including the reply to the current request.
+The order gives write-ahead logging: an event to persist is on disk before any later message is sent, including the
+reply to the current request.
 """
 
 from typing import TypeAlias

@@ -1,9 +1,9 @@
 """Base of the protocol state machines: timers, effects and pending requests.
 
-A state machine has no I/O. Its host (``sockets.host`` for asyncio, ``virtual.network`` for the virtual clock) calls
-``start``, ``receive``, ``moved``, ``answered``, ``failed``, ``wake`` and ``close``. The last argument, ``now``, is the
-time in seconds since the round opened. After each call the host carries out ``effects`` in order, and sets a timer for
-``wake_at``.
+The state machines are sans-I/O: they never touch a socket, a disk or a clock. A machine's host (``sockets.host`` for
+asyncio, ``virtual.network`` for the virtual clock) calls ``start``, ``receive``, ``moved``, ``answered``, ``failed``,
+``wake`` and ``close``. The last argument, ``now``, is the time in seconds since the round opened. After each call the
+host carries out ``effects`` in order, and sets a timer for ``wake_at``. An *alarm* is a named timer.
 """
 
 import math
@@ -30,7 +30,7 @@ class StateMachine(ABC):
 
     name: Name  # of the peer or learner, in events
     refusal_detail = ""  # what was wrong with the request that ``receive`` has just refused, for its sender and the log
-    queue_quota = math.inf  # its part of the process' queue, in requests; a host that applies backpressure sets it
+    queue_quota = math.inf  # how many requests it may have queued; a host that applies backpressure sets it
 
     def __init__(self) -> None:
         self._effects: list[Effect] = []
@@ -39,9 +39,7 @@ class StateMachine(ABC):
         self._alarms: dict[str, tuple[float, str]] = {}  # name -> time and name
         self._next_alarm: tuple[float, str] = NEVER  # the earliest timer, cached because every message needs it
         self._handlers: dict[str, Callable[[float], None]] = {}
-        self._held_alarms: dict[
-            str, tuple[Outgoing, float]
-        ] = {}  # timers that wait for a request to leave, and their pauses
+        self._held_alarms: dict[str, tuple[Outgoing, float]] = {}  # name -> queued request and retry delay
 
     # -- implemented by each state machine -------------------------------------------------------------------------
 
@@ -84,7 +82,7 @@ class StateMachine(ABC):
     # -- called by the host ----------------------------------------------------------------------------------------
 
     def moved(self, send_id: int, transit: Transit, now: float) -> None:
-        """Notes that a queued ``Send`` was set aside, or has left the process."""
+        """Notes that a queued ``Send`` was deferred (``Transit.SET_ASIDE``), or has left the send queue."""
         request = self._pending_requests[send_id]
         request.transit = transit
         if transit is Transit.SENT:
@@ -143,7 +141,7 @@ class StateMachine(ABC):
             self.set_alarm(name, at)
 
     def hold_alarm(self, name: str, request: Outgoing) -> None:
-        """Stops a timer that was just set to repeat ``request``. It starts again when that has left the process."""
+        """Suspends the retry timer that was just set for ``request``, until the request has left the send queue."""
         if request.transit is not Transit.SENT:
             due_at, _ = self._alarms[name]
             self._held_alarms[name] = request, due_at - request.made_at

@@ -26,7 +26,7 @@ from p2p_labeldp.runtime.node_alarms import Alarms
 from p2p_labeldp.runtime.node_checks import Callback, build_codec, find_misspelling
 from p2p_labeldp.runtime.node_own_names import hide_clashing_methods, unless_inherited
 
-# A failed request is reported after this pause. A node that repeated it at once would stop a simulated clock for ever.
+# A failed request is reported after this delay. A node that retried it at once would stop a simulated clock for ever.
 FAILURE_PAUSE_SECONDS = 0.1
 # Timers fire up to 11 ms late on the engine `processes`, and up to 16 ms late on Windows. A handler that is no later
 # than this gets the time for which its alarm was set. Otherwise an alarm that sets itself again would lose that much in
@@ -119,7 +119,8 @@ class Node:
     def save(self, state: Any) -> None:
         """Keeps a copy of ``state`` across a crash. It replaces the last one, before any later message leaves.
 
-        It may consist of numbers, texts, bytes, arrays and your messages, also in lists, tuples, sets and dictionaries.
+        It may consist of numbers, strings, bytes, arrays and your messages, also in lists, tuples, sets and
+        dictionaries.
         """
         self.__machine.save(state)
 
@@ -204,7 +205,7 @@ def warn_of_misspelling(node: type[Node]) -> None:
 
 
 def _find_signature_error(node: type[Node], name: str, *parameters: str) -> ConfigurationError | None:
-    """Returns the error that a call of a method deserves, or None."""
+    """Returns the error to raise if the method ``name`` cannot be called with these parameters, or None."""
     try:
         if inspect.isfunction(method := inspect.getattr_static(node, name)):
             Callback("node", *parameters).check(MethodType(method, node), f"{node.__name__}.{name}")

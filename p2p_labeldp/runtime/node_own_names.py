@@ -2,7 +2,8 @@
 
 ``Node`` got these methods in version 0.5.0, when programs already used the names. An attribute of the user's class
 comes before them anyway. One of a mixin does not, if the class is written as ``class Mine(Node, Mixin)``. Nor does one
-that the node creates after a test such as ``hasattr(self, "load")``. In both cases the method of ``Node`` gives way.
+that the node creates after a test such as ``hasattr(self, "load")``. In both cases the method of ``Node`` is hidden, so
+that the user's attribute wins.
 """
 
 import dis

@@ -1,15 +1,15 @@
 """A request from the moment when a state machine makes it until it has its result.
 
 A request does not always leave at once. Hundreds of peers can share one process, whose requests then queue for its
-connections. If a peer took that wait for silence, it would repeat the request, the copy would join the same queue, and
-in the end the process would only be making copies. So a real host applies *backpressure*. It tells the state machine
-where each request is, and how many it may have in the queue:
+connections. If a peer mistook that wait for packet loss, it would retransmit the request, the copy would join the same
+queue, and in the end the process would only be making copies: a retry storm. So a real host applies *backpressure*. It
+tells the state machine where each request is, and how many it may have in the queue:
 
     QUEUED ──────────────────► SENT
        └─────► SET_ASIDE ───────┘
 
-A state machine repeats no request that is still in its process, and counts silence only from the moment of leaving.
-With a simulated network or clock, waiting takes no time, so every request counts as sent from the start.
+A state machine never retries a request that is still queued, and starts the retry timeout only when it is sent. With a
+simulated network or clock, waiting takes no time, so every request counts as sent from the start.
 """
 
 from collections.abc import Callable
@@ -31,7 +31,7 @@ class Transit(Enum):
     QUEUED = auto()
     """It waits for its turn, however long that takes."""
     SET_ASIDE = auto()
-    """It waits behind requests to a server that does not answer. Others pass it, and it can time out."""
+    """It is deferred behind requests to an unresponsive server. Others overtake it, and it can time out."""
     SENT = auto()
     """It has a connection."""
 

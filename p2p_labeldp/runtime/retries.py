@@ -1,22 +1,25 @@
-"""The rule by which every party repeats a request until it has a final reply.
+"""The retransmission policy of all parties: a request is retried until it has a final reply.
 
-A request without a reply was either lost or waits in a queue. Repeating it helps in the first case, and makes the queue
+A request without a reply was either lost or waits in a queue. Retrying it helps in the first case, and makes the queue
 longer in the second. A queue keeps the order of requests, so a reply to a later one shows that the earlier one is lost.
-TCP detects loss in the same way (RFC 8985). Requests are repeated only on *beats*, which have a fixed distance:
+TCP detects loss in the same way (RFC 8985). Retries are sent only on the ticks of a timer, whose period is the *retry
+interval* (``beat`` in the released names):
 
-    the last try of a request                                  is repeated on the first beat
-    failed, or was refused for now                             after that
-    is *overtaken*: a try that left no earlier has its reply   after 1.5 times the time of the latest replies
-    is silent like all others                                  after a long pause: see ``silence``
+    the last attempt of a request                                  is retried on the first tick
+    failed, or got a temporary refusal                             after that
+    is *overtaken*: an attempt sent no earlier has its reply       after 1.5 times the smoothed round-trip time
+    is unanswered, like all others                                 after the retry timeout: see ``silence``
 
-A sender of many requests can let these pauses grow, so that parties that are gone do not keep it busy. In a
-patient round, the beats themselves become rarer while no request gets a final reply (``waiting``). In the end each beat
-repeats only one request. As soon as one has its reply, all others are repeated at the usual pace again.
+A sender of many requests can use exponential backoff, so that dead parties do not keep it busy. In a round with a grace
+period, the retry interval itself grows while no request gets a final reply (``waiting``). In the end each tick retries
+only one request, as a probe. As soon as one has its reply, all others are retried at the usual interval again.
 
-These times count from the moment when a try leaves its process (``outgoing``). Until then it is never repeated. And
-while the sender has its share of the process' queue, it makes no further try, and needs no beats.
+These times count from the moment when an attempt leaves the send queue of its process (``outgoing``). Until then it is
+never retried. And while the sender has used up its quota of that queue, it makes no further attempt, and its timer is
+paused.
 
-Earlier tries stay open, and the first final reply counts. The rule never looks at the kind of a request.
+Earlier attempts stay in flight, and the first final reply counts. The policy never looks at the content of a request,
+so the pattern of retries cannot distinguish a real request from a dummy one.
 """
 
 import math
@@ -34,26 +37,26 @@ from p2p_labeldp.runtime.outbox import Outbox
 from p2p_labeldp.runtime.outgoing import Transit
 
 LEAST_BEAT_SECONDS = 0.2  # a server allows each sender twice this rate
-WAIT_SECONDS = 2 * MAX_SECONDS_A_SEND  # longest timeout of a try; a late reply spares a busy party the next try
-_OVERDUE_FACTOR = 1.5  # multiple of the time of the latest replies; a reply that is only a little slower is not lost
-_MAX_OPEN_ATTEMPTS = 3  # a try times out after this many pauses, because each open try holds a connection
-BACKOFF_FACTOR = 1.25  # of the pause after a lost try; slow, because a lossy link needs a dozen tries in one phase
-_QUICK_ATTEMPTS = 12  # silent tries after which the other party is probably gone; at 20 % loss, 1 in 200,000 needs more
+WAIT_SECONDS = 2 * MAX_SECONDS_A_SEND  # longest timeout of an attempt; a late reply spares a busy party a retry
+_OVERDUE_FACTOR = 1.5  # multiple of the round-trip time; a reply that is only a little slower is not lost
+_MAX_OPEN_ATTEMPTS = 3  # an attempt times out after this many retry delays, because it holds a connection
+BACKOFF_FACTOR = 1.25  # per lost attempt; small, because a lossy link needs a dozen attempts in one phase
+_QUICK_ATTEMPTS = 12  # after so many losses the other party is probably gone; at 20 % loss, 1 in 200,000 needs more
 
 Try: TypeAlias = tuple[Address, Message, Continuation]
-"""Recipient and message of a try, and the function that gets its result unless the request has a final reply."""
+"""One attempt: its recipient, its message, and the callback for its result, unless the request has ended by then."""
 
 
 def silence(tries: int, patience: float = MAX_SECONDS_A_SEND) -> float:
-    """Returns the seconds until a request is repeated, if ``tries`` tries were silent and none was overtaken.
+    """Returns the seconds until the next retry, if ``tries`` attempts are unanswered and none was overtaken.
 
-    The first pause is long, so that a busy party can work off its queue.
+    The first delay is the full retry timeout, ``patience``, so that a busy party can drain its queue.
     """
     return patience / _MAX_OPEN_ATTEMPTS if 1 < tries <= _QUICK_ATTEMPTS else patience
 
 
 def timeout(pause: float) -> float:
-    """Returns the seconds for which a try waits for its reply, if the next try is due after ``pause`` seconds."""
+    """Returns the seconds for which an attempt waits for its reply, if the next is due after ``pause`` seconds."""
     return min(WAIT_SECONDS, _MAX_OPEN_ATTEMPTS * pause)
 
 
@@ -61,12 +64,12 @@ def timeout(pause: float) -> float:
 class _Request:
     make: Callable[[], Try | None]
     attempts: int = 0  # since its last reply
-    first_at: float = 0.0  # when the first of these tries left
+    first_at: float = 0.0  # when the first of these attempts was sent
     last_at: float = 0.0
-    backoff: float = 0.0  # pause after its latest failure or refusal
+    backoff: float = 0.0  # delay after its latest failure or refusal
     not_before: float = 0.0
-    hurried_at: float = -math.inf  # when a try last left between two beats
-    transit: Transit = Transit.SENT  # of its last try, until that has a result
+    hurried_at: float = -math.inf  # when an attempt was last sent between two ticks
+    transit: Transit = Transit.SENT  # of its last attempt, until that has a result
 
 
 @dataclass(slots=True)
@@ -78,19 +81,20 @@ class _OpenAttempt:
 
 
 class Retries:
-    """Sends requests that share their beats, and repeats each until it has a final reply.
+    """Sends requests that share one retry timer, and retries each until it has a final reply.
 
     Args:
         machine: State machine of the sender.
-        alarm: Name of the timer of the beats.
-        beat: Seconds between two beats.
-        patience: Seconds of the long pause, at most ``MAX_SECONDS_A_SEND``.
-        until: Time at which all tries time out.
-        last: Time after which no try leaves; by default ``until``. On the last beat, every request is repeated.
-            If it is given, tries time out in the queue too, because they could otherwise leave much later.
-        at_once: Number of requests that wait for a reply, without those whose next try is due.
-        max_backoff: Seconds up to which the pauses grow after failed, refused and overtaken tries. Default: they stay.
-        kinds: In a patient round, the number of kinds of requests that the sender repeats. With 0, beats stay frequent.
+        alarm: Name of the retry timer.
+        beat: The retry interval: seconds between two ticks of that timer.
+        patience: The retry timeout: seconds until an unanswered request is retried, at most ``MAX_SECONDS_A_SEND``.
+        until: Time at which all attempts time out.
+        last: Time after which no attempt is sent; by default ``until``. On the last tick, every request is retried. If
+            it is given, attempts time out in the queue too, because they could otherwise be sent much later.
+        at_once: Maximum number of requests in flight. Those whose next attempt is due do not count.
+        max_backoff: Cap of the backoff after failed, refused and overtaken attempts, in seconds. Default: no backoff.
+        kinds: Number of kinds of requests that the sender retries, which share the rate of ``waiting.idle_backoff``.
+            With 0, as in a round without a grace period, the retry interval never grows.
     """
 
     def __init__(
@@ -119,17 +123,17 @@ class Retries:
 
         self._open: dict[_Request, bool] = {}  # requests without a final reply, and whether each is in `_due`
         self._due: deque[_Request] = deque()
-        self._in_flight: set[_Request] = set()  # requests whose last try can still be answered in time
-        self._queued: set[_Request] = set()  # requests whose last try waits for its turn in the process
+        self._in_flight: set[_Request] = set()  # requests whose last attempt can still be answered in time
+        self._queued: set[_Request] = set()  # requests whose last attempt is still in the send queue
         self._timer_is_paused = False  # whether the timer is off until there is room in that queue
-        self._answered_attempt_at = -math.inf  # when the latest try that has a reply left
-        self._reply_seconds = 0.0  # time of the latest replies, on average
+        self._answered_attempt_at = -math.inf  # when the latest answered attempt was sent
+        self._reply_seconds = 0.0  # smoothed round-trip time
         self._progress_at = 0.0
 
     def add(self, make: Callable[[], Try | None], now: float) -> Callable[[float], None]:
-        """Starts a request. ``make`` returns each of its tries, or None if the request is no longer needed.
+        """Starts a request. ``make`` returns each attempt, or None if the request is no longer needed.
 
-        Returns a function of ``now`` that cancels a grown pause, for when the other party has shown itself.
+        Returns a function of ``now`` that cancels the backoff, for when the other party has shown that it is alive.
         """
         if not self._open:
             self._machine.set_alarm(self._alarm, now + self._retry_interval, self.on_beat)
@@ -141,7 +145,7 @@ class Retries:
         return partial(self._cancel_backoff, request)
 
     def note_progress(self, now: float) -> None:
-        """Returns to the usual beat, because parties that were silent may be back."""
+        """Returns to the usual retry interval, because unresponsive parties may be back."""
         self._progress_at = now
         self._machine.hasten_alarm(self._alarm, now + self._retry_interval)
 
@@ -149,10 +153,10 @@ class Retries:
         return waiting.idle_backoff(now - self._progress_at, kinds=self._request_kinds)
 
     def _cancel_backoff(self, request: _Request, now: float) -> None:
-        """Cancels a request's pause. If the next beat is far away, a try leaves at once, but only one for each beat.
+        """Cancels a request's backoff. If the next tick is far away, it retries at once, but only once per tick.
 
-        That try hurries the other party in turn. Without the limit, two parties whose replies are lost would send each
-        other requests as fast as the network carries them.
+        That attempt cancels the other party's backoff in turn. Without the limit, two parties whose replies are lost
+        would send each other requests as fast as the network carries them.
         """
         request.backoff = request.not_before = 0.0
         if request.transit is not Transit.SENT:
@@ -176,7 +180,7 @@ class Retries:
         self._machine.clear_alarm(self._alarm)
 
     def on_beat(self, now: float) -> None:
-        """Repeats the requests that are due. A timer that fires late makes one beat, not all that it missed."""
+        """Retries the requests that are due. A timer that fires late makes one tick, not all that it missed."""
         if now > self._last_attempt_at or not self._open:
             return
         self._timer_is_paused = not self._has_room_in_queue
@@ -185,7 +189,7 @@ class Retries:
         self._machine.set_alarm(self._alarm, now + max(self._retry_interval, self._idle_backoff(now)))
         is_last = now + self._retry_interval > self._last_attempt_at
         overdue = [one for one, due in self._open.items() if not due and (is_last or now >= self._next_attempt_at(one))]
-        # A try that is set aside makes room for others like a lost one, so that a dead host cannot stall the sender.
+        # A deferred attempt frees its slot like a lost one, so that a dead host cannot stall the sender.
         self._in_flight.difference_update(one for one in overdue if one.transit is Transit.SET_ASIDE)
         overdue = [one for one in overdue if one.transit is Transit.SENT]
         if self._request_kinds and now >= self._progress_at + waiting.SLOW_SECONDS:
@@ -247,7 +251,7 @@ class Retries:
             self._queued.add(request)
 
     def _handle_move(self, open_attempt: _OpenAttempt, transit: Transit, now: float) -> None:
-        """Starts the time of a try anew, and gives its place in the queue to the next one."""
+        """Restarts the timeout of an attempt, and gives its slot in the queue to the next one."""
         request = open_attempt.request
         if request not in self._open:
             return
@@ -262,7 +266,7 @@ class Retries:
         self._send_due(now)
 
     def _forget_unsent_attempt(self, request: _Request, now: float) -> None:
-        """Takes back a try that has failed within its process. The next one would fare no better for a while."""
+        """Discounts an attempt that failed before it was sent. The next one would fare no better for a while."""
         request.transit = Transit.SENT
         request.attempts = max(request.attempts - 1, 0)
         request.not_before = now + self._retry_timeout
@@ -300,5 +304,5 @@ class Retries:
 
 
 def is_final(reply: Message | None) -> bool:
-    """Whether a try has a reply that ends its request."""
+    """Whether a reply ends its request, which any reply does except a temporary refusal."""
     return reply is not None and not (isinstance(reply, Refusal) and reply.retry)

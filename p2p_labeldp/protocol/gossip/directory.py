@@ -1,8 +1,8 @@
 """The peers that one peer knows: all members of its own cluster, and a few contacts in other clusters.
 
-A round can have so many peers that no peer should store or verify them all. But a new peer knows only a few first
-contacts (``id@host:port``), which are usually in other clusters, and these must be able to help it on. So a peer keeps
-the signed record of each member of its own cluster, and only a few addresses for each other cluster.
+A round can have so many peers that no peer should store or verify them all. But a new peer knows only a few bootstrap
+peers (``id@host:port``), which are usually in other clusters, and these must be able to refer it onwards. So a peer
+keeps the signed record of each member of its own cluster, and only a few addresses for each other cluster.
 
 Suppose that peer A, of cluster 3, asks peer B, of cluster 7. B remembers A's address for the next member of cluster 3
 that asks. In its reply (``Directory.reply``), B names up to four peers:
@@ -12,7 +12,7 @@ that asks. In its reply (``Directory.reply``), B names up to four peers:
 
 In each pair, one peer is the nearest that it knows to the rendezvous point of cluster 3 (``rendezvous``). All members
 of the cluster are sent towards that point, so they find each other there. The other peer is random, because attackers
-could choose ids near the point, and would otherwise block all paths.
+could choose ids near the point, and could otherwise block all paths in an eclipse attack.
 
 Peer A need not trust B, because a contact is only an address. The peer at that address proves its id when it replies,
 and A verifies the signature of its record. Peers send each other records only within their cluster, so no peer has a

@@ -1,27 +1,28 @@
 """The gossip of one peer: it decides when to start an exchange, and with whom.
 
 Every member of a cluster needs the record of every other member. Sending each record to each member directly would need
-the very addresses that the records contain. So peers that know each other merge their sets of records (``exchanges``).
-A peer does that only when it has a reason, because most exchanges on a timer would find nothing new:
+the very addresses that the records contain. So peers that know each other merge their sets of records by anti-entropy
+(``exchanges``). A peer does that only when it has a reason, because most exchanges on a timer would find nothing new:
 
 * **It searches while it is a root**, that is, while it knows no member that is nearer to the rendezvous point. At first
   every peer is one. It asks peers of other clusters to name members (``other_clusters``), and merges with those. When
   two roots meet, one of them stops being a root, so the groups of a cluster merge until one is left. In a round with a
-  single cluster nobody names others, so there every peer merges with those of its first contacts that it lacks.
-* **It passes news on.** A member with new records gives them to its parent, on their way to the root (``tree``).
-* **The root hands all records down** when the learner says that it has them all, or when it has found no more for a
-  while. The learner only names a hash, so every record still comes from another peer.
+  single cluster nobody names others, so there every peer merges with those of its bootstrap peers that it lacks.
+* **It forwards new records.** A member sends them to its parent, on their way to the root (``tree``).
+* **The root broadcasts all records down the tree** when the learner says that it has them all, or when it has found no
+  more for a while. The learner only names a hash, so every record still comes from another peer.
 
-The root can crash or lie, and a peer of an earlier version hands nothing down. So there is a fallback that needs no
-particular member. A peer merges with a random member in every period, and now and then asks another cluster, if one of
-these things happens:
+The root can crash or be Byzantine, and a peer of an earlier version does not broadcast. So there is a fallback that
+needs no particular member. A peer merges with a random member in every period, and now and then asks another cluster,
+if one of these things happens:
 
-* Its parent does not reply, or nothing has come down for too long.
-* It hears of a member after the root has handed down a set without that member.
+* Its parent does not reply, or no broadcast has arrived for too long.
+* It hears of a member after the root has broadcast a set without that member.
 * The learner's hash differs from its own, the join deadline is near, or its roster lists members that it lacks.
 
-The fallback ends when records come down again. Even a settled peer makes one such exchange every ``WAITING_PERIODS``,
-because a lying root could have split the cluster into parts that do not know of each other.
+The fallback ends with the next broadcast. Even a *settled* peer, which has all of the root's records, makes one such
+exchange every ``WAITING_PERIODS``, because a Byzantine root could have partitioned the cluster into parts that do not
+know of each other.
 """
 
 from __future__ import annotations
@@ -43,17 +44,18 @@ from p2p_labeldp.runtime.address import Address, has_port
 from p2p_labeldp.runtime.outbox import Outbox
 from p2p_labeldp.runtime.retries import is_final
 
-# Periods without news after which a root hands its records down unasked, and after which a member stops waiting for
-# that. A learner tells the root when to do it, so both can wait much longer in a round whose learner awaits gossip.
+# Periods without a new record after which a root broadcasts its records unprompted, and after which a member stops
+# waiting for that. A learner tells the root when to do it, so both can wait much longer in a round whose learner awaits
+# gossip.
 QUIET_PERIODS = 2
 OVERDUE_PERIODS = 6
 WAITING_PERIODS = 15
-PASS_ON_PERIODS = 0.5  # for which a member collects news before it passes them on
+PASS_ON_PERIODS = 0.5  # for which a member batches new records before it forwards them
 MAX_SEARCHES = 6  # requests of a root to other clusters in a period; it makes one for every two members of its group
 FOLLOW_UPS = 2  # named members that are asked at once, in each period; a limit, because they can name others again
 SEEKERS = 8  # members of a cluster that ask other clusters in each period of the fallback
-STRANGER_SHARE = 0.55  # largest share of a peer's exchanges in the fallback that ask other clusters
-MAX_OPEN_EXCHANGES = 2  # without a reply yet, for each partner of a period; the second one helps if the first is lost
+STRANGER_SHARE = 0.55  # largest fraction of a peer's exchanges in the fallback that ask other clusters
+MAX_OPEN_EXCHANGES = 2  # in flight, for each partner of a period; the second one helps if the first is lost
 
 
 class PeerGossip:
@@ -61,15 +63,15 @@ class PeerGossip:
 
     Args:
         learner: Id of the learner. It gets the peer's own record, whichever cluster it asks about.
-        contacts: Addresses of the peers to ask first.
+        contacts: Addresses of the bootstrap peers.
         enough: Minimum size of a cluster. A peer that knows fewer members keeps asking other clusters.
         period: Seconds between exchanges at the normal pace.
         deadline: The join deadline.
         slow_until: Time until which the pace is slow.
         fan_out: Number of partners in each period of a search or of the fallback.
         awaited: Whether the learner will tell the root when it has all records.
-        patient: Whether the round has patience, as real ones do. Their peers start minutes apart, which often leaves
-            two roots in a cluster, so a root without news soon asks its members.
+        patient: Whether the round has a grace period, as real ones do. Their peers start minutes apart, which often
+            leaves two roots in a cluster, so a root that finds no new records soon asks its members.
         on_news: Called with ``now`` when there are new records of the peer's cluster.
     """
 
@@ -177,7 +179,7 @@ class PeerGossip:
             self.pace.sleep(until=self._next_random_exchange_at)
 
     def _lacks_a_contact(self, now: float) -> bool:
-        """Whether to ask a first contact. One that never replies must not keep this peer from the fallback."""
+        """Whether to ask a bootstrap peer. One that never replies must not keep this peer from the fallback."""
         return (
             not self.complete_roster and now < self._next_random_exchange_at and self._other_clusters.has_first_contacts
         )
@@ -199,7 +201,7 @@ class PeerGossip:
         return self.exchanges.pending >= MAX_OPEN_EXCHANGES * self._fan_out
 
     def _tick_as_root(self, now: float) -> None:
-        """Searches for further members, or hands the records down if this root has found none for a while."""
+        """Searches for further members, or broadcasts the records if this root has found none for a while."""
         member_count = len(self.directory.mates)
         is_quiet = now >= self._news_at + self._quiet_periods * self.pace.period
         if is_quiet and member_count >= max(2, self._minimum_size):
@@ -230,8 +232,8 @@ class PeerGossip:
             self._merge(outsider, now)
 
     def _ask_anybody(self, now: float) -> None:
-        """Asks a random member. Without news it sometimes asks another cluster instead, because only those can name
-        members that none of the known ones has heard of."""
+        """Asks a random member. If gossip has stalled, it sometimes asks another cluster instead, because only those
+        can name members that none of the known ones has heard of."""
         member_count = len(self.directory.mates)
         self._random_exchange_at = now + WAITING_PERIODS * self.pace.period
         may_lack_members = member_count < self._minimum_size or self.pace.quiet or self._is_settled
@@ -289,7 +291,7 @@ class PeerGossip:
     def _note_news(self, entries: list[PeerEntry], sender: bytes | None, now: float) -> None:
         self._tree.note_news(entries, sender)
         if self._is_settled and not self._tree.is_root:
-            self._is_in_fallback = True  # unless these very records come down
+            self._is_in_fallback = True  # unless these records are the root's broadcast
         self._news_at = now
         self._is_settled = False
         self._is_confirmed = False
@@ -315,7 +317,7 @@ class PeerGossip:
     def note_learner_comparison(self, now: float, *, complete: bool) -> None:
         """Called when the learner has compared its records with this peer's.
 
-        The learner asks the root first. So another member that differs has missed the records that came down.
+        The learner asks the root first. So another member that differs has missed the root's broadcast.
         """
         self._is_confirmed = complete
         if complete and self._tree.is_root:
@@ -332,7 +334,7 @@ class PeerGossip:
         self.pace.fit(now, within=within)
 
     def take_records(self, records: tuple[bytes, ...], now: float) -> None:
-        """Adds records that came with a roster. A peer that signed contradictory records is excluded."""
+        """Adds records that came with a roster. A peer that has equivocated is excluded."""
         new_count, refused = self.directory.absorb(records, now)
         self._tree.note_members(self.directory.mates.newest(new_count))
         self.exchanges.reject(refused, now)

@@ -1,4 +1,4 @@
-"""The messages of one gossip exchange. ``dissemination`` decides when a peer starts one, and with whom.
+"""The messages of one anti-entropy exchange. ``dissemination`` decides when a peer starts one, and with whom.
 
 In a *merge*, two members give each other the records that the other lacks. If peer A has the records of A and B, and C
 has those of B and C, it looks like this:
@@ -39,7 +39,7 @@ class Exchanges:
     """Sends the gossip requests of the peer whose record is ``own``, and adds the records that arrive.
 
     ``on_news`` is called with new records of the cluster, the id of the peer that sent them if it is known, and
-    ``now``. The exclusion of a member for contradictory records is news too, even without a new record.
+    ``now``. It is also called when a member is excluded for equivocation, even without a new record.
     """
 
     def __init__(
@@ -52,7 +52,7 @@ class Exchanges:
         rng: random.Random,
         on_news: Callable[[list[PeerEntry], bytes | None, float], None],
     ) -> None:
-        self.pending = 0  # merges without a reply yet
+        self.pending = 0  # merges in flight
         self.told_by: set[bytes] = set()  # members that have told this peer which members they know
         self.timed_out = False  # whether any exchange has timed out
         self.round_start = own.content.round_id[:ROUND_START_BYTES]

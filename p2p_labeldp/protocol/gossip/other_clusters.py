@@ -1,10 +1,10 @@
 """Chooses the peer of another cluster that a peer asks next, when it looks for the members of its own cluster.
 
-A new peer knows only its first contacts. Each peer that it asks names a few others (``Directory.reply``), so it soon
+A new peer knows only its bootstrap peers. Each peer that it asks names a few others (``Directory.reply``), so it soon
 has more addresses than it can try. It tries them in the order that most probably leads to a member:
 
 1. Named peers that are said to be members of its cluster.
-2. The first contacts from its configuration. It begins with the nearest to the rendezvous point, so that members with
+2. The bootstrap peers from its configuration. It begins with the nearest to the rendezvous point, so that members with
    the same contacts meet at the first one. It asks all of them before it goes on, because a cluster can otherwise stay
    split into parts that search at different places.
 3. Other named peers, beginning with the nearest to the rendezvous point of its cluster (``rendezvous``). The other
@@ -25,7 +25,7 @@ from p2p_labeldp.runtime.address import Address
 
 MAX_LEADS = 16  # named peers that were not asked yet; above it, those farthest from the rendezvous point are dropped
 MEETING = 3  # known peers nearest to the rendezvous point, which are asked repeatedly
-MEETING_SHARE = 0.75  # share of requests to those peers; the rest go to random peers, as attackers can choose ids
+MEETING_SHARE = 0.75  # fraction of requests to those; the rest go to random peers, against eclipse attacks
 
 
 class OtherClusters:
@@ -53,7 +53,7 @@ class OtherClusters:
 
     @property
     def has_first_contacts(self) -> bool:
-        """Whether there is a configured contact that was not asked yet, and that is no known member."""
+        """Whether there is a bootstrap peer that was not asked yet, and that is not a known member."""
         self._unasked_bootstrap_peers = [
             address for address in self._unasked_bootstrap_peers if address.peer_id not in self._directory.mates
         ]
@@ -62,7 +62,7 @@ class OtherClusters:
     def next(self) -> Address | None:
         """Returns the next peer to ask, or None.
 
-        First come the configured contacts, then peers that others named. After these it is mostly a peer near the
+        First come the bootstrap peers, then peers that others named. After these it is mostly a peer near the
         rendezvous point, and otherwise a random one.
         """
         if self.has_first_contacts:
@@ -93,7 +93,7 @@ class OtherClusters:
         self._asked.add(one.peer_id)
 
     def not_yet(self, one: Address) -> None:
-        """Called when a peer is not ready yet. If it is a configured contact, it is asked again after the others."""
+        """Called when a peer is not ready yet. If it is a bootstrap peer, it is asked again after the others."""
         if one in self._bootstrap_peers and one not in self._unasked_bootstrap_peers:
             self._unasked_bootstrap_peers.insert(0, one)
 

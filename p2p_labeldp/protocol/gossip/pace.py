@@ -1,9 +1,9 @@
 """Decides how often a peer gossips while it searches for members, or has fallen back on random partners.
 
 Frequent gossip spreads records quickly, but is wasted once all members have all records. Such a peer cannot know when
-that is, because another peer may still join late. So it slows down instead of stopping. The unit of time is the
-manifest's gossip *period*. After each tick without new records the pause doubles, up to ``SLOWEST`` periods. With a
-period of 1 s, the pauses are about 1 s, 2 s, 3 s, 3 s and so on. A new record brings the pause back to 1 s.
+that is, because another peer may still join late. So it backs off instead of stopping. The unit of time is the
+manifest's gossip *period*. After each tick without new records the interval doubles, up to ``SLOWEST`` periods. With a
+period of 1 s, the intervals are about 1 s, 2 s, 3 s, 3 s and so on. A new record resets the interval to 1 s.
 
 A learner can also skip gossip: it signs the rosters as soon as all expected peers have joined, and sends the members'
 records with them. Gossip is then needed only if some expected peers never come, so it stays slow until shortly before
@@ -16,13 +16,13 @@ from dataclasses import dataclass
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.runtime.outbox import Outbox
 
-SLOWEST = 3  # longest pause between exchanges without new records, in periods
-JITTER = 0.75, 1.25  # random factor of each pause
+SLOWEST = 3  # longest interval between exchanges without new records, in periods
+JITTER = 0.75, 1.25  # random factor of each interval
 FIRST_TICK_PERIODS = 1.5  # periods over which a phase's first exchanges are spread, which would else come at once
 TICKS_A_PHASE = 9  # about six exchanges bring all new records to all members
 LAST_PERIODS = 12  # slow gossip ends this many periods before the join deadline
-# Shortest pause, in multiples of the time that the last exchanges took. Without it, peers on a busy computer would
-# start exchanges faster than they finish them, and the growing queues would make them miss their deadlines.
+# Shortest interval, in multiples of the round-trip time. Without it, peers on a busy computer would start exchanges
+# faster than they finish them, and the growing queues would make them miss their deadlines.
 BUSY_TIMES = 4.0
 ALARM = "gossip"
 
@@ -41,7 +41,7 @@ class Pace:
     period: float  # seconds between exchanges at the normal pace
     slow_until: float
     quiet: int = 0  # ticks since the last new record
-    reply_seconds: float = 0.0  # time that the last exchanges took, on average
+    reply_seconds: float = 0.0  # smoothed round-trip time of an exchange
     busy_times: float = BUSY_TIMES
 
     def wait(self, now: float, periods: int = 1) -> None:
@@ -49,7 +49,7 @@ class Pace:
         self.machine.set_alarm(ALARM, now + self._draw_interval(periods))
 
     def slow_down(self, now: float, *, allowed: bool) -> None:
-        """Sets the next tick. If it is ``allowed``, the pause is twice as long as the last one."""
+        """Sets the next tick. If it is ``allowed``, the interval is twice as long as the last one."""
         periods = min(1 << self.quiet, SLOWEST) if allowed else 1
         self.quiet = min(self.quiet + 1, SLOWEST)
         self.wait(now, SLOWEST if now < self.slow_until else periods)

@@ -4,10 +4,10 @@ Records reach a peer in any order, often more than once, and possibly from a mal
 up with the same set. So a set accepts only verified records, holds at most one for each signer, and has two rules:
 
 * A record with a higher sequence number replaces an older one. A peer uses this if it restarts at another address.
-* A signer of two different records with the same sequence number is excluded. Its record is removed, and later ones are
-  refused. Otherwise each peer would keep whichever of the two it saw first.
+* A signer of two different records with the same sequence number has *equivocated*, and is excluded. Its record is
+  removed, and later ones are refused. Otherwise each peer would keep whichever of the two it saw first.
 
-The set remembers replaced records, so that it also notices a contradiction with one of them. The result therefore does
+The set remembers replaced records, so that it also detects equivocation against one of them. The result therefore does
 not depend on the order of arrival: merging is commutative, associative and idempotent.
 
 Sending all records in every exchange would be wasteful, because the partner has most of them. So a peer first sends a
@@ -49,7 +49,7 @@ from p2p_labeldp.protocol.messages import (
 )
 from p2p_labeldp.protocol.wire import decode_payload
 
-MAX_PROOFS = 64  # proofs of contradictory records that are kept for other members
+MAX_PROOFS = 64  # proofs of equivocation that are kept for other members
 WORD_BYTES = 8  # part of a name that is used for salted ids
 # A record's name is this prefix of its SHA-256; even its signer cannot create two records with the same name.
 NAME_BYTES = 16
@@ -173,7 +173,7 @@ class GossipSet(Generic[Content]):
         self._sorted_names: bytes | None = None  # all names; None after a change
         self._older: dict[bytes, dict[int, Entry[Content]]] = {}  # signer -> sequence -> replaced record
         self._excluded: set[bytes] = set()
-        self._refused: set[bytes] = set()  # names of contradictory or older records, which are not requested again
+        self._refused: set[bytes] = set()  # names of conflicting or older records, which are not requested again
         self._equivocation_proofs: dict[bytes, list[bytes]] = {}  # name of a record -> the proof that its holders lack
         self._capacity = capacity
 
@@ -215,7 +215,7 @@ class GossipSet(Generic[Content]):
 
     @property
     def proofs(self) -> list[bytes]:
-        """Contradictory records, which make every other member exclude their signers too."""
+        """Proofs of equivocation: conflicting records, which make every other member exclude their signers too."""
         return list(dict.fromkeys(envelope for proof in self._equivocation_proofs.values() for envelope in proof))
 
     @property
@@ -239,7 +239,7 @@ class GossipSet(Generic[Content]):
         """Adds a verified record. Returns whether the set changed.
 
         Raises:
-            AuthenticationFailed: The record contradicts another one of its signer, or the signer is excluded.
+            AuthenticationFailed: The signer has equivocated with this record, or is already excluded.
             MalformedMessage: The set is full, or it has a newer record of the signer.
         """
         signer = entry.signer
@@ -271,7 +271,7 @@ class GossipSet(Generic[Content]):
         self._drop(known)
 
     def _check_history(self, entry: Entry[Content], known: Entry[Content]) -> None:
-        """Excludes the signer if ``entry`` contradicts its earlier records, or if it has replaced too many records."""
+        """Excludes the signer if ``entry`` proves equivocation, or if it has replaced too many records."""
         history = {**self._older.get(entry.signer, {}), known.content.sequence: known}
         earlier = history.get(entry.content.sequence, entry)
         equivocates = earlier.name != entry.name
@@ -333,7 +333,7 @@ class GossipSet(Generic[Content]):
 
         Returns the records that the other set lacks, as many as fit into a message, and the ids that this set lacks.
 
-        If the other set has one of two contradictory records, it gets the second too, and so also excludes the signer.
+        If the other set has one of two conflicting records, it gets the second too, and so also excludes the signer.
         """
         their_ids = set(split_ids(have))
         our_ids = salted_ids(self._words.tobytes(), salt)

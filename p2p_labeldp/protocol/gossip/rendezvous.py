@@ -8,8 +8,8 @@ member asks the peers nearest to the point that it knows. These remember it, and
 The same order makes the tree along which records spread within a cluster (``tree``). The member nearest to the point is
 its root.
 
-An attacker can generate keys until it has an id near the point, and then withhold records. So peers also ask random
-others, and fall back on those alone if the root fails them (``dissemination``).
+An attacker can generate keys until it has an id near the point, and then withhold records in an eclipse attack. So
+peers also ask random others, and fall back on those alone if the root fails them (``dissemination``).
 """
 
 import hashlib

@@ -1,20 +1,20 @@
-"""The way of the peer records within a cluster: up to one member, and from there down to all members at once.
+"""The spanning tree of a cluster: peer records are collected at its root, and then broadcast to all members.
 
 If every member told random others about each new record, most exchanges would find nothing new. So the members that
 have found each other agree, without a message, on a *root*: the one whose id is nearest to the cluster's rendezvous
 point (``rendezvous``). Every other member has a *parent*, the nearest member that it knows.
 
-**Up.** A member passes new records on to its parent, and is silent otherwise. Suppose that the members A, B and C are
-this near to the point, in that order, and that C knows only B. C gives its record to B. If B later meets A, it gives
-A both records, and C need not do anything. A parent is always nearer than its child, so records cannot go round in a
-circle, and they all end at the root.
+**Up.** A member forwards new records to its parent, and is silent otherwise. Suppose that the members A, B and C are
+this near to the point, in that order, and that C knows only B. C gives its record to B. If B later meets A, it gives A
+both records, and C need not do anything. A parent is always nearer than its child, so records cannot loop, and they all
+end at the root.
 
-**Down.** When the root has all records, it *hands them down*: it sends them to the next ``MAX_CHILDREN`` members in the
-order of nearness, each of which sends them to ``MAX_CHILDREN`` further ones. The message has the hash of the whole set
-too, so a member knows when it has all that the root has. It is then *settled*.
+**Down.** When the root has all records, it broadcasts them (``hand_down``): it sends them to the next ``MAX_CHILDREN``
+members in the order of distance, each of which sends them to ``MAX_CHILDREN`` further ones. The message has the hash of
+the whole set too, so a member knows when it has all that the root has. It is then *settled*.
 
-**The check.** A root could hand different records to different members. So a member without children compares its
-records with those of one random member, its *witness*, and merges them if they differ.
+**The check.** A root could equivocate, by sending different records to different members. So a member without children
+compares its records with those of one random member, its *witness*, and merges them if they differ.
 
 A member thus needs about three exchanges, whatever the size of its cluster. None of this has to work for a round to
 succeed: ``dissemination`` falls back on random partners if it does not.
@@ -33,22 +33,20 @@ from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.outbox import Outbox
 
 MAX_CHILDREN = 16  # so that records reach 273 members in two steps, and no member sends them more often than this
-MAX_PUSHED_RECORDS = (
-    200  # records that are handed down unasked; a child has about half, so above it a request is cheaper
-)
-TRIES = 3  # of an exchange with a parent or a child
+MAX_PUSHED_RECORDS = 200  # in one broadcast; a child already has about half, so above it a pull is cheaper
+TRIES = 3  # attempts of an exchange with a parent or a child
 WITNESS_PERIODS = 0.25  # after which the other members have the records too
 WITNESS_ALARM = "witness"
 
 
 class Tree:
-    """The place of the member ``me`` among the ``members`` that it knows.
+    """The position of the member ``me`` in the tree of the ``members`` that it knows.
 
     Args:
         point: The rendezvous point of the cluster.
         period: Seconds of a gossip period.
         on_settled: Called with ``now`` when this member has all records of the root.
-        on_broken: Called with ``now`` when its parent, or the member that hands records down, does not reply.
+        on_broken: Called with ``now`` when its parent, or the member that sent the broadcast, does not reply.
     """
 
     def __init__(
@@ -83,13 +81,13 @@ class Tree:
         self._failures = 0
 
         # The way down
-        self._handed_down_hash = b""  # of the set that this member has handed down
+        self._handed_down_hash = b""  # of the set that this member has broadcast
         self._added_count = 1  # records since then
 
     @property
     def is_root(self) -> bool:
         """Whether this member knows none that is nearer to the rendezvous point."""
-        if self._nearest not in self._members:  # it was excluded for contradictory records
+        if self._nearest not in self._members:  # it was excluded for equivocation
             self._nearest = nearest([self._me, *self._members.signers], self._point)
         return self._nearest == self._me
 
@@ -100,13 +98,13 @@ class Tree:
 
     @property
     def has_handed_down(self) -> bool:
-        """Whether this member has handed down the very records that it has now."""
+        """Whether this member has broadcast exactly the records that it has now."""
         return bool(self._handed_down_hash) and self._handed_down_hash == self._members.root(0)
 
     # -- up --------------------------------------------------------------------------------------------------------
 
     def note_news(self, entries: list[PeerEntry], sender: bytes | None) -> None:
-        """Notes new records, which ``sender`` has sent. Without any, the news is a proof that excludes a member."""
+        """Notes new records, which ``sender`` has sent. An empty list means that a proof of equivocation arrived."""
         signers = self.note_members(entries)
         if sender is None or sender != self._parent:
             self._unsent.update(dict.fromkeys(signers or [self._me], sender))
@@ -166,7 +164,7 @@ class Tree:
     def take_hand_down(self, digest: Digest, sender: bytes, now: float) -> None:
         """Settles if this member now has the set whose hash is in ``digest``. Otherwise it fetches the rest.
 
-        That is needed if the records were too many to send unasked, or if this member has missed earlier ones.
+        That is needed if the records were too many to push, or if this member has missed earlier ones.
         """
         entry = self._members.get(sender)
         count_before = len(self._members)

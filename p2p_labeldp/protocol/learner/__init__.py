@@ -3,7 +3,7 @@
     collector.py        leads the learner through the round, and connects the parts below
     state.py            the states, and the messages that each one answers
     roster_signer.py    lets peers join, and signs the roster of each cluster
-    pools.py            has one ``cluster_pool`` for each cluster, which fixes its pool and collects the certificate
+    pools.py            has one ``cluster_pool`` for each cluster, which fixes its pool and collects the votes
     report_intake.py    checks and stores the reports, and signs their receipts
     stragglers.py       limits the wait for the members of clusters that form no pool
     leavers.py          knows the peers that have said that they leave
@@ -11,7 +11,7 @@
 ``round_over`` is a second state machine, which answers the peers that have missed the end of the round.
 
 The other modules are helpers of ``roster_signer`` and ``pools``. For example, ``pool_choice`` decides who is in a pool,
-and ``gossip_survey`` finds out when gossip has finished. With mail, ``attendance`` finds out who has stopped coming
-before the rosters, and ``mail_pool`` does so afterwards. ``early_start`` lets the organiser end joining, and
-``merging`` joins the clusters that are then too small.
+and ``gossip_survey`` finds out when gossip has finished. With relaying (``mail``), ``attendance`` detects the
+outbound-only peers that drop out before the rosters, and ``mail_pool`` does so afterwards. ``early_start`` lets the
+learner's operator end joining, and ``merging`` joins the clusters that are then too small.
 """

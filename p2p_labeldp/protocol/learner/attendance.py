@@ -1,19 +1,21 @@
-"""Finds out which peers without a port are still coming, before the rosters are signed.
+"""A failure detector for outbound-only peers, which runs until the rosters are signed.
 
 Joining can last for days, and some people run the command once and never again. A roster that listed them would need
 them for its pool, so the other members would spend their labels in vain. Leaving a peer out spends nothing, and no
-member can object, because a peer without a port is in nobody's gossip.
+member can object, because an outbound-only peer is in nobody's gossip.
 
 Each peer is told to return within ``mail`` seconds. The learner draws two conclusions from its last request:
 
-* After that time the peer is *late*. It does not count for the quorum until it returns.
+* After that time the peer is *late*. Until it returns, it does not count towards the expected number of peers, the
+  manifest's ``quorum``.
 * After half as long again it is *absent*, and a roster would leave it out.
 
 But peers are also silent if the learner's network is down (``outages``). So a peer becomes absent only if others have
-got through for all that time, or between several outages. Until that is clear, the learner puts off the rosters.
+got through for all that time, or between several outages. Until that is clear, the learner postpones the rosters.
 
-A closed window can be noticed much sooner. A peer that stays online shows how often it asks for its roster, so it has
-*stopped* once it has missed two such requests. Late and stopped peers are *silent*, and do not count for the quorum.
+A peer that stays online and then exits, for example because its terminal is closed, can be detected much sooner. Its
+polls for the roster serve as heartbeats, so it has *stopped* once it has missed two of them. Late and stopped peers are
+*silent*, and do not count for the quorum.
 
 All this happens before any peer has flipped its label or selected a member, so it can depend on neither.
 """
@@ -28,18 +30,18 @@ from p2p_labeldp.protocol.stored_events import Visited
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.outbox import Outbox
 
-ABSENT_AFTER_INTERVALS = 1.5  # times the interval; with 90 minutes for hourly visits, a peer can miss one visit
+ABSENT_AFTER_INTERVALS = 1.5  # with an interval of 90 minutes, a peer that connects hourly can miss one connection
 # If all peers come too rarely, each gap looks like an outage. A peer that has missed the ends of so many is absent.
 MISSED_RETURNS = 3
 MAX_STORED_VISITS = 4  # of one peer in one interval
 # With a shorter interval, the polls of peers that stay online would fill the disk. The learner then stores no visits,
-# and takes its own restart for an outage, which delays the rosters by less than 45 minutes.
+# and treats its own restart as an outage, which delays the rosters by less than 45 minutes.
 MIN_STORED_INTERVAL = 1800.0
 FIRST_POLL_JITTER = 1.0  # seconds by which the network may shift the first poll of a peer that stays online
 
 
 class Attendance:
-    """The time at which each peer without a port last reached the learner. It stores ``Visited``.
+    """The time at which each outbound-only peer last reached the learner. It stores ``Visited``.
 
     It adds peers to the set ``absent``, and takes them out again when they return.
     """
@@ -79,7 +81,7 @@ class Attendance:
             self.leave_out(next(iter(self._late)))
 
     def note_visit(self, peer_id: bytes, now: float) -> None:
-        """Notes a request of a peer without a port."""
+        """Notes a request of an outbound-only peer."""
         stored_at = self._stored_at.get(peer_id, -math.inf)
         is_due = now >= stored_at + self._interval / MAX_STORED_VISITS
         if is_due and self._interval >= MIN_STORED_INTERVAL:
@@ -88,14 +90,15 @@ class Attendance:
         self._mark_in_time(peer_id, now)
 
     def note_record(self, peer_id: bytes, now: float) -> None:
-        """Notes that a peer without a port has sent its record. It asks for its roster after one pause at most."""
+        """Notes that an outbound-only peer has sent its record. It asks for its roster within one poll interval."""
         self._recorded_at[peer_id] = now
         self._expect_request(peer_id, now, pause=waiting.PAUSE_SECONDS)
 
     def note_poll(self, peer_id: bytes, now: float) -> None:
-        """Notes that a peer without a port has asked for its roster.
+        """Notes that an outbound-only peer has asked for its roster.
 
-        A visitor asks once, as soon as its record is confirmed. A peer that stays online first makes its usual pause.
+        A peer that connects only briefly asks once, as soon as its record is confirmed. A peer that stays online first
+        waits for one poll interval.
         """
         if peer_id in self._recorded_at:
             since_record = now - self._recorded_at.pop(peer_id)
@@ -128,7 +131,7 @@ class Attendance:
         return {*self.update_late(now), *self.update_stopped(now)}
 
     def leave_out(self, peer_id: bytes) -> None:
-        """Takes a peer for absent at once."""
+        """Marks a peer as absent at once."""
         self.forget(peer_id)
         self._absent.add(peer_id)
 
@@ -137,7 +140,7 @@ class Attendance:
         self._mark_in_time(event.member, event.at)
 
     def expect(self, peer_ids: Iterable[bytes]) -> None:
-        """After a restart, takes those of these peers for long overdue of which no visit is stored."""
+        """After a restart, marks each of these peers as long overdue unless a ``Visited`` event is stored for it."""
         for peer_id in set(peer_ids).difference(self._in_time, self._late):
             self._late[peer_id] = -math.inf
             self._late.move_to_end(peer_id, last=False)

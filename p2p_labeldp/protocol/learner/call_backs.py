@@ -1,7 +1,8 @@
-"""The learner calls each deployed peer that asks for it. The peer then knows that others can reach its address.
+"""A reachability check: the learner connects back to each deployed peer that asks, to test its announced address.
 
-An attacker can name any address. Therefore few calls are open at once, the next one is chosen at random, and one
-address gets only a few in each gossip period. A failed call is not repeated: the peer asks again.
+An attacker can name any address, and could use the learner as a reflector for a denial of service. Therefore few calls
+are in flight at once, the next one is chosen at random, and one address gets only a few in each gossip period. A failed
+call is not retried: the peer asks again.
 """
 
 import collections

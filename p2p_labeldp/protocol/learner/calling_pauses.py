@@ -1,11 +1,12 @@
-"""Longer pauses between the polls of members that are still calling.
+"""Throttles the polls of members that are still calling each other.
 
-The usual pause keeps all polls together at a fixed rate. But polls and calls compete for the same cores, and on a slow
-computer that rate would leave nothing for the calls. So a member whose reach still grows polls once in the time in
-which an average member of its cluster gets ten answers. Its own speed would be a poor guide, because a member that was
-held up for a moment would be heard last. A member that has reached all polls at once, so a full pool is not delayed.
+The usual poll interval keeps all polls together at a fixed rate. But polls and calls compete for the same cores, and on
+a slow computer that rate would leave nothing for the calls. So a member whose reachable set (its *reach*) still grows
+polls once in the time in which an average member of its cluster gets ten answers. Its own speed would be a poor guide,
+because a member that was held up for a moment would be heard last. A member that has reached all polls at once, so a
+full pool is not delayed.
 
-The pause depends only on the reaches, which the learner gets anyway, and which do not depend on a selection.
+The interval depends only on the reachable sets, which the learner gets anyway, and which do not depend on a selection.
 """
 
 import math
@@ -15,7 +16,7 @@ MAX_ANSWERS_PER_POLL = 10
 # Towards its last calls a member polls more often. If those go to lost members, the learner should know that soon.
 _POLLS_FOR_THE_REST = 5
 _MIN_ANSWERS_PER_POLL = 3
-_MAX_PAUSE_FACTOR = 10  # multiple of the usual pause; a member that never reaches all is heard that much later
+_MAX_PAUSE_FACTOR = 10  # multiple of the usual interval; a member that never reaches all is heard that much later
 
 
 @dataclass(slots=True)
@@ -25,7 +26,7 @@ class _Caller:
 
 
 class CallingPauses:
-    """Chooses the pauses of the members of one cluster, which has ``size`` members."""
+    """Chooses the poll intervals of the members of one cluster, which has ``size`` members."""
 
     def __init__(self, size: int) -> None:
         self._size = size
@@ -34,11 +35,11 @@ class CallingPauses:
 
     @property
     def excused_until(self) -> float:
-        """Time until which a lack of news means nothing, because the learner has asked for a longer pause."""
+        """Time until which a lack of progress means nothing, because the learner has throttled the polls."""
         return max((caller.excused_until for caller in self._callers.values()), default=0.0)
 
     def choose_pause(self, member: bytes, reach: bytes, now: float, *, usual: float) -> float:
-        """Returns the pause for a member whose poll has the bitmap ``reach``."""
+        """Returns the poll interval for a member whose poll has the bitmap ``reach``."""
         reached = int.from_bytes(reach).bit_count()
         self._first_poll_at = min(self._first_poll_at, now)
         caller = self._callers.setdefault(member, _Caller(reached))

@@ -1,9 +1,10 @@
 """The learner's side of the agreement on one cluster's pool. ``protocol.pool`` explains why the members need it.
 
 Members poll the learner again and again. At first each poll says whom the member has reached, and the learner collects
-these *reaches*. At some point it fixes the pool (``pool_choice``), stores it, and puts it into every reply. The
-following polls carry the members' endorsements. When more than half of the members have endorsed the pool, the learner
-adds this certificate to its replies, and the members can report. A curious learner needs no endorsements.
+these reachable sets, or *reaches*. At some point it fixes the pool (``pool_choice``), stores it, and puts it into every
+reply. The following polls carry the members' signed votes (*endorsements*). When more than half of the members have
+voted for the pool, the learner adds this quorum certificate to its replies, and the members can report. An
+honest-but-curious learner needs no votes.
 
 The difficult part is when to fix the pool. That is easy if nothing better can come: when all members have reached each
 other or, for a curious learner, when all have said whether they are ready. But suppose that 19 of 20 members have
@@ -12,19 +13,19 @@ they get the pool, so a pool that is fixed too early costs reports, while waitin
 The learner therefore asks for less as time goes on:
 
 * From one exchange phase after it signed the roster, it accepts a pool with which more than half of the members may
-  report. It needs a majority here, so that one fast or lying member cannot stop the calls of all others.
+  report. It needs a majority here, so that one fast or Byzantine member cannot stop the calls of all others.
 * From the closing deadline, it accepts a pool with which any member may report. A curious learner always waits so long.
 
-In both cases it goes on waiting while reaches still grow, because the peers are then only slow, but not beyond the
-closing deadline of the manifest.
+In both cases it goes on waiting while reachable sets still grow, because the peers are then only slow, but not beyond
+the closing deadline of the manifest.
 
-In a patient round (``runtime.waiting``), the roster's minimum decides instead of these deadlines. The learner goes on
-without the missing members if they are no more than the tolerated loss, and if nothing has happened for a while. If
-more are missing, it waits for them: for a pool, and later for their reports. Only when they seem to be gone does it
-take a pool with fewer reports, and only if enough members are there to certify it. It gives up early if so many members
-have left, or were not ready, that there can be no pool.
+In a round with a grace period (``runtime.waiting``), the minimum pool size decides instead of these deadlines. The
+learner goes on without the missing members if they are no more than the tolerated loss, and if nothing has happened for
+a while. If more are missing, it waits for them: for a pool, and later for their reports. Only when they seem to be gone
+does it take a pool with fewer reports, and only if enough members are there to certify it. It gives up early if so many
+members have left, or were not ready, that there can be no pool.
 
-These times affect only the number of reports. The guarantee holds for every pool.
+These timeouts affect only liveness, that is, the number of reports. The guarantee holds for every pool.
 """
 
 import math
@@ -54,11 +55,11 @@ class Waiting:
     Args:
         for_all: Time from which it takes a pool with which a majority may report.
         for_most: Time from which it takes any pool with a report.
-        latest: Time from which it no longer waits for reaches that grow.
-        quiet: Seconds without a larger reach, after which the reaches count as final.
-        for_reports: Seconds for which it waits for reports, after ``for_most`` and after the members can be cleared.
+        latest: Time from which it no longer waits for reachable sets that grow.
+        quiet: Seconds without growth, after which the reachable sets count as final.
+        for_reports: Seconds for which it waits for reports, after ``for_most`` and after the cluster has agreed.
         signed_at: Time at which it signed the roster.
-        patience: The manifest's patience.
+        patience: The manifest's grace period.
     """
 
     for_all: float
@@ -71,7 +72,7 @@ class Waiting:
 
 
 class ClusterPool:
-    """Collects the reaches of a cluster's members, fixes their pool, and collects its certificate.
+    """Collects the reachable sets of a cluster's members, fixes their pool, and collects its quorum certificate.
 
     A member's *place* is its index in the roster. A set of members is an integer with one bit for each place.
     """
@@ -86,9 +87,9 @@ class ClusterPool:
         self._is_malicious = roster.adversary == "malicious"
         self._places = {member: place for place, member in enumerate(roster.members)}
 
-        # The reaches, and the pool that they would give
+        # The reachable sets, and the pool that they would give
         self._reaches: dict[int, int] = {}  # the latest claims; a restarted member can claim less than before
-        self._ever_reached: dict[int, int] = {}  # all that each member has claimed, to tell news from repetitions
+        self._ever_reached: dict[int, int] = {}  # all that each member has claimed, to tell progress from repeats
         self._final: set[int] = set()  # members whose claim cannot get better
         self._choice: Choice | None = None
         self._choice_is_current = True
@@ -120,7 +121,7 @@ class ClusterPool:
 
     @property
     def agreed(self) -> bool:
-        """Whether members can be cleared."""
+        """Whether the pool is final, so that members may report."""
         return self._agreed_at is not None
 
     @property
@@ -148,7 +149,7 @@ class ClusterPool:
 
     @property
     def news_at(self) -> float:
-        """Time of the last progress. It is later while members make a long pause that the learner has asked for."""
+        """Time of the last progress. It is later while members poll slowly at the learner's request."""
         return max(self._news_at, self.calling_pauses.excused_until, self.waiting.signed_at, self._agreed_at or 0.0)
 
     def has_stalled(self, since: float) -> bool:
@@ -163,7 +164,7 @@ class ClusterPool:
         return self._members_outside(self._done_with_current_step() | self._leavers)
 
     def _done_with_current_step(self) -> int:
-        """Returns the members that have sent what the cluster needs now: a reach, an endorsement or a report."""
+        """Returns the members that have sent what the cluster needs now: a reachable set, a vote or a report."""
         if self.agreed:
             return self._finished | ~self._awaited
         if self._pool:
@@ -196,7 +197,7 @@ class ClusterPool:
             self._news_at = now
 
     def note_leaver(self, member: bytes, *, is_gone: bool) -> None:
-        """Notes that a member of a patient round has left, or that it has come back (``leavers``)."""
+        """Notes that a member has left or come back. Only a round with a grace period tracks that (``leavers``)."""
         bit = 1 << self._places[member]
         if is_gone:
             self._leavers |= bit
@@ -245,7 +246,7 @@ class ClusterPool:
         self.recall(event)
 
     def reply(self, poll: GetPool, member: bytes, now: float, *, pause: float) -> Message:
-        """Takes the reach or the endorsement of a member, and returns as much of the agreement as there is."""
+        """Takes the reachable set or the vote of a member, and returns as much of the agreement as there is."""
         if self._is_given_up and not self.agreed:
             return Refusal("no_pool")
         checked_field = "reach"
@@ -320,8 +321,8 @@ class ClusterPool:
     def tick(self, now: float, *, started: float, pause: float) -> None:
         """Stops waiting for missing members when their time is over.
 
-        ``started`` is the time of the learner's last start, at which it knew no reach. ``pause`` is the one that it
-        asks of the peers, whose news are that much later.
+        ``started`` is the time of the learner's last start, at which it knew no reachable set. ``pause`` is the poll
+        interval that it asks of the peers, by which their updates are delayed.
         """
         times = self.waiting
         if times.patience:
@@ -413,14 +414,14 @@ class ClusterPool:
         """Returns the size of the fixed pool, or else of the one that the cluster would have had without a minimum."""
         lacks_certificate = self._is_malicious and not self.agreed
         if lacks_certificate and (self._pool or len(self._reaches) < pool.majority(self._size)):
-            return 0  # no minimum helps if too few members endorse
+            return 0  # no minimum helps if too few members vote
         if self._pool:
             return pool.decode_bitmap(self._pool, self._size).bit_count()
         choice = self._best_choice(minimum=1)
         return 0 if choice is None else choice.members.bit_count()
 
     def _unreached_members(self) -> int:
-        """Returns the members that have polled, but are in no other member's reach.
+        """Returns the members that have polled, but that no other member has reached.
 
         Against a malicious learner every peer calls every member, so this shows no selection.
         """

@@ -22,7 +22,7 @@ class ClusterRoster:
     digest: bytes
     plan: RosterPlan
     members: tuple[bytes, ...]
-    proofs: tuple[bytes, ...]  # pairs of contradictory records
+    proofs: tuple[bytes, ...]  # of equivocation: pairs of conflicting records
     adversary: Adversary | None = None
 
     @classmethod

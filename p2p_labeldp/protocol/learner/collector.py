@@ -6,11 +6,11 @@
 4. When the round is over, ``reports`` has the examples for the training, and the learner drops the key that opens
    reports.
 
-The class has no I/O: messages and the time come in, and effects go out (``runtime.machine``). ``state`` lists which
+The class is sans-I/O: messages and the time come in, and effects go out (``runtime.machine``). ``state`` lists which
 messages it answers in which state. After a restart, it restores the rosters, pools, certificates, reports and receipts
-from its log, and in a patient round also the peer records, the leavers and the clusters that it has given up. It does
-not store whom the members have reached, because their next polls say that again, except in a round with mail
-(``mail_pool``).
+from its log, and in a round with a grace period also the peer records, the peers that have left and the clusters that
+it has given up. It does not store whom the members have reached, because their next polls say that again, except in a
+round with relaying (``mail_pool``).
 """
 
 from __future__ import annotations
@@ -80,7 +80,7 @@ class Collector(StateMachine):
         log: Stored events of this round before a restart, the oldest first.
         adversary: The adversary that the rosters name, where their members allow it (``rule_choice``).
         fan_out: Number of gossip partners in each period, which it tells the peers. With 0 it does not wait for gossip.
-        ends_joining: Whether it stops waiting for its quorum once nobody has joined for a long time.
+        ends_joining: Whether it stops waiting for the expected number of peers once nobody has joined for a long time.
         flawless_network: Whether the clock is simulated, and no message is lost or slow.
     """
 
@@ -174,7 +174,7 @@ class Collector(StateMachine):
 
     @property
     def left_out(self) -> int:
-        """Number of peers without a port that have joined, but are in no roster."""
+        """Number of outbound-only peers that have joined, but are in no roster."""
         return 0 if self.state is CollectorState.GATHERING else len(self._signer.records.left_out)
 
     @property
@@ -415,8 +415,8 @@ class Collector(StateMachine):
         return self._pools.summarize_clusters(now)
 
     def _on_timetable(self, envelope: bytes, timetable: Deadlines, now: float) -> None:
-        """Stores the timetable. Reports are accepted once its exchange phase ends, because no peer reports earlier.
-        Peers without the timetable follow the manifest's deadlines."""
+        """Stores the timetable, a set of earlier deadlines. Reports are accepted once its exchange phase ends, because
+        no peer reports earlier. Peers without the timetable follow the manifest's deadlines."""
         self.persist(TimedBy(peer=self.name, at=now, timetable=envelope))
         self._follow_timetable(timetable)
         self.set_alarm("closing", timetable.exchange)

@@ -1,20 +1,22 @@
 """Ends phases early: the learner sends each member its roster, and then all members one timetable.
 
-It signs the timetable when all members have accepted their rosters, or after a timeout. This is always before the
-manifest's join deadline, so no peer has called a member yet. If in any cluster fewer members than its holding minimum
-have accepted, the deadlines of the manifest stay. A member that gets neither message follows the manifest.
+A *timetable* is a signed set of earlier deadlines. The learner signs it when all members have accepted their rosters,
+or after a timeout. This is always before the manifest's join deadline, so no peer has called a member yet. If in any
+cluster fewer members than the minimum pool size have accepted, the deadlines of the manifest stay. A member that gets
+neither message follows the manifest.
 
 The length of the timetable's phases follows from how long the rosters took. On a simulated clock without lost messages
 there is nothing to measure, so the learner then sends the timetable with the roster, which saves each member an
 exchange.
 
 Rosters that are signed only at the join deadline are sent too, although it is too late for a timetable then. The
-members would otherwise depend on their own requests, which they repeat only rarely.
+members would otherwise depend on their own requests, which they retry only rarely.
 
 Against a malicious learner, calls begin with the roster. The members of such a roster need no timetable and get none.
 
-In a patient round (``runtime.waiting``), the learner goes on sending the rosters until the round ends. It also waits
-with the timetable while members still accept their rosters, and while a cluster lacks too many that may come back.
+In a round with a grace period (``runtime.waiting``), the learner goes on sending the rosters until the round ends. It
+also waits with the timetable while members still accept their rosters, and while a cluster lacks too many that may come
+back.
 """
 
 from __future__ import annotations
@@ -38,14 +40,14 @@ from p2p_labeldp.runtime.outbox import Outbox
 from p2p_labeldp.runtime.retries import Retries, Try, is_final
 
 SEND_SECONDS = 10.0
-# Beat on which messages are repeated, in gossip periods. A roster must list every member that a peer has known for half
-# a period. After a longer pause, this includes the members that the peer learned of just after the first message.
+# The retry interval, in gossip periods. A roster must list every member that a peer has known for half a period. After
+# a longer interval, this includes the members that the peer learned of just after the first message.
 AGAIN_PERIODS = 0.6
 # The gossip period of a large local run is almost a minute. With a period above 2 s, peers may therefore check their
-# roster without the members that they just learned of. The pause is no defence: a malicious learner can skip it.
+# roster without the members that they just learned of. The interval is not a defence: a malicious learner can skip it.
 MAX_AGAIN_SECONDS = 1.0
-MAX_PENDING = 512  # messages without a reply; further ones would time out while they wait for a connection
-PROMPT_SHARE = 0.9  # quantile of the times to accept a roster; slower members mostly waited for a repeated message
+MAX_PENDING = 512  # messages in flight; further ones would time out while they wait for a connection
+PROMPT_SHARE = 0.9  # quantile of the times to accept a roster; slower members mostly waited for a retransmission
 LEAD_SECONDS = 0.5  # from a timetable that comes with the rosters to the first calls; all have their roster by then
 DELIVERY_ALARM = "deliver"
 TIMETABLE_ALARM = "timetable"
@@ -59,7 +61,7 @@ class EarlyEndings:
     ``signed`` is called with the timetable, its deadlines and ``now``, before it is sent. ``refused`` is called with
     the id of each member that refuses its roster, and ``now``. ``is_wanted`` says whether a member can still make use
     of its roster. ``on_attempt`` is called with a member's id, whether it accepted a roster without records, and
-    ``now``, after each try.
+    ``now``, after each attempt.
     """
 
     def __init__(
@@ -95,14 +97,12 @@ class EarlyEndings:
         self._started_at = 0.0
         self._news_at = 0.0
         self._delivery_seconds = 0.0  # until the last member replied to its first message; lost ones don't count
-        self._acceptance_seconds: dict[
-            Address, float
-        ] = {}  # seconds until each member accepted its roster, in ascending order
+        self._acceptance_seconds: dict[Address, float] = {}  # until each member accepted its roster, ascending
         self.informed: set[bytes] = set()  # ids of the members that have accepted or refused their roster
 
         # The timetable, and the end of the round
         self._timetable_due = 0.0
-        self._clusters: list[tuple[int, list[Address]]] = []  # holding minimum and members of each
+        self._clusters: list[tuple[int, list[Address]]] = []  # minimum pool size and members of each
         self._without_timetable: set[Address] = set()  # members that need no timetable
         self._awaiting_release: set[Address] = set()  # members under the rule of 0.2.0, who wait to be released
 
@@ -171,7 +171,7 @@ class EarlyEndings:
             self._retries.add(partial(self._make_attempt, member), now)
 
     def _make_attempt(self, member: Address) -> Try | None:
-        """Returns the next try to deliver a member's message, or None if the member has no more use for it."""
+        """Returns the next attempt to deliver a member's message, or None if the member has no more use for it."""
         if not self._is_wanted(member.peer_id):
             return None
         message = self._to_deliver[member][0]
@@ -246,7 +246,7 @@ class EarlyEndings:
         deadlines = self._opened.manifest.deadlines
         acceptance_times = list(self._acceptance_seconds.values())
         acceptance_seconds = acceptance_times[int(PROMPT_SHARE * len(acceptance_times))]
-        # In a patient round, a long wait shows no slow network.
+        # In a round with a grace period, a long wait does not imply a slow network.
         longest = deadlines.exchange - deadlines.join if self._patience else math.inf
         return timetable.make(
             self._opened,
@@ -271,7 +271,7 @@ class EarlyEndings:
     def _should_wait(self, now: float, *, for_many: bool) -> bool:
         """Whether the timetable should wait for more members. It can only be signed before the join deadline."""
         if now > self._timetable_due + waiting.PAUSE_SECONDS:
-            self._news_at = now  # the learner itself was frozen
+            self._news_at = now  # the learner itself was suspended
         if for_many:
             quiet_seconds = waiting.gone_timeout(self._patience)
         else:

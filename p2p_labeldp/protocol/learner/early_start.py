@@ -1,12 +1,12 @@
-"""Lets the organiser of a round with mail end joining before the quorum is there.
+"""Lets the operator of a round with relaying end joining before all expected peers (the ``quorum``) have joined.
 
 One student of twelve who stays away would otherwise hold up the round for two hours. The manifest stays as it is,
-because a peer without a port accepts its roster whenever the learner has one. Two things must be ruled out first, since
+because an outbound-only peer accepts its roster whenever the learner has one. Two things must be ruled out first, since
 joining cannot be opened again:
 
 * At least one roster must have the minimum size. Otherwise every member would refuse, and the round would be lost.
-* A peer with a port takes an early roster only in a round with a quorum, and in a single cluster only if that quorum is
-  there (``peer.early_phases``). The other members would wait for it until the join deadline.
+* A peer that accepts connections takes an early roster only in a round with a quorum, and in a single cluster only if
+  that quorum is there (``peer.early_phases``). The other members would wait for it until the join deadline.
 
 Peers that have fallen silent are left out, and keep their labels. A roster that listed them would wait for them, and
 would fail if they were too many.
@@ -31,7 +31,7 @@ class Presence:
     Args:
         present: Ids of the peers that wait for their roster.
         silent: Ids of the peers that have joined, but have stopped asking for it.
-        expected: The quorum; 0 if there is none.
+        expected: The number of expected peers; 0 if the manifest names none.
     """
 
     present: tuple[bytes, ...] = ()
@@ -44,7 +44,7 @@ class EarlyStart:
 
     Args:
         is_joining: Whether new peers are still admitted.
-        end_joining: Called with ``now``. It does what the learner does when its quorum is there.
+        end_joining: Called with ``now``. It does what the learner does when all expected peers have joined.
     """
 
     def __init__(

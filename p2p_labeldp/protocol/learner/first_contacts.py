@@ -1,8 +1,8 @@
-"""Addresses that peers gave when they requested the manifest. The learner asks these first for peer records.
+"""The learner's bootstrap peers: the addresses that peers gave when they requested the manifest.
 
-An attacker can send any address. Therefore the number of entries is limited, in total and per address, each one is
-tried only a few times, and the next one is chosen at random. So invalid addresses can delay other peers, but not keep
-them out of the round.
+The learner asks these first for peer records. An attacker can send any address, in an attempt at denial of service.
+Therefore the number of entries is capped, in total and per address, each one is tried only a few times, and the next
+one is chosen at random. So invalid addresses can delay other peers, but not keep them out of the round.
 """
 
 import random

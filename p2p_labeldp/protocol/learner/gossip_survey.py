@@ -1,4 +1,4 @@
-"""The learner finds out when gossip has finished, so that it does not sign the rosters too early.
+"""The learner detects when gossip has converged, so that it does not sign the rosters too early.
 
 A peer can notice that a roster leaves out a member only if it has heard of that member from other peers. So when all
 expected peers (the *quorum*) have joined, the learner lets gossip finish before it signs the rosters. No peer can tell
@@ -7,16 +7,16 @@ cluster, and the member replies whether its own set has the same hash. If so, th
 travels in either direction, because the member would then depend on the learner after all.
 
 Asking every member would cost as many messages as the gossip itself. But records gather at one member, the root of the
-cluster (``gossip.tree``). So the learner asks only the root, at each tick, until it is complete. The root then hands
-the records down, and the learner asks a random sample of ``SAMPLE_SIZE`` other members. If these are complete too, it
-presumes that all are. Otherwise it asks all members, which makes the incomplete ones fall back on random gossip. From
-then on it asks one member at each tick, and two more for every member that is complete.
+cluster (``gossip.tree``). So the learner asks only the root, at each tick, until it is complete. The root then
+broadcasts the records, and the learner asks a random sample of ``SAMPLE_SIZE`` other members. If these are complete
+too, it presumes that all are. Otherwise it asks all members, which makes the incomplete ones fall back on random
+gossip. From then on it asks one member at each tick, and two more for every member that is complete.
 
 A presumption is not counted as knowledge. A member can accept a roster that comes without records only if it has them
 all, so its reply to that roster settles whether it knew its cluster.
 
-The question is an ordinary gossip digest, so peers of every version reply to it. No guarantee depends on the replies. A
-member that lies can only delay the rosters until the learner's time limit, ``MAX_PERIODS``.
+The query is an ordinary gossip digest, so peers of every version reply to it. No guarantee depends on the replies. A
+Byzantine member can only delay the rosters until the learner's time limit, ``MAX_PERIODS``.
 """
 
 from __future__ import annotations
@@ -39,8 +39,8 @@ MAX_PERIODS = 30  # that the learner waits for gossip after the quorum; then it 
 SAMPLE_SIZE = 3
 _TICK_PERIODS = 0.5
 _FOLLOW_UPS = 2  # further members that are asked when one is complete
-_MAX_UNANSWERED = 3  # questions without a reply, after which the learner no longer waits for a member
-_MAX_PENDING = 64  # questions without a reply yet; further ones would wait for a connection
+_MAX_UNANSWERED = 3  # unanswered queries, after which the learner no longer waits for a member
+_MAX_PENDING = 64  # queries in flight; further ones would wait for a connection
 _TIMEOUT_PERIODS = 2
 _MIN_TIMEOUT_SECONDS = 1.0
 _ALARM = "survey"
@@ -73,7 +73,7 @@ class GossipSurvey:
         rng: random.Random,
         finished: Callable[[float], None],
     ) -> None:
-        self.began: float | None = None  # when the quorum was there
+        self.began: float | None = None  # when all expected peers had joined
         self._machine = machine
         self._records = records
         self._round_id = opened.round_id

@@ -1,4 +1,4 @@
-"""The peers that have told the learner of a patient round that it should not wait for them.
+"""The peers that have told the learner that they leave, so that it does not spend the grace period waiting for them.
 
 A peer says so when it refuses its roster, or when its owner takes it out of the round. It says it only once, so the
 learner stores it. A peer that has left before it accepted a roster can come back, and then no longer counts as a

@@ -1,29 +1,32 @@
-"""The agreement on a cluster's pool in a round with ``mail``, in which members can be away for hours between two polls.
+"""The agreement on a pool in a round with relaying (``mail``), whose members can be offline for hours.
 
-It is the agreement of ``cluster_pool``, with four changes:
+Such a member may connect only briefly, for a *visit*, and is expected back within ``mail`` seconds. This is the
+agreement of ``cluster_pool``, with four changes:
 
-* The polls carry letters, which go into the cluster's ``mailbox``.
-* The learner stores reaches and endorsements. A member that only visits cannot repeat them after the learner's restart.
+* The polls carry relayed messages (*letters*), which go into the cluster's ``mailbox``.
+* The learner persists reachable sets and signed votes. A member that only visits cannot repeat them after the learner's
+  restart.
 * It goes on without a missing member only after a ``silence`` of ``mail`` seconds, because the member may be between
   two visits. Near the end of the round it stops waiting, since the members need further visits after the pool is fixed.
-* Hours can pass between the pool and its certificate. A member that accepted its roster in that time would spend its
-  label although it cannot report, so it gets the roster only if its endorsement is needed.
+* Hours can pass between the pool and its quorum certificate. A member that accepted its roster in that time would spend
+  its label although it cannot report, so it gets the roster only if its vote is needed.
 
 A cluster is just as silent if the learner's network is down. So the silence shows that a member has gone only if others
 got through meanwhile, and three rules make sure of that:
 
 * The learner goes on only when a member polls that has nothing to add, and never because a timer has run out.
-* A member that returns late begins the silence anew, because whatever kept it away may have kept the others away too.
-  So does one whose poll ends an outage (``outages``).
+* A member that returns late restarts the inactivity timer, because whatever kept it away may have kept the others away
+  too. So does one whose poll ends an outage (``outages``).
 * A pool with few reports also needs a majority of the members to have polled during the silence.
 
 The wait for the last reports is the exception, because the members that have reported do not come again to show that
 the network works. The learner cannot know why the rest is missing, so it waits much longer there.
 
-These rules use only the times of polls and whose letters they carry, which depend on no label and on no selection.
+These rules use only the times of polls and whose relayed messages they carry, which depend on no label and on no
+selection.
 
 A member can make the learner store at most 2 s + 1 events, for a roster of s members: one with its calls, one with its
-endorsement, one for each answer, and one for each step by which its reach grows.
+vote, one for each answer, and one for each step by which its reachable set grows.
 """
 
 import math
@@ -46,13 +49,13 @@ from p2p_labeldp.protocol.stored_events import Certified, GaveUp, Posted, Waited
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.outbox import Outbox
 
-VISITS_AFTER_POOL = 3  # one to endorse the pool, one to report, and one in reserve
+VISITS_AFTER_POOL = 3  # one to vote for the pool, one to report, and one in reserve
 VISITS_FOR_LAST_REPORTS = 12  # a night if the visits are hourly, and 24 minutes if the peers stay online
-MAX_LATE_RETURNS = 4  # of one member that begin the silence anew; one that is always late must not hold up its cluster
+MAX_LATE_RETURNS = 4  # per member that restart the timer; one that is always late must not hold up its cluster
 
 
 class MailPool(ClusterPool):
-    """Carries the letters of a cluster, and leads its members to a pool although they are rarely online."""
+    """Relays the messages of a cluster, and leads its members to a pool although they are rarely online."""
 
     def __init__(
         self, roster: ClusterRoster, times: Waiting, *, machine: Outbox, keys: KeyRing, manifest: Manifest
@@ -76,10 +79,10 @@ class MailPool(ClusterPool):
         # When the learner itself was there
         self._running_since = 0.0  # it has run without a break from then until ``_ticked_at``
         self._ticked_at = 0.0
-        self._recalled_at = 0.0  # its last stored event before a restart; it has forgotten earlier polls without news
+        self._recalled_at = 0.0  # its last stored event before a restart; it has forgotten earlier idle polls
 
     def note_return(self, member: bytes, now: float) -> None:
-        """A member asks for the manifest at each visit, so that is news only before its first poll and the pool."""
+        """A member asks for the manifest at each visit, which is progress only before its first poll and the pool."""
         has_polled = self._present >> self._places[member] & 1
         if not self._pool and not has_polled:
             super().note_return(member, now)
@@ -118,7 +121,7 @@ class MailPool(ClusterPool):
             self._endorsements[self._roster.members[event.place]] = event.endorsement
 
     def reply(self, poll: GetPool, member: bytes, now: float, *, pause: float) -> Message:
-        """Also stores what is new in the poll, and adds the member's letters to the reply."""
+        """Also stores what is new in the poll, and adds the member's undelivered messages to the reply."""
         place = self._places[member]
         calls = b""
         answers = b""
@@ -129,8 +132,8 @@ class MailPool(ClusterPool):
         except ProtocolError as exc:
             return self._out.refusal_with("malformed", f"{type(poll).__name__}: {cause(exc)}")
 
-        # Each visit begins with an empty reach. But answers that the member has found valid once are in this reply
-        # again, and it takes them before any pool. So they still count, also if the visit breaks off.
+        # Each visit begins with an empty reachable set. But answers that the member has found valid once are in this
+        # reply again, and it takes them before any pool. So they still count, also if the visit breaks off.
         still_reached = self._reaches.get(place, 0) & self._mailbox.answerers(place)
         reach = pool.bitmap(claimed_reach | still_reached, self._size)
 
@@ -172,7 +175,7 @@ class MailPool(ClusterPool):
     def _note_poll_without_news(self, now: float, *, last_poll: float, pause: float) -> None:
         """Goes on without the missing members, if this poll shows that they could have come."""
         quiet_seconds = self._silence.measure(now, news_at=self.news_at, started=self._running_since) - pause
-        has_seen_all_news = last_poll >= self.news_at  # otherwise the reply can bring it new letters
+        has_seen_all_news = last_poll >= self.news_at  # otherwise the reply can bring it new messages
         if quiet_seconds >= self._visit_interval and has_seen_all_news:
             if self._pool:
                 self._endorsements_are_overdue = True

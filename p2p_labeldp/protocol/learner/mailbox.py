@@ -1,13 +1,15 @@
-"""The learner keeps the letters between the members of a cluster (``protocol.letters``).
+"""The learner's store-and-forward buffer for messages between the members of a cluster (``protocol.letters``).
 
 Each ordered pair of members has one slot for a call and one for its answer, and each slot is written once. That is
 enough, because a selection never changes: all calls of one member to another have the same content, and so have all
-answers. It also limits the storage. In a roster of s members, nobody can store more than 151 (s - 1) bytes of letters.
+answers. It also limits the storage. In a roster of s members, nobody can store more than 151 (s - 1) bytes of relayed
+messages.
 
-No letter is acknowledged. A call is delivered until it has an answer, and an answer whenever the reach of its recipient
-lacks the sender. A member that starts again has an empty reach, and so gets its answers again without storing them.
+There are no acknowledgements. A call is delivered until it has an answer, and an answer whenever the reachable set of
+its recipient lacks the sender. A member that restarts has an empty set, and so gets its answers again without storing
+them.
 
-No guarantee depends on this module, because the proof treats the mailbox as a part of a learner that may cheat.
+No guarantee depends on this module, because the proof treats the mailbox as a part of a malicious learner.
 """
 
 from collections import defaultdict
@@ -16,11 +18,11 @@ from p2p_labeldp.protocol import letters
 from p2p_labeldp.protocol.messages import Mail, PoolReply, Post
 from p2p_labeldp.protocol.stored_events import Posted
 
-_Slots = defaultdict[int, dict[int, bytes]]  # letters by the places of recipient and sender
+_Slots = defaultdict[int, dict[int, bytes]]  # messages by the roster indices of recipient and sender
 
 
 class Mailbox:
-    """The letters of a roster with ``size`` members. Members are given by their places. The caller stores events."""
+    """The relayed messages of ``size`` members, which are given by their roster indices. The caller stores events."""
 
     def __init__(self, size: int) -> None:
         self._size = size
@@ -33,7 +35,7 @@ class Mailbox:
         """Returns the calls and the answers of a poll whose slots are empty. An answer needs a call.
 
         Raises:
-            MalformedMessage: The letters cannot be decoded.
+            MalformedMessage: The relayed messages cannot be decoded.
         """
         calls = letters.unpack(post.calls, self._size, longest=letters.CALL_BYTES)
         answers = letters.unpack(post.answers, self._size)
@@ -60,7 +62,7 @@ class Mailbox:
         return self._answerers[caller]
 
     def deliver(self, reply: PoolReply, recipient: int, *, has_answers: int) -> Mail:
-        """Adds the letters that a member still needs to the reply to its poll. ``has_answers`` is a set of members."""
+        """Adds a member's undelivered messages to the reply to its poll. ``has_answers`` is a set of members."""
         answers = {}
         lacks_answers = self._answerers[recipient] & ~has_answers
         if lacks_answers:

@@ -2,11 +2,12 @@
 
 The learner cannot see whether its network works. An hour without a request is normal if all peers visit on the hour,
 but two minutes are suspicious if some peer polls twice a minute. So when a peer ends such a gap, the learner compares
-it with that peer's own pace. It assumes an outage if the peer has missed a turn, and nobody else has got through since
-that turn. It also does so if the gap is longer than any peer may stay away.
+it with that peer's usual request interval, its *pace*. It assumes an outage if the peer has missed a request, and
+nobody else has got through since that request was due. It also does so if the gap is longer than any peer may stay
+away.
 
-An outage that was none only makes the learner wait longer. One that it misses is shorter than the peers' pace, and
-costs each of them at most one visit.
+A false positive only makes the learner wait longer. An outage that it misses is shorter than the peers' pace, and costs
+each of them at most one connection.
 """
 
 import math
@@ -14,7 +15,7 @@ import math
 from p2p_labeldp.runtime import waiting
 
 SAME_VISIT_SECONDS = 20.0  # requests that are closer than this show no pace
-JITTER = 0.25  # share of its pace by which a peer is usually early or late
+JITTER = 0.25  # fraction of its pace by which a peer is usually early or late
 
 
 class Outages:

@@ -1,12 +1,12 @@
 """First phase of the learner: it finds the peers of all clusters.
 
 It gets the first addresses from peers that request the manifest. From these peers, and from known members of each
-cluster, it requests peer records by gossip. In a round with a ``quorum``, each peer also sends its own record to the
-learner, so that joining can end as soon as the last peer is there.
+cluster, it requests peer records by gossip. If the round expects a known number of peers (its ``quorum``), each peer
+also sends its own record to the learner, so that joining can end as soon as the last peer is there.
 
-In a patient round every peer sends its record, and the learner stores it before it replies. After a restart it could
-not collect the records again, because their peers may be asleep, or no longer gossip. Such a learner also takes the new
-record of a member that has moved after the rosters were signed, so that the other members can find it.
+In a round with a grace period every peer sends its record, and the learner stores it before it replies. After a restart
+it could not collect the records again, because their peers may be asleep, or no longer gossip. Such a learner also
+takes the new record of a member that has moved after the rosters were signed, so that the other members can find it.
 """
 
 from __future__ import annotations
@@ -46,12 +46,12 @@ from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address, has_port
 from p2p_labeldp.runtime.outbox import Outbox
 
-FIRST_CONTACTS_A_TICK = 8  # minimum number of first contacts to ask in a gossip period
-ASKED_A_CLUSTER = 3  # first contacts per cluster to ask in a period, until there is a record of every cluster
+FIRST_CONTACTS_A_TICK = 8  # minimum number of bootstrap peers to ask in a gossip period
+ASKED_A_CLUSTER = 3  # bootstrap peers per cluster to ask in a period, until there is a record of every cluster
 SEND_SECONDS = 5.0
 MAX_EARLY_MEMBERS = 800  # largest cluster whose peer records fit into one message with the roster
 MAX_STORED_RECORDS = 32  # of one peer, which could otherwise fill the disk
-SLOWEST_PULL = 4  # longest pause between requests to a cluster without new records, in gossip periods
+SLOWEST_PULL = 4  # longest backoff between requests to a cluster without new records, in gossip periods
 _CLUSTER_IS_FULL = "the cluster has no room for another member without a port"
 _GROUP_IS_FULL = f"a peer is turned away, because a masked sum has at most {MAX_GROUP} members"
 
@@ -151,7 +151,7 @@ class PeerDiscovery:
             self._add_contact(Address(peer_id, host, port))
 
     def recall_records(self, event: Recorded) -> None:
-        """Restores stored records after a restart. Contradictory ones exclude their signer again."""
+        """Restores stored records after a restart. Signers that equivocated are excluded again."""
         for envelope in event.records:
             with suppress(ProtocolError):
                 entry = self._open_record(envelope, event.at)
@@ -169,7 +169,7 @@ class PeerDiscovery:
         self._save_addresses(now)  # once per period is enough: a restarted learner can find the latest addresses again
         self._call_backs.new_period()
         if now > self._pulled_at + period + waiting.SLOW_SECONDS:
-            self._news_at = now  # the learner itself was down or frozen
+            self._news_at = now  # the learner itself was down or suspended
         self._pulled_at = now
 
         idle_pause = waiting.idle_backoff(now - self._news_at, kinds=bool(self._manifest.patience))
@@ -224,15 +224,15 @@ class PeerDiscovery:
     def records_for(self, member: bytes, cluster: int) -> tuple[bytes, ...]:
         """Returns the records that a member gets with its roster.
 
-        A peer with a wrong first contact is known only to the learner. Without its record, all members would refuse the
-        roster. The records also make up for lost gossip.
+        A peer with a wrong bootstrap address is known only to the learner. Without its record, all members would refuse
+        the roster. The records also make up for lost gossip.
         """
         entries = self._records.listed(cluster)
         is_listed = any(entry.signer == member for entry in entries)
         return records_to_attach(entries) if is_listed else ()
 
     def introduce(self, digest: Digest, sender: bytes) -> Message:
-        """Names two members to a peer that was given no first contact, so that it can take part in gossip.
+        """Names two members to a peer that was given no bootstrap address, so that it can take part in gossip.
 
         One is the first member that the learner heard of, which connects all such peers. The other is random, in case
         the first is gone. Only a member of the cluster gets these addresses, and it gets no records.
@@ -281,7 +281,7 @@ class PeerDiscovery:
         self.end_early(now)
         if reasons == [_CLUSTER_IS_FULL]:
             return Refusal("cluster_full")
-        if reasons == [_GROUP_IS_FULL]:  # after any other reply, a peer with a port would show its record to members
+        if reasons == [_GROUP_IS_FULL]:  # after any other reply, a listening peer would show its record to members
             return Refusal("too_late")
         if reasons:
             return self._machine.refusal_with("bad_record", reasons[0])
@@ -292,7 +292,7 @@ class PeerDiscovery:
         return self._manifest.masking is not None and len(self._records.of(cluster) or ()) >= MAX_GROUP
 
     def has_new_key(self, message: Push, member: bytes, cluster: int, now: float) -> bool:
-        """Whether a rostered member has joined anew, and so has lost the key for which the others write their calls."""
+        """Whether a rostered member has joined anew, and so has lost the key for which the others seal their calls."""
         old_entry = self._records.get(member, cluster)
         has_round_keys = self._manifest.mail or self._manifest.masking is not None  # otherwise a peer's key lasts
         if not has_round_keys or old_entry is None or not message.records:
@@ -365,7 +365,7 @@ class PeerDiscovery:
                 self._check_room_for(entry)
                 try:
                     has_news |= self._add_record(entry)
-                finally:  # a contradictory record is needed too, as the proof of why its signer is left out
+                finally:  # a conflicting record is needed too, as the proof of its signer's equivocation
                     if self._records.has(entry.signer) and self._stored_counts[entry.signer] < MAX_STORED_RECORDS:
                         self._stored_counts[entry.signer] += 1
                         to_store.append(envelope)

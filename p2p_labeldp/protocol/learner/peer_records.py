@@ -12,19 +12,19 @@ from p2p_labeldp.runtime.address import has_port
 class PeerRecords:
     """Peer records by cluster.
 
-    A peer belongs to one cluster for the whole round. A peer that signs records for two clusters is left out of both
-    rosters.
+    A peer belongs to one cluster for the whole round. A peer that signs records for two clusters has equivocated, and
+    is left out of both rosters.
 
-    In a round with ``mail``, the records of peers without a port are kept apart. Nobody can gossip with such a peer, so
-    ``of``, ``members`` and iterating leave them out, and the learner's gossip need not know of them. ``listed`` and all
-    other methods cover both kinds. When joining ends, some of these peers can be moved to a union (``merging``), which
-    counts as a further cluster.
+    In a round with relaying (``mail``), the records of outbound-only peers are kept apart. Nobody can gossip with such
+    a peer, so ``of``, ``members`` and iterating leave them out, and the learner's gossip need not know of them.
+    ``listed`` and all other methods cover both kinds. When joining ends, some of these peers can be moved to a union
+    (``merging``), which counts as a further cluster.
     """
 
     def __init__(self, *, mail: bool = False) -> None:
         self._without_port = PeerRecords() if mail else None
         self.gone: set[bytes] = set()  # peers that have said that they leave
-        self.left_out: set[bytes] = set()  # peers without a port that no roster lists
+        self.left_out: set[bytes] = set()  # outbound-only peers that no roster lists
         self._clusters: dict[int, GossipSet[PeerRecord]] = {}
         self._first_cluster_of: dict[bytes, int] = {}  # the cluster in each signer's first record
         self._proofs: dict[int, tuple[bytes, ...]] = {}
@@ -32,7 +32,7 @@ class PeerRecords:
         self.union_of: dict[bytes, int] = {}
 
     def unite(self, union: int, members: Sequence[bytes]) -> None:
-        """Moves these members without a port to the new cluster ``union``."""
+        """Moves these outbound-only members to the new cluster ``union``."""
         self._unions[union] = members
         self.union_of.update(dict.fromkeys(members, union))
 
@@ -62,7 +62,7 @@ class PeerRecords:
         return list(dict.fromkeys([*self, *(self._without_port or ()), *self._unions]))
 
     def without_port(self, cluster: int) -> list[PeerEntry]:
-        """Returns the records of a cluster's members without a port, in the order of their arrival."""
+        """Returns the records of a cluster's outbound-only members, in the order of their arrival."""
         if cluster in self._unions:
             entries = [self.get(member, cluster) for member in self._unions[cluster]]
             return [entry for entry in entries if entry is not None]
@@ -72,18 +72,18 @@ class PeerRecords:
         return [entry for entry in records if entry.signer not in self.union_of and entry.signer not in self.left_out]
 
     def ids_without_port(self) -> set[bytes]:
-        """Returns the ids of the members without a port in all clusters."""
+        """Returns the ids of the outbound-only members in all clusters."""
         return {entry.signer for cluster in self.clusters for entry in self.without_port(cluster)}
 
     def has_no_port(self, peer_id: bytes) -> bool:
-        """Whether there was a record without a port of this peer."""
+        """Whether there was an outbound-only record of this peer."""
         return self._without_port is not None and self._without_port.has(peer_id)
 
     def listed(self, cluster: int) -> list[PeerEntry]:
         """Returns the records of all members that a roster would list now.
 
-        If they are too many for letters, the last ones without a port are left out. Members with a port must stay,
-        because the others know them from gossip and would refuse the roster.
+        If they are too many for relaying, the last outbound-only ones are left out. Members that accept connections
+        must stay, because the others know them from gossip and would refuse the roster.
         """
         with_port = list(self.of(cluster) or ())
         room = max(MAX_MEMBERS - len(with_port), 0)
@@ -103,13 +103,13 @@ class PeerRecords:
         return None if records is None else records.get(peer_id)
 
     def has_room_for(self, entry: PeerEntry) -> bool:
-        """Whether a record can be added. Only a new peer without a port is turned away from a full cluster."""
+        """Whether a record can be added. Only a new outbound-only peer is turned away from a full cluster."""
         if self._without_port is None or has_port(entry.content.host) or self.has(entry.signer):
             return True
         return len(self.listed(entry.content.cluster)) < MAX_MEMBERS
 
     def proofs(self, cluster: int) -> tuple[bytes, ...]:
-        """Returns pairs of contradictory records, which prove why their signers are excluded."""
+        """Returns pairs of conflicting records, which prove that their excluded signers have equivocated."""
         return self._proofs.get(cluster, ())
 
     def has(self, peer_id: bytes) -> bool:
@@ -127,8 +127,8 @@ class PeerRecords:
         """Adds a record. Returns False if it is known already.
 
         Raises:
-            AuthenticationFailed: The peer has signed contradictory records and is excluded. Both records are kept as a
-                proof for members that know only one of them.
+            AuthenticationFailed: The peer has equivocated and is excluded. Both records are kept as a proof for members
+                that know only one of them.
             MalformedMessage: The peer has gained or lost its port.
         """
         signer = entry.signer

@@ -1,4 +1,4 @@
-"""The pools of all clusters of a round: their deadlines, their timer, and the pace of the polls."""
+"""The pools of all clusters of a round: their deadlines, their timer, and the rate of the polls."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -132,7 +132,7 @@ class Pools:
             self._out.set_alarm(ALARM, self._next_tick, self._on_tick)
 
     def _pause_between_polls(self, unfinished: list[ClusterPool], now: float) -> float:
-        """Returns a pause that keeps the polls within the server's rate, but leaves each member enough of them."""
+        """Returns an interval that keeps the polls within the server's rate, but leaves each member enough of them."""
         polling_members = sum(agreement.unfinished for agreement in unfinished)
         seconds_left = max(self._manifest.deadlines.report + self._manifest.patience - now, 0.0)
         return min(polling_members / MAX_POLLS_PER_SECOND, seconds_left / waiting.MIN_POLLS_LEFT)
@@ -162,7 +162,7 @@ class Pools:
 
     def find_blocking_members(self, now: float) -> dict[int, list[bytes]]:
         """Returns the members for which each cluster waits, if that cluster has made no progress for a while."""
-        stalled_since = now - waiting.QUIET_SECONDS - self.pause  # news arrive only with the next poll
+        stalled_since = now - waiting.QUIET_SECONDS - self.pause  # progress shows only with the next poll
         return {
             cluster: agreement.missing
             for cluster, agreement in self.by_cluster.items()

@@ -1,7 +1,7 @@
 """The learner checks and stores the reports, and confirms each one with a receipt.
 
-The model should get exactly one example from each peer that may report, although messages can be repeated and peers can
-be malicious. So the report of a peer goes through these steps:
+The model should get exactly one example from each peer that may report, although messages can be duplicated and peers
+can be malicious. So the report of a peer goes through these steps:
 
 1. If the learner already has this very report, the peer has missed the reply, and gets the same receipt again. A
    different second report is refused.

@@ -6,23 +6,24 @@ label is used, the learner has to find out who takes part, and write that down i
 1. A new peer requests the signed manifest, and names its own address in the request.
 2. The learner collects the signed record of each peer, which names the peer's cluster (``peer_discovery``). It first
    asks the peers that have requested the manifest.
-3. At the join deadline it signs a *roster* for each cluster: the members, the flip probability and the smallest pool
-   (``protocol.roster``). It stores all rosters before it sends any, so that a restart cannot produce a second one.
+3. At the join deadline it signs a *roster* for each cluster: the members, the flip probability and the minimum pool
+   size (``protocol.roster``). It stores all rosters before it sends any, so that a restart cannot make it equivocate.
 4. Each member fetches its roster, or is sent it, and checks it.
 
-If the manifest has a ``quorum``, the learner need not wait for the deadline. Suppose that it expects 100 peers within
-ten minutes, and all have joined after one. It then lets gossip finish (``gossip_survey``), signs the rosters, and sends
-them to the members itself (``early_endings``). A peer that comes after that is told that joining is over. In a round
-with mail, the organiser can also end joining without the quorum (``early_start``).
+If the manifest names the number of expected peers, its ``quorum``, the learner need not wait for the deadline. Suppose
+that it expects 100 peers within ten minutes, and all have joined after one. It then lets gossip finish
+(``gossip_survey``), signs the rosters, and sends them to the members itself (``early_endings``). A peer that comes
+after that is told that joining is over. In a round with relaying, the learner's operator can also end joining without
+the quorum (``early_start``).
 
-In a round with mail, the rosters leave out the peers without a port that have stopped coming (``attendance``). While
-the learner cannot tell them from the victims of an outage, it signs nothing, also after the join deadline. Peers
-that have only just stopped asking are left out if the quorum is there without them. Otherwise they may be needed to
-fill a roster, so they stay. But if a cluster could not report without them, it waits until they are back or absent.
-Clusters that are too small at the end are merged where their members allow it (``merging``).
+In a round with relaying, the rosters leave out the outbound-only peers that have stopped coming (``attendance``). While
+the learner cannot tell them from the victims of an outage, it signs nothing, also after the join deadline. Peers that
+have only just stopped asking are left out if the quorum is there without them. Otherwise they may be needed to fill a
+roster, so they stay. But if a cluster could not report without them, it waits until they are back or absent. Clusters
+that are too small at the end are merged where their members allow it (``merging``).
 
-After a restart the learner still has the addresses of the peers, and in a patient round their records. It requests what
-it lacks. If the join deadline has passed meanwhile, it signs the rosters a few gossip periods later.
+After a restart the learner still has the addresses of the peers, and in a round with a grace period their records. It
+requests what it lacks. If the join deadline has passed meanwhile, it signs the rosters a few gossip periods later.
 """
 
 from __future__ import annotations
@@ -229,7 +230,7 @@ class RosterSigner:
         self._out.set_alarm("join", self._join_due)
 
     def reply_with_manifest(self, message: GetManifest, sender: bytes, now: float) -> Message:
-        """Admits a peer until the quorum is there. A later one is told a time at which joining is over."""
+        """Admits peers until all expected ones have joined. A later one is told a time at which joining is over."""
         address = Address(sender, message.host, message.port)
         if self._is_gathering():
             has_quorum = self.survey.began is not None
@@ -247,7 +248,7 @@ class RosterSigner:
         return ManifestReply(self._envelope, elapsed, fan_out)
 
     def take_record(self, message: Push, sender: bytes, now: float) -> Message:
-        """Takes a peer's own record. In a patient round, ``Done`` says that the learner has stored it."""
+        """Takes a peer's own record. In a round with a grace period, ``Done`` says that the learner has stored it."""
         if not self._opened.manifest.patience or self._is_gathering():
             reply = self.discovery.take_record(message, now)
             if self.records.has_no_port(sender):
@@ -313,7 +314,7 @@ class RosterSigner:
                 self.attendance.leave_out(peer_id)
         elif self._needs_stopped_peers(now):
             return
-        if self._fan_out and list(self.records):  # there is no gossip if no peer has a port
+        if self._fan_out and list(self.records):  # there is no gossip if all peers are outbound-only
             self.survey.begin(now)
             gossip_deadline = now + gossip_survey.MAX_PERIODS * self._period
             self._out.hasten_alarm("final pull", gossip_deadline - self._period / 2)
@@ -331,9 +332,9 @@ class RosterSigner:
     # -- the rosters -----------------------------------------------------------------------------------------------
 
     def _on_join_alarm(self, now: float) -> None:
-        """Ends joining. A learner that was frozen first catches up with the members, as it does after a restart."""
+        """Ends joining. A learner that was suspended first catches up with the members, as it does after a restart."""
         manifest = self._opened.manifest
-        last_signing = manifest.last_roster_at - manifest.mail  # so that every member still comes by in time
+        last_signing = manifest.last_roster_at - manifest.mail  # so that every member still connects in time
         was_frozen = now > self._join_due + waiting.PAUSE_SECONDS
         if manifest.patience and was_frozen:
             self.is_put_off = False

@@ -120,7 +120,7 @@ class RoundOver(StateMachine):
         return content.report == report.digest(message)
 
     def _notify(self, member: Address, now: float) -> None:
-        """Sends a member one notice, and repeats it until the member has started and takes it."""
+        """Sends a member one notice, and retries it until the member has started and takes it."""
         receipt = self._receipts.get(member.peer_id)
         is_new = member.peer_id not in self._notify_at
         if receipt is not None and not self._is_sum:
@@ -139,9 +139,9 @@ class RoundOver(StateMachine):
 
 
 class MissingVisitors:
-    """Finds the peers without a port that do not know their outcome. Call it with each reply of ``collector``.
+    """Finds the outbound-only peers that do not know their outcome. Call it with each reply of ``collector``.
 
-    The learner cannot call these peers when its round ends, so it has to stay until they come by.
+    The learner cannot call these peers when its round ends, so it has to stay until they connect.
     """
 
     def __init__(self, collector: Collector) -> None:

@@ -1,4 +1,4 @@
-"""Chooses the rule of each roster, from what its members said when they requested the manifest.
+"""Chooses the threat model (*rule*) of each roster, from what its members said when they requested the manifest.
 
 A peer of version 0.2.0 cannot read a roster that names an adversary, so it would leave with its label unspent. A peer
 whose limits *insist* on a malicious learner refuses a roster without one. The learner serves both where it can:
@@ -9,7 +9,7 @@ whose limits *insist* on a malicious learner refuses a roster without one. The l
     otherwise                                                the rule of 0.2.0
 
 So older peers still take part where nobody insists, and a few of them cannot make a whole cluster refuse. A round with
-mail has no older peers, and every member insists.
+relaying has no older peers, and every member insists.
 """
 
 from collections.abc import Sequence
@@ -21,8 +21,8 @@ from p2p_labeldp.protocol.messages import STATE_BYTES, FlipLimits, GetManifest
 from p2p_labeldp.protocol.stored_events import Introduced
 from p2p_labeldp.runtime.outbox import Outbox
 
-# Anyone can request the manifest, and each request is stored. A round has far fewer peers, and at the server's rate a
-# stranger needs over ten minutes to fill this.
+# Anyone can request the manifest, and each request is stored. A round has far fewer peers, and at the server's rate an
+# attacker needs over ten minutes to fill this.
 CAPACITY = 300_000
 
 

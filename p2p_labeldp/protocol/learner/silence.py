@@ -1,9 +1,9 @@
-"""Measures for how long a cluster has had no news while the learner was there to hear them.
+"""An inactivity timer for one cluster, which counts only the time in which the learner was running.
 
-In a round with ``mail`` the learner goes on without a missing member only after a long silence, because members can be
-away for hours between two visits. The time in which the learner itself was down must not count, since nobody could
-visit then. But if each restart began the count anew, a learner that restarts every hour would wait for ever. So it
-stores the count now and then, and continues from there.
+In a round with relaying (``mail``), the learner goes on without a missing member only after a long silence, because
+members can be offline for hours between two connections. The time in which the learner itself was down must not count,
+since nobody could connect then. But if each restart began the count anew, a learner that restarts every hour would wait
+for ever. So it checkpoints the count now and then, and continues from there.
 """
 
 from p2p_labeldp.protocol.stored_events import Waited

@@ -1,8 +1,9 @@
-"""The learner waits for the members of clusters that form no pool, but in a patient round not for ever.
+"""Limits how long the learner waits for the members of clusters that form no pool.
 
 A cluster with a pool decides by itself when it is done (``cluster_pool``). Two kinds of members have no such cluster:
 those under the rule of 0.2.0, who report without a pool, and those of a cluster that is too small, who only have to
-fetch their roster. One of them could hold up a patient round until its limit, so the wait for them has its own timer.
+fetch their roster. One of them could hold up a round with a grace period until its limit, so the wait for them has its
+own timer.
 """
 
 from collections.abc import Iterable
@@ -38,7 +39,7 @@ class Stragglers:
         self._unreported.discard(member)
 
     def start_timer(self) -> None:
-        """Waits until shortly after the report deadline at most. Only a patient round lasts longer than that."""
+        """Waits until shortly after the report deadline at most. Only a grace period makes a round last longer."""
         self._out.set_alarm(_ALARM, self._deadlines.report + GRACE_SECONDS)
 
     def shorten_wait(self, now: float, *, has_timetable: bool) -> None:

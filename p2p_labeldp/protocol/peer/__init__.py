@@ -9,8 +9,8 @@ round. Only ``resampling`` uses the label.
     own_record.py        signs the record by which others know the peer
     join_phase.py        finds the members, and requests the roster
     roster_check.py      decides whether the peer accepts it, with ``policy`` and ``label_ledger``
-    early_phases.py      takes a roster and a timetable before their deadlines
+    early_phases.py      takes an early roster, and earlier deadlines (a timetable)
     roster_watch.py      asks for a roster that the peer may have missed
-    resampling.py        flips the label, and selects a member
+    resampling.py        applies randomized response to the label, and selects a member
     pool_rule.py         leads from the roster to the outcome, with ``calls``, ``polls`` and ``report_delivery``
 """

@@ -1,30 +1,32 @@
 """Calls between members: a peer fetches the sealed label of its selected member, and answers the calls of others.
 
-The selection must stay secret. If the learner saw that peer A called only C, it would know that A's report holds C's
-flipped label. It could also find this out by blocking A's messages to C, and watching whether A still reports. How
-a peer prevents this depends on the adversary that its roster names.
+A *call* is a request for a member's label, which comes back *sealed*: encrypted for the learner. The selection must
+stay secret, even under traffic analysis. If the learner saw that peer A called only C, it would know that A's report
+holds C's flipped label. It could also find this out by blocking A's messages to C, and watching whether A still
+reports. How a peer prevents this depends on the threat model that its roster names.
 
-A **malicious** learner may watch and block any message. So a peer calls *all* other members, in random order. Each call
-has one encrypted bit that says whether the label is wanted (``channel``). If A has selected C:
+A **malicious** learner may watch and block any message. So a peer calls *all* other members, in random order. Only the
+call to the selected member is real, and the others are dummy requests that serve as cover traffic. One encrypted bit,
+``wanted``, tells them apart (``channel``). If A has selected C:
 
-    A -> B     not wanted    B replies with a sealed 0, which A never uses
-    A -> C     wanted        C replies with its sealed flipped label
+    A -> B     dummy    B replies with a sealed 0, which A never uses
+    A -> C     real     C replies with its sealed flipped label
 
-All calls have one length and cost the same work, and so do all replies. Lost calls are repeated by a rule that does not
-know which one is wanted (``retries``). So nothing that the learner can see or cause shows the selection. The price is
+All calls have one length and cost the same work, and so do all replies. Lost calls are retried by a policy that does
+not know which one is real (``retries``). So nothing that the learner can see or cause shows the selection. The price is
 s (s - 1) calls in a cluster of s members.
 
-A **curious** learner follows the protocol and does not watch the network, so a peer calls only the selected member. A
-peer that selected itself would need no call at all, but that would open a leak. Suppose that A's network is broken,
-so that all its calls fail. It could then report only if it had selected itself, and its report would reveal its own
-flipped label. So a peer that selected itself calls a few random members, its *stand-ins*. It needs their answers just
-as another peer needs the answer of its selected member.
+An **honest-but-curious** learner follows the protocol and does not watch the network, so a peer calls only the selected
+member. A peer that selected itself would need no call at all, but that would open a leak. Suppose that A's network is
+broken, so that all its calls fail. It could then report only if it had selected itself, and its report would reveal its
+own flipped label. So a peer that selected itself sends dummy requests to a few random members. It needs their answers
+just as another peer needs the answer of its selected member.
 
-If one of two members has no open port, their calls and answers travel through the learner (``correspondence``). They
-are made and checked here all the same. Only a roster against a malicious learner allows that.
+If one of two members is outbound-only, the learner relays their calls and answers (``correspondence``). They are made
+and checked here all the same. Only a roster against a malicious learner allows that.
 
-In both cases the result is the sealed label and the peer's *reach*: all members except those that it has called and
-that have not answered. ``protocol.pool`` explains how the reach decides whether the peer reports.
+In both cases the result is the sealed label and the peer's reachable set, or *reach*: all members except those that it
+has called and that have not answered. ``protocol.pool`` explains how this set decides whether the peer reports.
 """
 
 import math
@@ -46,12 +48,12 @@ from p2p_labeldp.runtime.outbox import Outbox
 from p2p_labeldp.runtime.retries import Retries, Try
 
 ALARM = "calls"
-# A peer waits for an eighth of its calls at a time, so a cluster of any size takes about eight round trips. If peers
-# share a process, backpressure allows each of them fewer (``runtime.outgoing``).
+# A peer keeps an eighth of its calls in flight, so a cluster of any size takes about eight round trips. If peers share
+# a process, backpressure allows each of them fewer (``runtime.outgoing``).
 IN_FLIGHT_FRACTION = 1 / 8
 MIN_IN_FLIGHT = 4
-# Shares of the exchange phase after which a call is repeated if no call has a reply. A single call cannot be overtaken
-# by another one, so only silence shows that it is lost.
+# Fractions of the exchange phase after which a call is retried if no call has a reply. A single call cannot be
+# overtaken by another one, so only a timeout shows that it is lost.
 RETRY_TIMEOUT_FRACTION = 1 / 4
 SINGLE_CALL_TIMEOUT_FRACTION = 1 / 8
 
@@ -59,12 +61,12 @@ SINGLE_CALL_TIMEOUT_FRACTION = 1 / 8
 class Calls:
     """Sends and answers the calls of a peer that has accepted a roster and selected a member.
 
-    It owns the channels, the sealed labels that it has received, the reach, and the timer ``ALARM``. From ``exchange``
-    it reads the selection and gets sealed labels, but changes neither choice. It stores nothing, and cannot change the
-    peer's state or end its round.
+    It owns the channels, the sealed labels that it has received, the reachable set, and the timer ``ALARM``. From
+    ``exchange`` it reads the selection and gets sealed labels, but changes neither choice. It stores nothing, and
+    cannot change the peer's state or end its round.
 
     ``keys`` are those whose public key is in the peer's record. ``on_answer`` is called with ``now`` when a member has
-    answered a direct call for the first time. The attribute ``by_letter`` has the members that are not called directly.
+    answered a direct call for the first time. The attribute ``by_letter`` has the members whose calls are relayed.
     """
 
     def __init__(
@@ -91,7 +93,7 @@ class Calls:
         self._places_by_letter = sum(1 << self._roster.places[member] for member in self.by_letter)
 
         self._channels: dict[bytes, Channel] = {}
-        # Those of all members that have answered are kept, so that handling the wanted one is no slower.
+        # Those of all members that have answered are kept, so that handling the real answer takes no longer.
         self._sealed_labels: dict[bytes, bytes] = {}
         self._unanswered = 0  # one bit for each place in the roster
         self._callers: set[bytes] = set()
@@ -117,7 +119,7 @@ class Calls:
 
     @property
     def awaits_direct_replies(self) -> bool:
-        """Whether a member that is called directly has not answered, so that the peer repeats its call."""
+        """Whether a member that is called directly has not answered, so that the peer retries its call."""
         return not self.has_begun or bool(self._unanswered & ~self._places_by_letter)
 
     @property
@@ -137,8 +139,9 @@ class Calls:
         return len(self._sealed_labels.get(self._me, b""))
 
     def begin(self, now: float) -> None:
-        """Sends the first calls. They are repeated until they have a reply, or until ``stop``."""
-        # Every peer seals its own label now. If it waited until it needs it, a report of its own label came later.
+        """Sends the first calls. They are retried until they have a reply, or until ``stop``."""
+        # Every peer seals its own label now. Sealing it on demand would delay a report of its own label, which would be
+        # a timing side channel.
         self._sealed_labels[self._me] = self._exchange.seal(self._me, wanted=True)
         self._publish_answer(self._me, now)
         called = self._whom_to_call()
@@ -152,7 +155,7 @@ class Calls:
         schedule = self._schedule
         timeout_fraction = RETRY_TIMEOUT_FRACTION
         max_backoff = waiting.PAUSE_SECONDS
-        if self._roster.adversary == "curious":  # a member that is ready just in time counts on one more try
+        if self._roster.adversary == "curious":  # a member that is ready just in time counts on one more attempt
             timeout_fraction = SINGLE_CALL_TIMEOUT_FRACTION
             max_backoff = min(max_backoff, schedule.between_tries - waiting.FIRST_PAUSE_SECONDS)
         return Retries(
@@ -166,7 +169,7 @@ class Calls:
         )
 
     def note_progress(self, now: float) -> None:
-        """Ends the long pauses between the tries of all open calls."""
+        """Resets the idle backoff of all unanswered calls."""
         if self._retries is not None:
             self._retries.note_progress(now)
 
@@ -246,7 +249,7 @@ class Calls:
             self._on_answer(now)
 
     def take_answer(self, member: bytes, reply: AnyMessage, now: float) -> bool:
-        """Keeps the sealed label of a member's first valid answer, and adds the member to the reach.
+        """Keeps the sealed label of a member's first valid answer, and adds the member to the reachable set.
 
         Returns whether the reply is a valid answer.
         """
@@ -263,13 +266,13 @@ class Calls:
         return True
 
     def _extract_sealed_label(self, reply: AnyMessage, member: bytes) -> bytes:
-        """Returns the sealed label in a member's final reply. Raises ``ProtocolError`` if the reply is no answer."""
+        """Returns the sealed label in a member's final reply. Raises ``ProtocolError`` if it has none."""
         if isinstance(reply, Refusal):
             raise MalformedMessage(reply.reason)
         if not isinstance(reply, CallReply):
             raise MalformedMessage(f"it is a {type(reply).__name__}")
         sealed_label = self._channel_to(member).open_reply(reply)
-        # Every reply is checked, because the reach must not show which one was wanted.
+        # Every reply is checked, because the reachable set must not show which request was real.
         if len(sealed_label) != self._sealed_label_length:
             raise MalformedMessage(
                 f"its sealed label has {len(sealed_label)} bytes instead of {self._sealed_label_length}"
@@ -282,7 +285,7 @@ class Calls:
             self._out.observe(Held(peer=self._out.name, at=now))
 
     def reply(self, call: Call, sender: bytes, now: float) -> Message:
-        """Answers a call with a newly sealed label: the flipped one if it is wanted, otherwise 0."""
+        """Answers a call with a newly sealed label: the flipped one for a real request, and 0 for a dummy."""
         refusal = self._exchange.refusal(sender, call.roster)
         if refusal is not None:
             return refusal

@@ -1,9 +1,9 @@
 """Encrypts the calls between two members, and their replies, so that the learner cannot read them on the network.
 
 A sealed label is already encrypted, but it is encrypted *for the learner*. If the learner copied peer C's reply to A
-from the network, it could open the label and would know that it is C's. From A's call it could also read whether
-A wants that label. TLS does not solve this, because it is optional. So calls and replies have a second layer of
-encryption, which only the two members can remove:
+from the network, it could open the label and would know that it is C's. From A's call it could also read whether the
+request is real or a dummy. TLS does not solve this, because it is optional. So calls and replies have a second,
+end-to-end layer of encryption, which only the two members can remove:
 
     A    call = channel_to_c.call(wanted=True)
     C    wanted = channel_to_a.open_call(call)
@@ -15,9 +15,10 @@ only they know. Each message is encrypted with a key of its own. That key derive
 answer), the round, the roster, the ids of sender and recipient, and 16 random bytes. A message that is replayed in
 another round, to another member or in the other direction therefore cannot be decrypted.
 
-In a round with mail, the learner stores these ciphertexts. If they depended on a member's lasting key, someone who
-stole that key years later could read whom the member had selected, and would know whose label its report holds. So the
-key in the record is then a ``RoundKey``, which the member erases with the round.
+In a round with relaying, the learner stores these ciphertexts. If they depended on a member's long-term key, someone
+who stole that key years later could read whom the member had selected, and would know whose label its report holds. So
+the key in the record is then an ephemeral ``RoundKey``, which the member erases with the round. That gives forward
+secrecy.
 """
 
 import os
@@ -41,7 +42,7 @@ class ChannelKeys(Protocol):
 
 
 class RoundKey:
-    """The key of a member's channels in one round. It derives only from the 32 random bytes ``round_secret``."""
+    """A member's ephemeral channel key for one round. It derives only from the 32 random bytes ``round_secret``."""
 
     def __init__(self, peer_id: bytes, round_secret: bytes) -> None:
         self._key = SealingKey(derive_seed(round_secret, "channel"))
@@ -92,16 +93,17 @@ class Channel(PrivateChannel):
         super().__init__(keys, other, public, round_id=roster.round_id, roster=roster.digest)
 
     def call(self, *, wanted: bool | bytearray) -> Call:
-        """Returns a call, which says only to the other member whether its label is ``wanted``.
+        """Returns a call, which says only to the other member whether it is real (``wanted``) or a dummy.
 
-        A peer gives the byte of ``Exchange.selection_byte_for``, so that the time of this method cannot depend on it.
+        A peer gives the byte of ``Exchange.selection_byte_for``, so that the running time of this method cannot depend
+        on it.
         """
         content = bytes([wanted]) if isinstance(wanted, bool) else wanted
         nonce, ciphertext = self.encrypt("call", content)
         return Call(self._digest, nonce, ciphertext)
 
     def open_call(self, call: Call) -> bytes:
-        """Returns the byte that says whether the other member wants this peer's label, without looking at it."""
+        """Returns the byte that says whether the request is real or a dummy, without branching on it."""
         return self.decrypt("call", call.nonce, call.wanted)
 
     def reply(self, sealed_label: bytes) -> CallReply:

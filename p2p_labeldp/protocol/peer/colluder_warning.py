@@ -1,8 +1,8 @@
-"""Warns the owner of a peer who cannot rely on the number of malicious members that a masked sum tolerates.
+"""Warns the owner of a peer who cannot rely on the corruption threshold of secure aggregation (a masked sum).
 
-The epsilon of masked counts holds against a number of malicious members, and with one more of them almost nothing is
-left. The learner signs that number, and may sign 0. So the number protects an owner only if the peer refuses a smaller
-one, and if the learner cannot simply add members of its own.
+The epsilon of masked counts holds up to a threshold of malicious members, and with one more of them almost nothing is
+left. The learner signs that threshold, and may sign 0. So the threshold protects an owner only if the peer refuses a
+smaller one, and if the learner cannot simply add members of its own, in a Sybil attack.
 """
 
 from p2p_labeldp.protocol import admission

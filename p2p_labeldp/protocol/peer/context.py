@@ -21,7 +21,7 @@ class PeerContext:
     is_local: bool  # whether the peer belongs to a local run, and not to a deployment
     seeded: bool  # whether a seed shows all selections, so that events may show them too
     record_of: Callable[[bytes], PeerEntry | None]  # the latest record of a member, unless it was excluded
-    is_attended: bool = False  # whether a person waits for the peer, so that its pauses do not grow
+    is_attended: bool = False  # whether a person waits for the peer, so that it does not back off
 
     @property
     def has_port(self) -> bool:
@@ -29,7 +29,7 @@ class PeerContext:
         return self._has_port(self.keys.peer_id)
 
     def needs_relay_to(self, member: bytes) -> bool:
-        """Whether the calls between this peer and a member are letters, because one of the two has no port."""
+        """Whether the calls between this peer and a member are relayed, because one of the two is outbound-only."""
         if not self.opened.manifest.mail or member == self.keys.peer_id:
             return False
         return not (self.has_port and self._has_port(member))

@@ -1,15 +1,16 @@
-"""The letters of one peer: its calls and answers that travel with its polls (``protocol.letters``).
+"""The relayed messages (*letters*) of one peer: calls and answers that travel with its polls.
 
-A letter is handled by the same code as a call or a reply that came directly (``calls``). It has no signature, but it
-opens only if the member that the learner names has written it for this peer, this purpose and this roster. A letter
-that does not open is ignored like a lost one.
+``protocol.letters`` explains relaying. A relayed message is handled by the same code as a call or a reply that came
+directly (``calls``). It has no signature, but it decrypts only if the member that the learner names has written it for
+this peer, this purpose and this roster. A message that fails authentication is ignored like a lost one.
 
-The learner sees every letter, and decides when each arrives. So nothing here may depend on the selection: which letters
-a poll carries depends only on which ones have arrived, and which of those were valid.
+The learner sees every relayed message, and decides when each arrives. So nothing here may depend on the selection:
+which messages a poll carries depends only on which ones have arrived, and which of those were valid.
 
-Nothing is stored. In particular, a peer that starts again has an empty reach, and the learner then delivers its answers
-again. Storing the reach instead would be a leak. The peer would count members whose sealed labels it no longer has, so
-a learner could deliver the victim's answer last, and would know that any readable report holds the victim's label.
+Nothing is stored. In particular, a peer that restarts has an empty reachable set, and the learner then delivers its
+answers again. Storing that set instead would be a leak. The peer would count members whose sealed labels it no longer
+has, so a learner could deliver the victim's answer last, and would know that any readable report holds the victim's
+label.
 """
 
 from p2p_labeldp.errors import ProtocolError, cause
@@ -21,7 +22,7 @@ from p2p_labeldp.runtime.outbox import Outbox
 
 
 class Correspondence:
-    """Adds a peer's letters to its polls, and passes those of the replies to ``calls``. It has no timer."""
+    """Adds a peer's relayed messages to its polls, and passes those of the replies to ``calls``. It has no timer."""
 
     def __init__(self, out: Outbox, calls: Calls, roster: OpenedRoster) -> None:
         self._out = out
@@ -47,7 +48,7 @@ class Correspondence:
         return bool(self._unposted_answers)
 
     def attach_letters(self, poll: GetPool) -> GetPool:
-        """Returns the poll with this peer's letters, unless it exchanges letters with nobody."""
+        """Returns the poll with this peer's messages to relay, unless it reaches all members directly."""
         if not self._calls.by_letter:
             return poll
         return Post(poll.roster, poll.reach, poll.endorsement, self._unposted_calls, self._unposted_answers)
@@ -86,10 +87,10 @@ class Correspondence:
             return
         reply = CallReply(letter[:NONCE_BYTES], letter[NONCE_BYTES:])
         if not self._calls.take_answer(member, reply, now):
-            self._rejected_places.add(place)  # its slot keeps this letter, so every later reply has it too
+            self._rejected_places.add(place)  # its slot keeps this message, so every later reply has it too
 
     def erase(self) -> None:
-        """Forgets the letters, because the peer has its outcome."""
+        """Forgets the relayed messages, because the peer has its outcome."""
         self._unposted_calls = b""
         self._unposted_answers = b""
         self._answers.clear()

@@ -5,11 +5,12 @@
                               and it has the record of every member                  join deadline
     Begin (timetable)         with or after its roster, before it calls              it follows the manifest
 
-Against a malicious learner there is no timetable: calls begin with the roster, and nothing waits for a deadline.
+A *timetable* is a signed set of earlier deadlines. Against a malicious learner there is none: calls begin with the
+roster, and nothing waits for a deadline.
 
-A timetable can get lost. Therefore a peer that took its roster early asks random members for it at
-growing intervals, whether or not it has been asked for its label. It never takes a timetable from a label request: the
-request's sender would otherwise learn when other members were asked.
+A timetable can get lost. Therefore a peer that took its roster early asks random members for it with exponential
+backoff, whether or not it has been asked for its label. It never takes a timetable from a label request: the request's
+sender would otherwise learn when other members were asked.
 """
 
 from __future__ import annotations
@@ -50,7 +51,7 @@ from p2p_labeldp.runtime.retries import Try
 TOLD_BY = 2  # other members that must have told a peer whom they know, before it takes a roster early
 LEAST_SECONDS = 0.5  # a peer refuses a timetable if less of its exchange phase remains
 ASK_SECONDS = 1.0  # until the first request for the timetable, or a gossip period if that is longer
-MAX_ASK_TIMES = 16  # each further pause is twice as long, up to this multiple of the first
+MAX_ASK_TIMES = 16  # each further interval is twice as long, up to this multiple of the first
 ALARM = "timetable"
 RECORD_ALARM = "own record"
 
@@ -70,7 +71,7 @@ class EarlyPhases:
     It is the only part that changes the peer's schedule, after which it lets the rule set its timers again.
 
     Only the rule of 0.2.0 sets the two callbacks. Today's rule sets all its timers in ``begin``, and its members answer
-    only calls that name their own roster, so a second roster or timetable gains the learner nothing.
+    only calls that name their own roster, so the learner gains nothing by equivocating on a roster or timetable.
 
     ``exchanging`` and ``comparing`` are arguments of version 0.2.0. These parts now belong to the peer's rule.
     """
@@ -99,7 +100,7 @@ class EarlyPhases:
     def send_record(self, now: float) -> None:
         """Sends this peer's record to the learner. Joining can end early only when the learner has all records.
 
-        A silent request is not repeated: the learner is busy, or it fetches the record by itself.
+        A request that times out is not retried: the learner is busy, or it fetches the record by itself.
         """
         must_send = True
 
@@ -154,7 +155,7 @@ class EarlyPhases:
         return Refusal("refused") if self._peer.over else Done()
 
     def _take_repeated_roster(self, message: RosterReply | Refusal, accepted_envelope: bytes, now: float) -> Message:
-        """Handles that message for a peer that has accepted a roster already, perhaps after an earlier try."""
+        """Handles that message for a peer that has accepted a roster already, perhaps after an earlier attempt."""
         if not isinstance(message, RosterReply):
             return Done()
         if message.roster != accepted_envelope:
@@ -190,7 +191,7 @@ class EarlyPhases:
     def _count_witnesses(self, message: RosterReply, size: int, now: float) -> int:
         """Returns on how many other members this peer can count to tell it whom they know.
 
-        Members without a port do not gossip. The rest can be very few, so the peer must not depend on all of them.
+        Outbound-only members do not gossip. The rest can be very few, so the peer must not depend on all of them.
         """
         if not self._manifest.mail:
             return size - 1

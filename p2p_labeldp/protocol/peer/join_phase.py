@@ -84,7 +84,7 @@ class JoinPhase:
         self._gossip.tick_directory(now)
         if self._pending is not None:  # members that have the missing record gossip only rarely by now
             self._hurry_gossip(now, until=self._schedule.deadlines.closing)
-        if self._gossip.is_searching_root(now):  # in a large round, a minute without news is only a few periods
+        if self._gossip.is_searching_root(now):  # in a large round, an idle minute is only a few periods
             return
         idle_pause = waiting.idle_backoff(now - self._news_at, kinds=2)
         if self._schedule.is_patient and idle_pause > self._schedule.period:

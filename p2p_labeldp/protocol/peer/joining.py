@@ -1,9 +1,9 @@
 """Connects the parts that lead a peer from its signed record to a roster, and keeps the members' addresses current.
 
-Which parts run depends on the peer. One with a port gossips, and in a patient round it first registers with the learner
-(``own_record``). It fetches its roster at the join deadline (``join_phase``), is sent it earlier (``early_phases``), or
-asks for one that it may have missed (``roster_watch``). A peer without a port only asks the learner
-(``joining_by_mail``). None of these parts can read the label or spend it.
+Which parts run depends on the peer. One that accepts connections gossips, and in a round with a grace period it first
+registers with the learner (``own_record``). It fetches its roster at the join deadline (``join_phase``), is sent it
+earlier (``early_phases``), or asks for one that it may have missed (``roster_watch``). An outbound-only peer only asks
+the learner (``joining_by_mail``). None of these parts can read the label or spend it.
 """
 
 from collections.abc import Callable
@@ -32,7 +32,8 @@ class Joining:
         phase_class: ``JoinPhase``, or a subclass that a subclass of ``Peer`` names.
         accepted: Called with the roster and ``now`` when the peer accepts it.
         end: Ends the round for the peer.
-        end_visit: Given if the peer only visits. It is called with ``now`` when nothing is left to do for the moment.
+        end_visit: Given if the peer connects only briefly. It is called with ``now`` when nothing is left to do for the
+            moment.
     """
 
     def __init__(
@@ -95,7 +96,7 @@ class Joining:
         }
 
     def begin(self, now: float, past: Past | None = None) -> None:
-        """Begins to look for the cluster, or does so again after a restart. A patient peer registers first."""
+        """Begins to look for the cluster, also after a restart. With a grace period, it registers first."""
         began = now
 
         def on_reply(in_time: bool, now: float) -> None:

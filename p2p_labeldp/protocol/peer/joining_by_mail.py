@@ -1,4 +1,4 @@
-"""How a peer without an open port gets its roster. It talks only to the learner.
+"""How an outbound-only peer, such as one behind NAT, gets its roster. It talks only to the learner.
 
 Nobody can call such a peer, so it takes no part in gossip. It sends its record to the learner, and then asks for its
 roster until there is one. The roster comes with the records of all members, and ``join_phase`` checks it as usual.
@@ -22,7 +22,8 @@ ALARM = "joining by mail"
 class JoiningByMail:
     """Sends the signed ``record``, asks for the roster, and hands it to ``joining``. It owns the timer ``ALARM``.
 
-    A peer that only visits gives ``end_visit``. It is called with ``now`` if the learner has the record, but no roster.
+    A peer that connects only briefly gives ``end_visit``. It is called with ``now`` if the learner has the record, but
+    no roster.
     """
 
     def __init__(

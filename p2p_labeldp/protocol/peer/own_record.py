@@ -1,7 +1,7 @@
 """The signed record by which others know a peer, and how the peer makes it known besides gossip.
 
-Members refuse a roster that lacks a peer of which they have heard. In a patient round, the learner can be down or cut
-off for a long time, so an honest learner could sign such a roster. Therefore a peer of a patient round first
+Members refuse a roster that lacks a peer of which they have heard. In a round with a grace period, the learner can be
+down or cut off for a long time, so an honest learner could sign such a roster. Therefore a peer of such a round first
 *registers* its record with the learner, which stores it, and only then shows it to other peers.
 
 A peer that restarts at another address signs a new record. Gossip has often ended by then, so it *announces* that
@@ -95,9 +95,9 @@ class OwnRecord:
     def register(self, now: float, *, then: Callable[[bool, float], None]) -> None:
         """Sends the record to the learner until it replies. ``then`` gets whether that was in time, and ``now``.
 
-        All peers register at about the same time, so silence mostly means that the learner has a long queue. The pauses
-        after silence therefore grow to two minutes; with half a minute, 455 peers kept a slow learner busy for an hour.
-        If the record was lost, the learner also fetches it by itself.
+        All peers register at about the same time, so a timeout mostly means that the learner has a long queue. The
+        backoff after timeouts therefore grows to two minutes; with half a minute, 455 peers kept a slow learner busy
+        for an hour. If the record was lost, the learner also fetches it by itself.
         """
         began = now
         pause_if_silent = MAX_SECONDS_A_SEND
@@ -140,8 +140,8 @@ class OwnRecord:
                 self._announcements.add(partial(self._make_announcement_attempt, address), now)
 
     def _make_retries(self) -> Retries:
-        # In a patient round the beats become rarer, and the peer divides its requests between announcements and the
-        # others that it repeats. With 0, the beats stay frequent.
+        # In a round with a grace period the retry interval grows, and the peer divides its request rate between
+        # announcements and the other requests that it retries. With 0, the interval stays constant.
         request_kinds = 2 if self._peer.schedule.is_patient else 0
         return Retries(
             self._peer,
@@ -153,7 +153,7 @@ class OwnRecord:
         )
 
     def _make_announcement_attempt(self, to: Address) -> Try | None:
-        """Returns recipient, message and result handler of the next try, or None if it is of no more use."""
+        """Returns recipient, message and result handler of the next attempt, or None if it is of no more use."""
         entry = self._context.record_of(to.peer_id)
         state = self._peer.phase.state
         awaits_roster = state in (PeerState.JOINING, PeerState.COMMITTING)
@@ -165,4 +165,4 @@ class OwnRecord:
 
 
 def _ignore_result(reply: AnyMessage | None, reason: str, now: float) -> None:
-    """Does nothing, because ``Retries`` itself stops repeating an announcement that has a final reply."""
+    """Does nothing, because ``Retries`` itself stops retrying an announcement that has a final reply."""

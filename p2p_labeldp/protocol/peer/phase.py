@@ -1,13 +1,13 @@
 """The states of a peer, the table of their transitions, and the names of its timers.
 
 A round has four phases, and the manifest contains their deadlines. ``early_phases`` explains how they can end sooner.
-In a patient round (``runtime.waiting``), the states after JOINING can last until the manifest's limit.
+In a round with a grace period (``runtime.waiting``), the states after JOINING can last until the manifest's limit.
 
     state       until             what the peer does
     JOINING     join deadline     gossips records of its cluster
     COMMITTING  it has a roster   fetches the learner's roster and checks it; pulls records it lacks
     EXCHANGING  it has a pool     answers calls with its flipped label, calls members, and asks the learner for the pool
-    CLOSING     it is cleared     endorses the pool, and waits for the endorsements of a majority
+    CLOSING     a majority votes  signs a vote for the pool, and waits for the quorum certificate
     REPORTING   it has a reply    sends its report, or says that it abstains
     ENDED                         has its outcome; everything about the exchange is erased
 

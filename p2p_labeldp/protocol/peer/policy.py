@@ -5,14 +5,15 @@ The learner chooses the parameters of a round, but the peer's label is at stake.
 
 1. Before it joins, it checks the manifest: the learner, the classes, the mechanism and the minimum size of a cluster.
 2. When it gets the roster of its cluster, it checks the privacy. It trusts no epsilon that the learner states, but
-   computes its own from the roster's size, smallest pool and flip probability.
+   computes its own from the roster's size, minimum pool size and flip probability.
 
 There are three epsilons, each with a limit of its own. One holds against the learner alone, and one against the learner
 with some colluding members (both from ``accounting.planning``). The *local epsilon* holds even against an adversary
-that knows which flipped label is the peer's, so it depends only on the flip (``mechanisms.randomized_response``).
+that knows which flipped label is the peer's, so it depends only on the peer's own flip
+(``mechanisms.randomized_response``).
 
-For example, take two classes and a roster with 100 members, a smallest pool of 75 and a flip probability of 0.0273. Its
-epsilon against the learner is 1, and its local epsilon is 3.57. ``Policy(local_epsilon=3)`` refuses it.
+For example, take two classes and a roster with 100 members, a minimum pool size of 75 and a flip probability of 0.0273.
+Its epsilon against the learner is 1, and its local epsilon is 3.57. ``Policy(local_epsilon=3)`` refuses it.
 ``Policy(epsilon=1)`` accepts it, but only if the roster names a malicious learner as its adversary. The epsilon of any
 other roster holds only if the learner follows the protocol. For such a roster the peer compares its limit with the
 local epsilon, 3.57, and so refuses, unless its user has set ``trust_learner``.
@@ -160,7 +161,7 @@ class Policy:
 
         Args:
             size: s, the number of members.
-            holding_minimum: h, the smallest pool from which members report.
+            holding_minimum: h, the minimum pool size: no member reports from a smaller pool.
             flip_probability: f, the probability that a member flips its label.
             num_classes: K, the number of classes.
             again: Whether the same flipped label was released in another roster before. Then only the local epsilon
@@ -178,9 +179,9 @@ class Policy:
     def against_sum(self, mechanism: MaskedCounts, group: Group) -> str | None:
         """Returns why the peer does not take part in a masked sum, or None if it does.
 
-        If more members collude than the group tolerates, they can confirm two different lists of summed members, and so
-        unmask this peer's vector. Then only the peer's own share of the noise protects it, so the local epsilon
-        applies.
+        If the colluders exceed the group's corruption threshold, they can confirm two different lists of summed
+        members, and so unmask this peer's vector. Then only the peer's own share of the noise protects it, so the local
+        epsilon applies.
         """
         local_epsilon = masked_sums.local_epsilon(mechanism, group)
         tolerates_colluders = (self.colluders or 0) <= group.colluders

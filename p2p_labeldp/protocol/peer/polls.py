@@ -1,13 +1,13 @@
-"""When a peer or a site asks the learner for the pool and its certificate.
+"""Schedules the polls with which a peer or a site asks the learner for the pool and its quorum certificate.
 
-The pauses between polls double, so that a long wait costs few requests. They start again when the peer has news for the
-learner. A learner with many waiting peers can ask for longer pauses.
+Polls back off exponentially, so that a long wait costs few requests. The backoff is reset when the peer has something
+new for the learner. A learner with many waiting peers can ask for a longer interval.
 
-A poll without a reply is lost, or waits in the learner's queue. Repeating it in the second case would make the queue
-longer for everyone, until no report gets through. So both the pauses and the wait for a reply grow with the time that
-the learner took for its last reply.
+A poll without a reply is lost, or waits in the learner's queue. Retrying it in the second case would make the queue
+longer for everyone, until no report gets through. So both the poll interval and the retry timeout grow with the
+learner's last round-trip time.
 
-In a patient round, the pauses grow further while nothing happens (``runtime.waiting``).
+In a round with a grace period, the interval grows further while nothing happens (``runtime.waiting``).
 """
 
 import math
@@ -23,18 +23,19 @@ from p2p_labeldp.runtime.retries import BACKOFF_FACTOR, WAIT_SECONDS
 from p2p_labeldp.runtime.waiting import FIRST_PAUSE_SECONDS
 
 ALARM = "poll"
-OVERDUE_FACTOR = 3.0  # multiple of the time of the last reply, after which a poll is probably lost
+OVERDUE_FACTOR = 3.0  # multiple of the last round-trip time, after which a poll is probably lost
 MIN_RETRY_TIMEOUT_SECONDS = 1.25
 
 
 class Polls:
     """Sends the poll that ``request`` returns, again and again, and passes pools and final refusals to ``on_reply``.
 
-    It owns the pauses and the timer ``ALARM``. ``reply_seconds`` returns the time that the learner's last reply took.
+    It owns the backoff and the timer ``ALARM``. ``reply_seconds`` returns the time that the learner's last reply took.
     The attribute ``confirmed`` is the latest poll if the learner has replied to it, and otherwise None.
 
-    In a patient round, ``kinds`` returns the number of kinds of requests that the peer repeats. ``on_return`` is called
-    with ``now`` when the learner replies after a long gap, in which the peer may have been frozen or cut off.
+    In a round with a grace period, ``kinds`` returns the number of kinds of requests that the peer retries.
+    ``on_return`` is called with ``now`` when the learner replies after a long gap, in which the peer may have been
+    suspended or cut off.
     """
 
     def __init__(
@@ -58,13 +59,13 @@ class Polls:
         self._count_request_kinds = kinds
         self._on_return = on_return
 
-        # The pauses between polls
+        # The intervals between polls
         pause_that_fits = (ends.report - ends.closing) / waiting.MIN_POLLS_LEFT
         self._max_pause = max(first_pause, min(waiting.PAUSE_SECONDS, pause_that_fits))
         self._first_pause = first_pause
         self._pause = first_pause
         self._asked_pause = 0.0  # by the learner
-        self._retry_timeout = 0.0  # until the last poll is repeated, if it has no reply
+        self._retry_timeout = 0.0  # until the last poll is retried, if it has no reply
 
         # What has happened so far
         self._latest_poll: GetPool | None = None
@@ -80,20 +81,20 @@ class Polls:
         self._out.set_alarm(ALARM, now + max(self._pause, self._reply_seconds()), self._send)
 
     def poll_now(self, now: float) -> None:
-        """Polls now, and starts the pauses again."""
+        """Polls now, and resets the backoff."""
         self._pause = self._first_pause
         self._progress_at = now
         self._reply_due = min(self._reply_due, now)
         self._send(now)
 
     def poll_soon(self, now: float) -> None:
-        """Polls after the shortest pause, because other members wait for this peer's letters."""
+        """Polls after the shortest interval, because other members wait for this peer's relayed answers."""
         self._pause = self._first_pause
         self._progress_at = now
         self._out.hasten_alarm(ALARM, now + max(self._first_pause, self._asked_pause))
 
     def note_progress(self, now: float) -> None:
-        """Ends a grown pause, because the peer has news that can wait for the next usual poll."""
+        """Resets the idle backoff, because the peer has an update that can wait for the next usual poll."""
         if self._idle_pause(now):
             self._out.hasten_alarm(ALARM, now + max(self._max_pause, self._asked_pause))
         self._progress_at = now
@@ -129,7 +130,7 @@ class Polls:
             self._on_reply(reply, now)
 
     def _notice_return(self, now: float) -> None:
-        """Calls ``on_return`` if a reply of a patient round ends a long gap."""
+        """Calls ``on_return`` if a reply ends a long gap. That matters only in a round with a grace period."""
         if self._count_request_kinds() and now > self._reply_due + waiting.QUIET_SECONDS:
             self._progress_at = now
             self._reply_due = now
@@ -137,7 +138,7 @@ class Polls:
 
     def _schedule_next_poll(self, poll: GetPool, reply: PoolReply, now: float) -> None:
         if poll != self._latest_poll:
-            # This reply does not show that the learner has the newer poll, so it must not start a long pause.
+            # This reply does not show that the learner has the newer poll, so it must not start a long backoff.
             self._out.hasten_alarm(ALARM, now + max(MIN_RETRY_TIMEOUT_SECONDS, self._retry_timeout))
             return
         self._asked_pause = reply.pause

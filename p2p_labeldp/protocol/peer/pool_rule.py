@@ -6,22 +6,23 @@ Against a malicious learner, an undisturbed round goes like this:
 1. The peer flips its label, selects a member, and stores both (``begin``). From now on its label counts as released.
 2. It calls all other members (``calls``), and answers their calls.
 3. Meanwhile it asks the learner for the pool again and again. Each of these *polls* says whom it has reached so far.
-4. A reply brings the pool. The peer stores it and stops calling (``_take_pool``). Its next polls carry its endorsement.
-5. A later reply brings the certificate, which clears the peer (``_on_cleared``). The peer now sends its report, or
-   tells the learner that it abstains.
+4. A reply brings the pool. The peer stores it and stops calling (``_take_pool``). Its next polls carry its signed vote
+   for the pool, the *endorsement*.
+5. A later reply brings the quorum certificate, which makes the pool final and so *clears* the peer (``_on_cleared``).
+   The peer now sends its report, or tells the learner that it abstains.
 
-Against a curious learner the round needs fewer messages, but the peer has to wait for fixed times:
+Against an honest-but-curious learner the round needs fewer messages, but the peer has to wait for fixed times:
 
                   calls begin                     polls begin                   cleared by
-    malicious     at once                         at once                       a certificate of its pool
+    malicious     at once                         at once                       a quorum certificate
     curious       when all have their rosters     at the end of the exchange    the pool
 
 Such a peer calls too few members to know who answers, and naming them would give away its selection. So its poll says
 only whether it is *ready*: whether it had its roster in time and was not suspended, so that it could answer every call.
 
-In a round with mail, the polls also carry the calls and answers of members without a port (``correspondence``). Such a
-peer need not stay online. It can end a *visit* as soon as the learner has replied to a poll with all that the peer has
-to say, and continue from its stored events when it comes back.
+In a round with relaying, the polls also carry the calls and answers of outbound-only members (``correspondence``). Such
+a peer need not stay online. It can disconnect, and so end a *visit*, as soon as the learner has replied to a poll with
+all that the peer has to say, and continue from its stored events when it comes back.
 
 One rule matters for every change to this module: until it is cleared, a peer must not exit, abstain or log anything
 because of its selection. Suppose that a peer gave up as soon as it got a pool without the member that it selected. The
@@ -67,20 +68,20 @@ from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.outbox import Outbox
 from p2p_labeldp.runtime.retries import is_final
 
-# Parts of the exchange phase in which peers begin to call against a curious learner. Without a timetable, the members
-# fetch their rosters in its first half. A timetable is signed when they have them.
+# The window, in fractions of the exchange phase, in which peers begin to call against a curious learner. Without a
+# timetable, the members fetch their rosters in the first half of that phase. A timetable is signed when they have them.
 CALL_WINDOW = (0.5, 0.75)
 TIMETABLE_CALL_WINDOW = (0.0, 0.25)
-# Shortest pause between polls that carry letters. Each step then needs a poll of every other member, so a peer that
-# asked as often as usual would mostly ask in vain.
+# Shortest interval between polls that carry relayed messages. Each step then needs a poll of every other member, so a
+# peer that asked as often as usual would mostly ask in vain.
 LETTER_PAUSE_SECONDS = 1.0
 
 
 class PoolRule:
     """Calls members, agrees with them on a pool, and reports. ``rule.RosterRule`` explains the public methods.
 
-    It owns the pool, the endorsement, and its parts for calls, letters, polls and the report. It also takes over
-    the peer's timers ``FIRST_ASK``, ``LAST_QUARTER``, ``EXCHANGE`` and ``END``, and repeats the notice that the peer
+    It owns the pool, the peer's vote, and its parts for calls, relaying, polls and the report. It also takes over the
+    peer's timers ``FIRST_ASK``, ``LAST_QUARTER``, ``EXCHANGE`` and ``END``, and retries the notice that the peer
     abstains on the timer of the report. It stores ``AskedFor`` and ``TookPool``. It changes nothing in ``context`` and
     ``schedule``.
 
@@ -92,8 +93,9 @@ class PoolRule:
         reply_seconds: Returns the time that the learner's last reply took.
         spend: Flips the label and stores its release, unless that was done before.
         end: Ends the round for the peer, which then calls ``erase``.
-        channel_keys: The keys whose public key is in the peer's record. By default these are its lasting keys.
-        end_visit: Given if the peer only visits. It is called with ``now`` when nothing is left to do for the moment.
+        channel_keys: The keys whose public key is in the peer's record. By default these are its long-term keys.
+        end_visit: Given if the peer connects only briefly. It is called with ``now`` when nothing is left to do for the
+            moment.
     """
 
     needed_until = 0.0  # when any member is cleared, the pool is fixed and later calls are of no use
@@ -169,8 +171,8 @@ class PoolRule:
         return not self._against_malicious and not self.calls.has_begun and self._phase.state is PeerState.EXCHANGING
 
     def on_news(self, now: float) -> None:
-        """Repeats the open calls soon, because a member has moved. Each try of a call looks up the member's address."""
-        # Against a curious learner, the time of the only call would show for which address the peer has waited.
+        """Retries the open calls soon, because a member has moved. Each attempt looks up the member's address."""
+        # Against a curious learner, the timing of the only call would show for which address the peer has waited.
         if self._against_malicious:
             self.calls.note_progress(now)
 
@@ -227,10 +229,10 @@ class PoolRule:
             self.calls.announce_return(now)
 
     def _count_request_kinds(self) -> int:
-        """Returns how many kinds of requests a waiting peer repeats: its polls, and perhaps its calls.
+        """Returns how many kinds of requests a waiting peer retries: its polls, and perhaps its calls.
 
         Against a curious learner, the calls always count, because the polls must not show whether they were answered.
-        With 0, the pauses do not grow.
+        With 0, there is no idle backoff.
         """
         if self._context.is_attended or not self._schedule.is_patient:
             return 0
@@ -283,7 +285,7 @@ class PoolRule:
             self._follow_up(now)
 
     def _follow_up(self, now: float) -> None:
-        """Sends the next poll early if letters have given the peer something to say, or else ends its visit.
+        """Sends the next poll early if relayed messages have given the peer something to say, or else ends its visit.
 
         This depends only on the peer's polls, which the learner sees anyway.
         """
@@ -307,7 +309,7 @@ class PoolRule:
             self._polls.note_progress(now)
 
     def _take_agreement(self, reply: PoolReply, now: float) -> None:
-        """Takes the pool and its certificate, as far as the reply has them."""
+        """Takes the pool and its quorum certificate, as far as the reply has them."""
         had_no_pool = self._accepted_pool is None
         if had_no_pool and reply.pool:
             self._take_pool(reply.pool, now)

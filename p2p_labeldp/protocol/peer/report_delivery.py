@@ -2,7 +2,8 @@
 
 A peer that gets no reply cannot know whether its report or only the reply was lost. It has to send the report again,
 and the learner must not count it twice. So the peer encrypts its report once, stores it, and only then sends it. Every
-repetition has the same bytes, also after a restart. The learner recognises them, and replies with the same receipt.
+retransmission has the same bytes, also after a restart. The learner recognises them, and replies with the same receipt,
+so delivery is idempotent.
 
 The learner's reply decides the peer's outcome:
 
@@ -28,7 +29,7 @@ ALARM = "report again"
 
 
 class ReportDelivery:
-    """Seals and stores a peer's report, and repeats it until the learner's reply ends the round for the peer.
+    """Seals and stores a peer's report, and retries it until the learner's reply ends the round for the peer.
 
     Its only state is ``sent``. Outside itself it sets the timer ``ALARM``, stores ``ReportedAs``, and calls ``end``.
     """

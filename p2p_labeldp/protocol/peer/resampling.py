@@ -2,7 +2,7 @@
 
 This is the algorithm itself, as one peer sees it. Suppose that the peers A, B and C form a cluster:
 
-1. Each of them flips its own label with the roster's flip probability (``Exchange.flip``).
+1. Each of them applies randomized response to its own label, with the roster's flip probability (``Exchange.flip``).
 2. Each selects one of the three, uniformly and possibly itself (``Exchange.draw``). Say that A selects C.
 3. Peer A calls C (``calls``). C encrypts its flipped label so that only the learner can read it (``Exchange.seal``).
    This is a *sealed label*, which fields and messages call ``box``.
@@ -17,10 +17,11 @@ the learner would get several independent copies of its label, and the flips wou
 member when C does not answer, its selection would no longer be uniform. The guarantee assumes neither, so A then
 sends no report.
 
-Both choices are secrets, and a learner can time the handling of a call as often as it likes. So the code that runs for
-each call never looks at them. The selection is an array with a 1 at the selected place, and the flipped label is an
-array of one byte. They are only multiplied and passed to a cipher, so no branch and no address depends on them. Neither
-may become a Python number or a ``bytes`` of length one, because Python takes those from a table, by their value.
+Both choices are secrets, and a learner can time the handling of a call as often as it likes. To avoid a timing side
+channel, the code that runs for each call is written in constant-time style. The selection is an array with a 1 at the
+selected place, and the flipped label is an array of one byte. They are only multiplied and passed to a cipher, so no
+branch and no memory address depends on them. Neither may become a Python number or a ``bytes`` of length one, because
+Python takes those from a table, by their value.
 
 Source: Esfandiari, Mirrokni, Syed, Vassilvitskii, "Label differential privacy via clustering", arXiv 2110.02159,
 Algorithm 2.
@@ -142,7 +143,7 @@ class Exchange:
         """Seals a label anew for a member: the flipped one if it is ``wanted``, otherwise 0.
 
         ``wanted`` can be the decrypted byte of a call, of which only the lowest bit counts. Refusing other values would
-        need a look at it. The caller must persist the flip before it sends the result.
+        need a branch on it. The caller must persist the flip before it sends the result.
         """
         # Programs plant errors by replacing ``flip``, to try the audit. Such a function is asked for every answer.
         if self._flipped_byte is None or type(self).flip is not _OWN_FLIP:
@@ -155,9 +156,10 @@ class Exchange:
         """Selects a member uniformly from the roster, possibly the peer itself.
 
         If the selection followed from the peer's key, a member could tell a malicious learner whom it *would* select in
-        a draft of the roster, and the learner could change the draft until that is the victim. So it is drawn afresh if
-        the roster names the peer's state file. A peer that has lost that file refuses such a roster, and cannot select
-        twice. It cannot recognise any other roster, so there its key decides, and it repeats its selection.
+        a draft of the roster, and the learner could change the draft until that is the victim (a grinding attack). So
+        it is drawn afresh if the roster names the peer's state file. A peer that has lost that file refuses such a
+        roster, and cannot select twice. It cannot recognise any other roster, so there its key decides, and it repeats
+        its selection.
         """
         members = self.roster.members
         signed = self.roster.roster
@@ -181,7 +183,10 @@ class Exchange:
         return bytearray(self._selection[place : place + 1].data)
 
     def select_in_constant_time(self, sealed_labels: Sequence[bytes]) -> bytes:
-        """Returns the selected member's entry of a list that has one of equal length for each member. It reads all."""
+        """Returns the selected member's entry of a list that has one of equal length for each member.
+
+        It reads every entry, and no branch or memory address depends on the selection.
+        """
         zeros_but_selected = _as_byte_matrix(sealed_labels) * self._selection[:, None]
         return bytes(np.bitwise_or.reduce(zeros_but_selected, axis=0).data)
 

@@ -1,4 +1,4 @@
-"""Rebuilds the last round of a peer from its log, so that the peer can resume it after a crash.
+"""Crash recovery: rebuilds the last round of a peer from its log, so that the peer can resume it.
 
     time of the crash                       what the peer does after its restart
     up to half a gossip period before       It joins again with the same record. It abstains if there is too little time
@@ -6,14 +6,14 @@
     later, without an accepted roster       It requests the roster again, which must list all members that it knew.
     with a roster, without a pool           It repeats all calls with the same selection. Against a curious learner, it
                                             is ready only if it is back in time to answer the calls of the others.
-    with a pool                             It asks the learner for the certificate of the same pool.
+    with a pool                             It asks the learner for the quorum certificate of the same pool.
     after its report was sent               It sends the same report again.
 
 ``legacy.earlier_rule`` has the steps after the roster under the rule of 0.2.0.
 
-In a patient round, a peer without a roster can ask for it until the round's limit. The peer waits for an absent learner
-until the round is over, and its outcome is then ``failed`` (``crashed``). The label is spent if the peer had accepted a
-roster.
+In a round with a grace period, a peer without a roster can ask for it until the round's limit. The peer waits for an
+absent learner until the round is over, and its outcome is then ``failed`` (``crashed``). The label is spent if the peer
+had accepted a roster.
 
 A peer that its owner has stopped before it accepted a roster has an outcome, but nobody depends on it yet. It resumes
 the round like a peer that crashed, if it is started again in time.
@@ -113,7 +113,8 @@ class Past:
     def check_port(self, host: str) -> None:
         """Raises ``ConfigurationError`` if a peer at ``host`` has gained or lost its port since it joined the round.
 
-        Each member decides from the records whether it calls this peer directly or by letter, and they must agree.
+        Each member decides from the records whether it calls this peer directly or through the learner, and they must
+        agree.
         """
         if has_port(host) and not has_port(self.joined.host):
             raise conflict_error("it joined without a port, so leave out this option", field="--listen")

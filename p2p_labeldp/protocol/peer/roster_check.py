@@ -5,7 +5,7 @@ A peer accepts a roster under these conditions:
 * The roster lists the peer itself, and all members that it knew half a gossip period before the join deadline.
 * The peer has a valid record of every member.
 * A roster against a malicious learner lists the id of the peer's present state file.
-* In a round with mail, the roster is one against a malicious learner, and is small enough for its letters.
+* In a round with relaying, the roster is one against a malicious learner, and is within the size limit of ``letters``.
 * The guarantee, computed again by the peer, is the one of the manifest.
 * The peer's own limits and its ledger allow it.
 """
@@ -58,10 +58,10 @@ class RosterCheck:
         if self._me not in pending.member_set:
             return Objection(Reason.ROSTER_MISMATCH, "roster: this peer is not in it")
         if self._opened.manifest.mail and pending.adversary != "malicious":
-            # Under any other rule a peer calls only its selected member, and the learner could carry that one call.
+            # Under any other rule a peer calls only its selected member, and the learner could relay that one call.
             return Objection(Reason.ROSTER_MISMATCH, "roster: a round with mail needs the adversary malicious")
         if pending.roster.states and pending.listed_state_id(self._me) != self._state_id:
-            # With its old state file, this peer may have endorsed a pool. It must not endorse a second one.
+            # With its old state file, this peer may have voted for a pool. A second vote would be equivocation.
             return Objection(Reason.ROSTER_MISMATCH, "roster: it was signed for another state file of this peer")
         if not all(map(known.has_struck, must_list - pending.member_set)):
             return Objection(Reason.ROSTER_MISMATCH, "roster: a member that this peer knew in time is not in it")
@@ -105,8 +105,8 @@ class RosterCheck:
             return Objection(Reason.POLICY, about)
         about = ledger.against_roster(label_id, flip_probability=flip_probability, num_classes=num_classes, **place)
         if signed.adversary is not None and ledger.has_roster(pending.digest):
-            # A restart resumes a stored roster without this check. So the log is gone, and with it the endorsed pool.
-            # An endorsement names no label, so it does not matter with which label the peer was in the roster.
+            # A restart resumes a stored roster without this check. So the log is gone, and with it the peer's vote. A
+            # vote names no label, so it does not matter with which label the peer was in the roster.
             about = "label spent: this peer has been in the same roster before"
         if about is not None:
             return Objection(Reason.LABEL_SPENT, about)

@@ -1,12 +1,13 @@
-"""A peer of a patient round asks for its roster by itself, in case it has missed the learner's message.
+"""In a round with a grace period, a peer polls for its roster, in case it has missed the learner's message.
 
-With a quorum, the learner signs the rosters as soon as all peers are there, and sends them to the members. A peer that
-is frozen or down at that moment misses its roster. The join deadline, at which it would fetch the roster, can be hours
-away, and all that time its cluster would wait. So it asks the learner in three cases:
+If it knows how many peers to expect (``quorum``), the learner signs the rosters as soon as all peers are there, and
+sends them to the members. A peer that is suspended or down at that moment misses its roster. The join deadline, at
+which it would fetch the roster, can be hours away, and all that time its cluster would wait. So it asks the learner in
+three cases:
 
 * It has restarted.
 * A member calls it, which shows that there is a roster.
-* It has heard nothing for a while. This also covers a frozen peer, whose timer is overdue when it continues.
+* It has heard nothing for a while. This also covers a suspended peer, whose timer is overdue when it continues.
 
 The learner's reply has the members' latest records. So the peer also asks while it lacks the record of a member, and
 once after a restart with a roster, because members may have moved while it was down.
@@ -28,7 +29,7 @@ ALARM = "roster watch"
 
 
 class RosterWatch:
-    """Requests the roster before the join deadline. ``take`` handles it as if the learner had sent it unasked."""
+    """Requests the roster before the join deadline. ``take`` handles it as if the learner had pushed it."""
 
     def __init__(
         self,

@@ -1,4 +1,4 @@
-"""The times of a peer's requests, as shares of the exchange phase. ``runtime.retries`` has the rule for repeating."""
+"""The timeouts of a peer's requests, as fractions of the exchange phase. ``runtime.retries`` has the retry policy."""
 
 import random
 
@@ -7,14 +7,15 @@ from p2p_labeldp.runtime.machine import StateMachine
 from p2p_labeldp.runtime.outbox import Outbox
 from p2p_labeldp.runtime.retries import Retries
 
-ASK_TRIES = 4  # tries of a call without a reply that fit into the exchange phase
+ASK_TRIES = 4  # attempts of an unanswered call that fit into the exchange phase
 TIMED_TRIES = 2  # the same for the shorter phase of a timetable; more would leave too little time for a reply
-REPEATS = 2  # every version repeats a refused call at least this often within ``retry_timeout``
-# The long pause of a request to the learner is a third of the time that is left. Below 5 s, it would fill its queue.
+REPEATS = 2  # every version retries a refused call at least this often within ``retry_timeout``
+# The retry timeout of a request to the learner is a third of the time that is left. Below 5 s, it would fill its queue.
 _LEARNER_ATTEMPTS = 3
 _MIN_LEARNER_TIMEOUT_SECONDS = 5.0
-# Members of version 0.1.0 reply more slowly to the call that wants their label, because they store only that reply.
-# So no call starts in the last quarter of ``retry_timeout``, and in a deployment this margin is at least 0.1 s.
+# Members of version 0.1.0 have a timing side channel: they reply more slowly to a real request than to a dummy, because
+# they store only that reply. So no call starts in the last quarter of ``retry_timeout``, and in a deployment this
+# margin is at least 0.1 s.
 _MARGIN = 0.25
 _MIN_RETRY_TIMEOUT_SECONDS = 0.4
 LEAST_EXCHANGE_SECONDS = ASK_TRIES * _MIN_RETRY_TIMEOUT_SECONDS
@@ -38,18 +39,18 @@ class Timeouts:
 
     @property
     def repeat_seconds(self) -> float:
-        """Longest time until a failed request is repeated."""
+        """Longest time until a failed request is retried."""
         return min(self.period, (self.deadlines.exchange - self.deadlines.join) / ASK_TRIES)
 
     @property
     def retry_timeout(self) -> float:
-        """Seconds after which a call is repeated although no other call has a reply."""
+        """Seconds after which a call is retried although no other call has a reply."""
         attempts = TIMED_TRIES if self.timetable else ASK_TRIES
         return (self.deadlines.exchange - self.deadlines.join) / attempts
 
     @property
     def between_tries(self) -> float:
-        """Longest time until a member repeats a call that was refused for now."""
+        """Longest time until a member retries a call after a temporary refusal."""
         return self.retry_timeout / REPEATS
 
     @property
@@ -59,7 +60,7 @@ class Timeouts:
 
     @property
     def able_until(self) -> float:
-        """Latest time at which a peer can accept its roster and still get a try of every call to it."""
+        """Latest time at which a peer can accept its roster and still get one attempt of every call to it."""
         return min(self.deadlines.exchange - self.repeat_seconds, self.last_try - self.between_tries)
 
     def make_learner_retries(self, out: Outbox, alarm: str, now: float, until: float) -> Retries:

@@ -1,4 +1,4 @@
-"""The learner's four steps in a masked sum: what it sends to each member, and how it removes the masks."""
+"""The learner's four steps of secure aggregation: what it sends to each member, and how it removes the masks."""
 
 from __future__ import annotations
 

@@ -1,11 +1,11 @@
-"""State machine of the learner in a round of masked counts.
+"""State machine of the learner in a round of masked counts, which sums noisy label counts by secure aggregation.
 
 It finds the peers and signs rosters like any learner, one for each group. Then it runs the sum of each group. The
 deadlines of the manifest are the latest ends of the steps:
 
     dealing: exchange    masking: halfway from exchange to closing    confirming: closing    opening: report
 
-In a patient round, only progress ends a step (``group_sum``).
+In a round with a grace period, only progress ends a step (``group_sum``).
 
 At the end each summed member has an accepted report and gets a receipt. The label in this report is drawn from the
 noisy counts of its cluster, so that any model can be trained.
@@ -44,8 +44,8 @@ from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.retries import Retries, Try
 
 ALARM = "sums"
-TICK_PERIODS = 0.5  # gossip periods between two beats on which requests are repeated
-NOTICE_PERIODS = 2  # gossip periods of the long pause before a receipt is repeated
+TICK_PERIODS = 0.5  # the retry interval, in gossip periods
+NOTICE_PERIODS = 2  # the retry timeout of a receipt, in gossip periods
 
 
 class SumCollector(Collector):
@@ -87,8 +87,8 @@ class SumCollector(Collector):
     def _has_no_room_for(self, peer: bytes) -> bool:
         """Whether a peer is new to a round whose only group is full.
 
-        Without patience, a peer shows its record to the members as soon as it has the manifest. It would be too late to
-        refuse that record, because the members would insist on a roster with it.
+        Without a grace period, a peer shows its record to the members as soon as it has the manifest. It would be too
+        late to refuse that record, because the members would insist on a roster with it.
         """
         has_one_group = self.opened.clustering.count == 1
         return has_one_group and self._signer.discovery.is_group_full(0) and not self._signer.knows(peer)
@@ -138,7 +138,7 @@ class SumCollector(Collector):
         return {group: missing for group, missing in missing_by_group.items() if missing}
 
     def _on_refusal(self, member: bytes, now: float) -> None:
-        """Stops waiting for the member, also in a round without patience, which stores no leavers."""
+        """Stops waiting for the member, also in a round without a grace period, which stores no departures."""
         if self._patience:
             super()._on_refusal(member, now)
         else:

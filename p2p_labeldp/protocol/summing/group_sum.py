@@ -1,10 +1,11 @@
-"""Carries out the learner's steps for one group: sends requests, repeats them, and ends each step.
+"""Carries out the learner's steps for one group: sends requests, retries them, and ends each step.
 
 A step ends when all members have replied or left, at the latest at its deadline. Replies and ends of steps are stored
 before the next request, so that a restarted learner signs the same lists.
 
-In a patient round (``runtime.waiting``), a step has no deadline. It ends without the missing members once enough
-others have replied and nothing has happened for a while. Otherwise it waits, because ending it would fail the sum.
+In a round with a grace period (``runtime.waiting``), a step has no deadline. It ends without the missing members once
+enough others have replied and nothing has happened for a while. Otherwise it waits, because ending it would fail the
+sum.
 """
 
 from __future__ import annotations
@@ -23,10 +24,10 @@ from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.outbox import Outbox
 from p2p_labeldp.runtime.retries import Retries, Try, is_final
 
-# Requests of one group that wait for a reply. Members of a local run share a few cores, and with hundreds of them at
-# work at once, each would need longer than a request may take.
+# Requests of one group that are in flight. Members of a local run share a few cores, and with hundreds of them at work
+# at once, each would need longer than a request may take.
 AT_ONCE = 48
-TRIES = 3  # long pauses between tries that fit into the shortest step
+TRIES = 3  # retry timeouts that fit into the shortest step
 
 
 class GroupSum:
@@ -37,7 +38,7 @@ class GroupSum:
         addresses: Current address of each member, by id.
         deadlines: Latest end of each of the four steps.
         ended: Called with ``now`` when the adder has its total or has failed.
-        beat: Seconds until a request that failed is repeated.
+        beat: The retry interval: seconds until a failed request is retried.
         patient: Whether the round can outlast its deadlines.
     """
 
@@ -105,12 +106,12 @@ class GroupSum:
         if not self._patient:
             return now >= self._deadlines[self.adder.step]
         if self._retries is None or now > self._ticked_at + self._retry_interval + waiting.PAUSE_SECONDS:
-            self._news_at = now  # the learner itself was down or frozen
+            self._news_at = now  # the learner itself was down or suspended
         self._ticked_at = now
         return self.adder.has_enough and now >= self._news_at + waiting.quiet_timeout(self._news_at - self._started_at)
 
     def note_return(self, now: float) -> None:
-        """Repeats the open requests soon, because a member has asked for the manifest or its roster."""
+        """Retries the open requests soon, because a member has asked for the manifest or its roster."""
         if self._retries is not None:
             self._retries.note_progress(now)
 

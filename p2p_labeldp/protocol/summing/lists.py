@@ -1,4 +1,4 @@
-"""Computations that members and learner of a masked sum share: signed lists of members, masks, and sizes.
+"""What members and learner compute alike in secure aggregation: signed lists of members, masks, and sizes.
 
 A member is named by its *place*, its index in the roster.
 """

@@ -1,4 +1,4 @@
-"""A member's four steps in a masked sum, and its checks of the learner. No check depends on its vector.
+"""A member's four steps of secure aggregation, and its checks of the learner. No check depends on its vector.
 
 A member has two keys. Others know its *channel key* from its signed peer record. This key encrypts and authenticates
 what two members tell each other through the learner, and is never revealed. The member's pair masks derive from its
@@ -186,7 +186,7 @@ class Member:
 
     def _compute_tags(self, *, outgoing: bool) -> list[bytes]:
         """Returns the confirmation tags that this member sends to (``outgoing``) or expects from each summed member. A
-        tag depends on its direction, so the learner cannot pass a member's own tag back to it as a confirmation."""
+        tag depends on its direction, so the learner cannot reflect a member's own tag back to it as a confirmation."""
         me = self._keys.peer_id
         members = self.parameters.members
         info = self.parameters.info("confirmation", self._accepted.get(lists.SUMMED, b""))

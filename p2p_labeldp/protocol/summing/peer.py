@@ -1,4 +1,4 @@
-"""State machine of a peer in a round of masked counts.
+"""State machine of a peer in a round of masked counts, which sums noisy label counts by secure aggregation.
 
 It finds its group and checks the roster like any peer. In the state EXCHANGING it then only replies to the learner,
 until the learner sends a receipt or says that there is no sum. No guarantee depends on a clock.
@@ -7,8 +7,8 @@ The label is spent before the masked vector is sent. Accepted lists and the seal
 restarted peer repeats them and accepts no others.
 
 The channel key, the masks and the share of the noise derive from the peer's key together with a secret of the round.
-The peer stores that secret before it sends its record, and erases it with its outcome. So a learner that gets the key
-later cannot unmask the vector.
+The peer stores that secret before it sends its record, and erases it with its outcome. This gives forward secrecy: a
+learner that gets the key later cannot unmask the vector.
 """
 
 from p2p_labeldp import randomness

@@ -1,4 +1,4 @@
-"""The description of a simulated bad network, which the launcher gives all processes of a run (``process_table``)."""
+"""The network faults to inject, which the launcher passes to all processes of a run (``process_table``)."""
 
 import random
 

@@ -5,14 +5,14 @@ busy or suspended computer makes a round slower, but no peer misses a deadline. 
 are due (``orders``).
 
 A hung process would stop this clock for ever, so it is killed, and the round goes on as after a crash. When nothing
-moves, the launcher wakes all processes, and judges those that do not respond:
+moves, the launcher wakes all processes, and acts as a watchdog for those that do not respond:
 
     runs, or waits for a core or the disk    never killed; an endless loop ends by its CPU time (``process_table``)
     sleeps                                   killed after ``ASLEEP_SECONDS``
     is stopped                               killed after ``STOPPED_SECONDS``
     unknown, on a system without /proc       killed after ``UNKNOWN_SECONDS``
 
-If most are silent, the whole run is stopped or starved, and the launcher waits. Only a process that sleeps for
+If most are unresponsive, the whole run is stopped or starved, and the launcher waits. Only a process that sleeps for
 ``UNKNOWN_SECONDS`` is killed then, and one of unknown state after ``MAX_UNRESPONSIVE_SECONDS``. The launcher counts
 only the time in which it runs itself, so Ctrl-Z and a sleeping computer count for nothing.
 """
@@ -39,7 +39,7 @@ STOPPED_SECONDS = 30.0
 UNKNOWN_SECONDS = 120.0
 MAX_UNRESPONSIVE_SECONDS = 600.0
 _ASK_SECONDS = 1.0  # without progress, until the launcher wakes all processes
-_POLL_SECONDS = 0.002  # between two looks at the table
+_POLL_SECONDS = 0.002  # between two polls of the table
 _POLL_SECONDS_PER_PEER = 1e-6  # many peers need long for a step
 _CHECK_SECONDS = 0.1  # between searches for dead and hung processes; a longer gap between two polls counts as this long
 _STEPS_PER_PERIOD = 10

@@ -1,4 +1,4 @@
-"""How a process of a local run gets the orders of its launcher: to wake up, that the round is open, and to stop.
+"""How a process of a local run gets its launcher's control commands (*orders*): wake up, start the round, stop.
 
 A forked process gets signals, and sees the opening as the end of a pipe that it shares with the others. Windows has no
 such signals, so a spawned process has a pipe of its own, ``--orders=FD``, in which each order is one byte. A thread

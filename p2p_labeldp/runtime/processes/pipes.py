@@ -1,7 +1,7 @@
 """Pipes and files that a child process inherits, on every system.
 
 On Linux and macOS, a child inherits a descriptor under its number, and a selector tells which pipes have data. On
-Windows it inherits the *handle* behind the descriptor, and selectors take only sockets, so each pipe is asked in turn.
+Windows it inherits the *handle* behind the descriptor, and selectors take only sockets, so each pipe is polled in turn.
 Sockets would be no better there: when a process ends, Windows resets its connections and drops their unread data.
 """
 
@@ -18,7 +18,7 @@ if sys.platform == "win32":
     import msvcrt
 
 PIPE_BYTES = 1 << 20
-_PAUSE_SECONDS = 0.01  # between two looks at empty pipes on Windows
+_PAUSE_SECONDS = 0.01  # between two polls of empty pipes on Windows
 
 
 def create(reader: ExitStack, writer: ExitStack) -> tuple[IO[bytes], IO[bytes]]:

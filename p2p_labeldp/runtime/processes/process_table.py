@@ -35,7 +35,7 @@ OPTION = "--table="
 LOOP_SECONDS = 30.0  # CPU time without progress, after which a process ends itself
 LOOP_SECONDS_A_PEER = 0.05
 CPU_LIMIT_STATUS = 119  # exit status of a spawned process that does so; a forked one gets SIGPROF
-_CPU_POLL_SECONDS = 0.5  # between two looks at the CPU time
+_CPU_POLL_SECONDS = 0.5  # between two readings of the CPU time
 _MAX_GATEWAYS = 16  # most processes that keep connections to each other; each pair can have 32
 _ROW_BYTES = 8 * COLUMNS
 _TRACEBACK_BYTES = 1 << 13
@@ -163,7 +163,7 @@ def inherited() -> ProcessTable | None:
 
 
 def inherited_network() -> BadNetwork | None:
-    """Returns the bad network that the launcher of this process simulates, if there is one."""
+    """Returns the network faults that the launcher of this process injects, if there are any."""
     table = inherited()
     return None if table is None else table.network
 

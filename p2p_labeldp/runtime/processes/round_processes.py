@@ -40,7 +40,7 @@ _MAX_NAMED_PEERS = 5  # in a line about dead processes
 _log = logging.getLogger("p2p_labeldp.engines.processes.supervisor")  # the name that programs have configured
 
 Argument = str | int | tuple[str, int]
-"""A word for a new process, or a descriptor that it inherits, either alone or after the name of an option."""
+"""An argument for a new process, or a descriptor that it inherits, either alone or after the name of an option."""
 
 
 class Processes(Signals, ABC):

@@ -1,4 +1,4 @@
-"""Starts a round of processes when every peer listens or after a timeout, and gives up on peers that stay silent."""
+"""Starts a round of processes when every peer listens or after a timeout, and gives up on unresponsive peers."""
 
 import threading
 import time

@@ -1,8 +1,8 @@
 """Runs a protocol state machine with asyncio: delivers messages, carries out effects, sets the next timer.
 
 Each state machine has its own host with a server, an address, a key and a start time. All hosts of a process share one
-client. Effects are carried out in order, and a reply is sent after all of them. So no message that depends on a stored
-event is sent before the event is on disk.
+client. Effects are carried out in order, and a reply is sent after all of them. This is write-ahead logging: no message
+that depends on a stored event is sent before the event is on disk.
 """
 
 from __future__ import annotations
@@ -385,11 +385,9 @@ class Host:
             self._alarm = self._timers.call_at(self._opening_time + due + TIMER_SECONDS, self._wake)
 
     def _carry_out(self, machine: StateMachine) -> None:
-        members = (
-            () if self._has_resolved_members else getattr(machine, "members", ())
-        )  # a program's own machine can lack it
+        members = () if self._has_resolved_members else getattr(machine, "members", ())  # a user's machine can lack it
         if members and isinstance(self._client, HttpClient):
-            self._has_resolved_members = True  # all at once: otherwise the name server would see whom the peer calls
+            self._has_resolved_members = True  # all at once: otherwise DNS queries would show whom the peer calls
             self._client.look_up(member.host for member in members)
         for effect in machine.effects():
             match effect:

@@ -1,9 +1,10 @@
 """Starts listeners that outlive a client's reset connection. Every server of the package starts here.
 
 On Windows, asyncio closes a listener for good at the first accept that fails, and an accept fails if the client has
-reset its connection in the meantime. So anyone could silence a learner or a peer, without a key. The other event loop
-of Windows is no way out, because it holds only 512 sockets, and a user's program brings its own loop anyway. Therefore
-the running loop is mended when its first server starts. Nothing changes on other systems.
+reset its connection in the meantime. That would allow an unauthenticated denial of service against a learner or a peer.
+The other event loop of Windows is not an alternative, because it holds only 512 sockets, and a user's program brings
+its own loop anyway. Therefore the running loop is patched when its first server starts. Nothing changes on other
+systems.
 """
 
 from __future__ import annotations
@@ -59,7 +60,7 @@ def _keep_accepting(proactor: Any) -> None:
 
 
 def _hide_resets(loop: asyncio.AbstractEventLoop) -> None:
-    """Keeps asyncio from logging a traceback for each reset connection, with which a stranger could fill the log."""
+    """Keeps asyncio from logging a traceback for each reset connection, with which an attacker could fill the log."""
     others = loop.get_exception_handler() or type(loop).default_exception_handler
 
     def handle(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:

@@ -1,4 +1,4 @@
-"""Loses and delays the real messages of a local run, by the same model of links as the virtual network has.
+"""Fault injection on sockets: drops and delays the messages of a local run, with the virtual network's link model.
 
 The sender of a request simulates both directions. It holds the request back for its delay, or never sends it, and then
 does the same with the reply. So a recipient whose reply is lost has still handled the request, and servers need no
@@ -69,7 +69,7 @@ class LossySender:
         """Does what ``HttpClient.post`` does. A lost request or reply raises ``DeadlineExceeded`` after the timeout.
 
         A delayed request joins the client's queue after its delay, and ``on_move`` hears of it only from there. If it
-        counted as sent earlier, a busy process would repeat requests that still wait in its own queue.
+        counted as sent earlier, a busy process would retry requests that still wait in its own queue.
         """
         deadline = self._now() + timeout
         request_delay = self._draw_delay(key.peer_id, to.peer_id)
@@ -104,10 +104,10 @@ class LossySender:
         return reply
 
     async def retry_until_reply(self, key: SigningKey, to: Address, body: bytes, *, timeout: float) -> bytes:
-        """Repeats the request of a party that has no state machine yet, with the pauses of ``retries.silence``.
+        """Retries the request of a party that has no state machine yet, with the delays of ``retries.silence``.
 
         Raises:
-            DeadlineExceeded: No try got a reply within ``timeout`` seconds.
+            DeadlineExceeded: No attempt got a reply within ``timeout`` seconds.
         """
         end = self._now() + timeout
         replies: list[bytes] = []

@@ -15,7 +15,7 @@ NODE_RATE = Rate(per_second=100.0, burst=1000.0)  # of each sender; heartbeats a
 class NodeHost(Host):
     """A host that accepts more requests than a peer's, and logs a warning if one of its own exceeds such a limit.
 
-    A peer says nothing in that case, because it repeats the request. A node sends a request once, and the virtual
+    A peer says nothing in that case, because it retries the request. A node sends a request once, and the virtual
     network has no limit, so the same protocol would behave differently on sockets without any sign of the reason.
     """
 

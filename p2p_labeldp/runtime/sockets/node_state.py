@@ -1,6 +1,6 @@
 """The state file of a user's node.
 
-The file holds one MessagePack array: a text that names the format, the node's id, what the node saved, and the number
+The file holds one MessagePack array: a string that names the format, the node's id, what the node saved, and the number
 and size of its messages. Each ``save`` replaces the whole file atomically. A replaced file would lose its lock, so the
 lock is on a second file beside it, whose name ends in ``.lock``.
 """

@@ -2,11 +2,11 @@
 
 The time is in shared memory, where each process also has a row. The row says ``BUSY`` while the process runs a timer or
 waits for a reply. Otherwise it has the time of the next timer. A receiver updates its row before it replies, and the
-sender is busy until the reply has arrived. So no message is on its way when no row is busy. A simulated delay is a
-timer like any other (``lossy_sender``).
+sender is busy until the reply has arrived. So no message is in flight when no row is busy. A simulated delay is a timer
+like any other (``lossy_sender``).
 
 Deployed parties never take this clock. The rows show who is active when, and a phase ends as soon as all have their
-answers. That is acceptable only because the launcher of a local run has every label anyway.
+answers. These side channels are acceptable only because the launcher of a local run has every label anyway.
 """
 
 from __future__ import annotations

@@ -2,10 +2,10 @@
 
 TLS hides the messages from observers of the network, for example which cluster a peer is in. It does not hide the
 addresses, which show who sends requests to whom. Peers are still identified by their own keys: a certificate only shows
-that a connection leads to the right host. It is signed by an authority of the round, not by one that the system trusts.
-Either all parties of a round use TLS or none.
+that a connection leads to the right host. It is signed by a private certificate authority (CA) of the round, not by one
+in the system's trust store. Either all parties of a round use TLS or none.
 
-A peer without an open port calls only the learner, so it needs no certificate. It can trust the system's authorities.
+An outbound-only peer connects only to the learner, so it needs no certificate. It can use the system's trust store.
 """
 
 import os
@@ -23,8 +23,7 @@ _HAS_KEYCHAIN = sys.platform == "darwin"
 class Tls:
     """TLS settings of one party.
 
-    ``server`` presents its certificate. ``client`` trusts only the round's authority, and checks the host's name or
-    address.
+    ``server`` presents its certificate. ``client`` trusts only the round's CA, and checks the host's name or address.
     """
 
     server: ssl.SSLContext
@@ -37,8 +36,8 @@ def load(*, certificate: str, key: str, authority: str) -> Tls:
     Args:
         certificate: Certificate for this party's host, followed by any intermediate certificates.
         key: The certificate's private key, without a password.
-        authority: Certificates of the authorities that sign the certificates of the round. A self-signed certificate is
-            its own authority.
+        authority: Certificates of the CAs that sign the certificates of the round. A self-signed certificate is its own
+            CA.
 
     Raises:
         ConfigurationError: A file can't be read or does not contain the expected PEM data.
@@ -62,7 +61,7 @@ def load(*, certificate: str, key: str, authority: str) -> Tls:
 
 
 def load_client_only(authority: str | None) -> Tls:
-    """Returns the settings of a peer without a port. It trusts the PEM file ``authority``, or else the system.
+    """Returns the settings of an outbound-only peer. It trusts the CAs in the file ``authority``, or the system's.
 
     Its ``server`` has no certificate, and so could accept no connection.
 
@@ -77,9 +76,9 @@ def load_client_only(authority: str | None) -> Tls:
 
 
 def create_system_context() -> ssl.SSLContext:
-    """Returns settings that check the host, and trust the system's authorities or those in ``SSL_CERT_FILE``.
+    """Returns a context that verifies the host name, and trusts the system's CAs or those in ``SSL_CERT_FILE``.
 
-    Python 3.13 also demands extensions that an authority made by plain ``openssl req -x509`` lacks. They are not
+    Python 3.13 also demands extensions that a CA certificate made by plain ``openssl req -x509`` lacks. They are not
     demanded here, so that all parties accept the same certificates.
     """
     context = _create_keychain_context() or ssl.create_default_context()
@@ -90,7 +89,7 @@ def create_system_context() -> ssl.SSLContext:
 def _create_keychain_context() -> ssl.SSLContext | None:
     """Returns settings with which macOS checks certificates, because Python does not read its keychain.
 
-    Returns None if the environment names the authorities, and on other systems, whose authorities Python finds itself.
+    Returns None if the environment names the CAs, and on other systems, whose trust store Python finds itself.
     """
     if not _HAS_KEYCHAIN or os.environ.get("SSL_CERT_FILE") or os.environ.get("SSL_CERT_DIR"):
         return None
@@ -99,7 +98,7 @@ def _create_keychain_context() -> ssl.SSLContext | None:
     except ImportError:  # a small installation that was updated without its requirements
         return None
     context = truststore.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.load_default_certs()  # an authority that was added to Python's own file stays trusted
+    context.load_default_certs()  # a CA that was added to Python's own file stays trusted
     return context
 
 

@@ -1,1 +1,1 @@
-"""The simulated host: ``network`` runs state machines in memory, and injects the ``faults`` that it is given."""
+"""The host for deterministic simulation: ``network`` runs state machines in memory, and injects ``faults``."""

@@ -1,4 +1,4 @@
-"""Faults of a simulated round as data, and what they do to a message.
+"""The faults that a deterministic simulation can inject, as data, and what they do to a message.
 
 A party is the index of a peer or site, ``LEARNER``, ``STRANGER`` or ``RELAY``. Times are in seconds. ``start`` counts
 from the opening of the round.
@@ -67,7 +67,7 @@ class Partition(Fault, frozen=True, tag="partition"):
 
 
 class Outages(Fault, frozen=True, tag="outages"):
-    """Each peer is partitioned from all other parties for ``share`` of the time, independently of the other peers.
+    """Each peer is partitioned from all other parties for the fraction ``share`` of the time, independently.
 
     The outages have the mean length ``seconds``. They and the times between them are exponentially distributed.
     """
@@ -147,14 +147,14 @@ class Leave(Fault, frozen=True, tag="leave"):
 
 
 class Visits(Fault, frozen=True, tag="visits"):
-    """A peer without a port stops whenever it has nothing to do, and starts again after ``away`` seconds."""
+    """An outbound-only peer exits whenever it has nothing to do, and starts again after ``away`` seconds."""
 
     party: int
     away: float
 
 
 class Absence(Fault, frozen=True, tag="absence"):
-    """A peer that visits on a schedule stays away for ``seconds`` from ``start``, or for ever if that is None."""
+    """A peer that connects on a schedule stays offline for ``seconds`` from ``start``, or for ever if that is None."""
 
     party: int
     start: float
@@ -162,19 +162,19 @@ class Absence(Fault, frozen=True, tag="absence"):
 
 
 class Staggering(Fault, frozen=True, tag="staggering"):
-    """Peers that visit on a schedule do not come together. Each is later by a time of its own, up to ``seconds``."""
+    """Peers that connect on a schedule are out of phase: each has an offset of its own, up to ``seconds``."""
 
     seconds: float
 
 
 class Tampering(Fault, frozen=True, tag="tampering"):
-    """The learner withholds, changes, redirects or replaces each letter that it delivers with this probability."""
+    """The learner drops, modifies, redirects or replaces each message that it relays with this probability."""
 
     probability: float
 
 
 class Skew(Fault, frozen=True, tag="skew"):
-    """A party's clock is ahead by ``seconds``, or behind if the number is negative."""
+    """Clock skew: a party's clock is ahead by ``seconds``, or behind if the number is negative."""
 
     party: int
     seconds: float
@@ -188,20 +188,20 @@ class SlowDisk(Fault, frozen=True, tag="slow disk"):
 
 
 class EarlyStart(Fault, frozen=True, tag="early start"):
-    """The organiser tries to end joining at the time ``start``, without the quorum."""
+    """The learner's operator tries to end joining at the time ``start``, before all expected peers have joined."""
 
     start: float
 
 
 class Lie(Fault, frozen=True, tag="lie"):
-    """A party is malicious. ``how`` names its attack; ``misbehaviour`` and ``splitting`` list the names."""
+    """A party is Byzantine. ``how`` names its attack; ``misbehaviour`` and ``splitting`` list the names."""
 
     party: int
     how: str
 
 
 Accident: TypeAlias = Restart | Sleep | Leave
-"""What happens only in a round that waits for hours."""
+"""The crash and recovery faults that happen only in a round that waits for hours."""
 AnyFault: TypeAlias = (
     Latency
     | Loss
@@ -229,7 +229,7 @@ NodeFault: TypeAlias = Latency | Loss | Duplication | Reordering | Partition | D
 
 
 class Links:
-    """Delays, repeats and loses messages, in memory or between processes.
+    """Delays, duplicates and drops messages, in memory or between processes.
 
     ``VirtualNetwork`` explains the arguments. All links with the same ``outage_seed`` agree on when a peer is offline.
     """

@@ -1,7 +1,8 @@
 """The in-memory network, with a virtual clock. It delivers messages, and runs, crashes or suspends parties.
 
-All random choices come from one generator in the order of events, so a seed always gives the same trace. A process that
-was suspended, or waited for its disk, then handles its backlog of messages and timers in random order.
+This is a deterministic discrete-event simulation. All random choices come from one generator in the order of events, so
+a seed always gives the same trace. A process that was suspended, or waited for its disk, then handles its backlog of
+messages and timers in random order.
 """
 
 import hashlib
@@ -63,7 +64,7 @@ class FaultWatcher(Protocol):
 
 Tamper = Callable[[AnyMessage, bytes, Message | None], Message | None]
 Tap = Callable[[bytes, bytes, AnyMessage], AnyMessage | None]
-"""Gets sender, recipient and content of a request or reply on its way. Returns what goes on; None blocks it."""
+"""Gets sender, recipient and content of a request or reply in flight. Returns what is delivered; None drops it."""
 
 
 class Killed(Exception):
@@ -88,7 +89,7 @@ class _Process:
 
 
 class _Request(Struct, eq=False):  # a dataclass takes several times as long to create
-    """A request on its way. ``then`` gets the first result, a reply or the reason of a failure, and is then None.
+    """A request in flight. ``then`` gets the first result, a reply or the reason of a failure, and is then None.
 
     Few requests time out, so the timeout is scheduled only when no other result is certain to come before ``expires``.
     """
@@ -350,7 +351,7 @@ class VirtualNetwork:
         return reply if self._run_effects(process) is not None else None
 
     def inject(self, sender: bytes, to: bytes, message: AnyMessage) -> None:
-        """Sends a message of a malicious party, whose reply is ignored."""
+        """Sends a message of a Byzantine party, whose reply is ignored."""
         self.messages += 1
         self.at(self.now + self._links.latency(), self._arrive, _Request(sender, to, message, None))
 

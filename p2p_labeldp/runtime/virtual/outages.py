@@ -16,7 +16,7 @@ _CACHED_SLOTS = 1 << 12
 class DrawnOutages:
     """Peers that are offline for ``fraction`` of the time, in outages of the mean length ``seconds``.
 
-    A peer's state depends only on its state at the last question, so the outages in between need not be drawn.
+    A peer's state depends only on its state at the last query, so the outages in between need not be drawn.
     """
 
     def __init__(self, fraction: float, seconds: float, rng: random.Random) -> None:
@@ -36,7 +36,7 @@ class DrawnOutages:
 
 
 class ScheduledOutages:
-    """Like ``DrawnOutages``, but each answer follows from ``seed`` alone, and not from earlier questions.
+    """Like ``DrawnOutages``, but each answer follows from ``seed`` alone, and not from earlier queries.
 
     It uses uniformization: at the points of a Poisson process, the state is drawn afresh, regardless of the state
     before. Only the latest of these draws matters. To find it quickly, however short the outages are, time is cut into

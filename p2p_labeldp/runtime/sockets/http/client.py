@@ -96,7 +96,8 @@ class HttpClient:
         tls: Use TLS with this context. Without it connections are plain.
         proxy: URL of an HTTP proxy for all requests.
         keep_alive: Hosts and ports whose connections stay open for the next request. Never name a peer here: after a
-            label request, messages to the selected member would be faster than others, and so reveal the selection.
+            label request, messages to the selected member would be faster than others. That timing side channel would
+            reveal the selection.
         clock: Simulated clock of a local run. It replaces ``wall_clock``. It stands still during a request, so no
             request times out.
         keep_all: Keep all connections open until the end. Only for the simulated clock, on which no message is faster
@@ -185,8 +186,9 @@ class HttpClient:
         otherwise a busy process would give up requests that it has just sent. Only a request that is
         ``counted`` appears in ``traffic``.
 
-        With ``on_move``, the request waits for its turn without a timeout, unless it is set aside. That function is
-        told when the request is set aside or sent (``runtime.outgoing``). The caller must bound its waiting requests.
+        With ``on_move``, the request waits for its turn without a timeout, unless it is deferred behind an unresponsive
+        server. That function is told when the request is deferred or sent (``runtime.outgoing``). The caller must bound
+        its waiting requests.
 
         Raises:
             DeadlineExceeded: No response in time.

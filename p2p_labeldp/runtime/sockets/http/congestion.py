@@ -1,18 +1,18 @@
 """Congestion control: a process opens fewer connections while the servers that it calls are overloaded.
 
 A fixed number of connections bounds the load of one process, but not that of many. If fifty processes on one core each
-keep 64 requests open, a request waits ten seconds at its server. Its sender then takes it for lost and repeats it.
-Requests should rather wait in their own process, where they cost nothing and are not repeated.
+keep 64 requests open, a request waits ten seconds at its server. Its sender then considers it lost and retries it.
+Requests should rather wait in their own process, where they cost nothing and are not retried.
 
-As in TCP Vegas, the sign of congestion is delay. The fastest response so far shows what the network needs, and whatever
-a typical response takes beyond that was spent in queues. So a long distance alone does not reduce the connections. The
-typical time is a median, because a few slow servers must not slow down the requests to all others.
+As in TCP Vegas, the sign of congestion is delay. The fastest response so far gives the base round-trip time, and
+whatever a typical response takes beyond that was spent in queues. So a long distance alone does not reduce the
+connections. The typical time is a median, because a few slow servers must not slow down the requests to all others.
 """
 
 import math
 from collections import deque
 
-QUEUEING_SECONDS = 1.0  # tolerated; links around the world differ by less, and a request is repeated only after 10 s
+QUEUEING_SECONDS = 1.0  # tolerated; links around the world differ by less, and a request is retried only after 10 s
 _MIN_CONNECTIONS = 2
 _RECENT_RESPONSES = 15
 # Change of the window with each response. All open requests respond before a change has any effect, so a whole

@@ -112,8 +112,8 @@ class Listener:
     def _make_room(self) -> bool:
         """Finds the client address with the most incomplete requests, and closes the connection of the oldest.
 
-        Honest clients finish quickly, so neither slow clients nor an address with many connections can keep others out.
-        If all connections have a whole request, the oldest one is closed.
+        Honest clients finish quickly, so neither slow clients nor an address with many connections can keep others out,
+        as a Slowloris attack tries to. If all connections have a whole request, the oldest one is closed.
         """
         waiting = max(self._arriving.values(), key=len) if self._arriving else self._connections
         slowest = next(iter(waiting))

@@ -1,20 +1,22 @@
 """Decides which of a process' requests may open a connection next.
 
-A process with a hundred peers has hundreds of requests at once, but opens only a few dozen connections. A living
-server returns a connection within milliseconds, while a dead or frozen one keeps it until the request times out. So in
-a single queue, requests to a dead host soon hold every connection, even if they are a small share of all requests. A
-limit for each address does not prevent this, because every peer on that host has a port of its own.
+A process with a hundred peers has hundreds of requests at once, but opens only a few dozen connections. A healthy
+server frees a connection within milliseconds, while a dead or frozen one keeps it until the request times out. So in a
+single queue, requests to a dead host soon hold every connection, even if they are a small fraction of all requests.
+This is head-of-line blocking. A limit for each address does not prevent this, because every peer on that host has a
+port of its own.
 
 A process therefore has spare connections for servers that do not answer:
 
 - A request that has no response after ``OVERDUE_SECONDS`` is *overdue*. It stays open, since the server may only be
   slow, but it now counts as a spare connection, and the next request takes its place.
-- If nothing else was answered there meanwhile, its address is *silent* until the next response. Requests to a silent
-  address use only spare connections, so repeating them delays nobody else.
+- If nothing else was answered there meanwhile, its address is marked as unresponsive (*silent*) until the next
+  response. Requests to a silent address use only spare connections, so retrying them delays nobody else.
 - A host becomes silent in the same way. Its other ports are then tried two at a time, on spare connections. They are
   not given up, because they can belong to other processes. Any other host can have half of the usual connections, so
   that one host that has just died does not stop the others even for a second.
-- A request that has to wait for a silent address or host is *set aside*. Its sender is told, and can go on with others.
+- A request that has to wait for a silent address or host is deferred (*set aside*). Its sender is told, and can go on
+  with others.
 
 If most responses are slow, the servers are overloaded and not dead, and spare connections would only add to their load.
 So requests then become overdue later, and there are fewer usual connections (``congestion``).
@@ -41,7 +43,7 @@ _OVERDUE_FACTOR = 4.0  # multiple of the time of a typical response, if that is 
 _MAX_PER_SILENT_HOST = 2  # requests that are not overdue yet
 _MAX_REMEMBERED_SILENT = 1 << 16  # hosts and addresses; other parties choose them
 
-_Rank = tuple[bool, int]  # whether a request is a repeat, and its order of arrival
+_Rank = tuple[bool, int]  # whether a request is a retry, and its order of arrival
 
 
 @dataclass(slots=True, eq=False)
@@ -154,9 +156,9 @@ class ConnectionLimit:
     ) -> AsyncIterator[None]:
         """Waits until a connection to ``place`` is allowed, and counts it as open inside the block.
 
-        The block counts as answered if it ends normally, or with an error that is no ``OSError``, such as a refusal.
-        ``parties`` names sender and recipient. A request counts as a repeat if an earlier one of the same parties is
-        still waiting or open. ``sender`` counts for ``queue_quota``.
+        The block counts as answered if it ends normally, or with an error that is not an ``OSError``, such as a
+        refusal. ``parties`` names sender and recipient. A request counts as a retry if an earlier one of the same
+        parties is still waiting or open. ``sender`` counts for ``queue_quota``.
         """
         queue = self._queues.get(place) or self._new_queue(place)
         rank = bool(parties and queue.parties[parties]), next(self._arrivals)

@@ -1,8 +1,8 @@
-"""Looks up each host name once, and again after a request to it has failed.
+"""A DNS cache: it looks up each host name once, and again after a request to it has failed.
 
 The name of a container disappears with the container, and a query for it can then block a thread for many seconds.
-Requests to living hosts must not wait for that. So there are many threads, and a host that is looked up again is called
-at its earlier addresses until the new result is there.
+Requests to healthy hosts must not wait for that. So there are many threads, and a host that is looked up again is
+called at its earlier addresses until the new result is there.
 """
 
 import asyncio

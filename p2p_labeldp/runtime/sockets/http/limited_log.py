@@ -1,4 +1,4 @@
-"""Log lines that other parties can cause, limited so that they cannot fill a disk or hide other lines."""
+"""Rate-limits the log lines that other parties can cause, so that they cannot fill a disk or hide other lines."""
 
 import time
 from collections.abc import Callable
@@ -7,7 +7,7 @@ from p2p_labeldp.events import printable
 from p2p_labeldp.runtime.sockets.http.rate_limit import Limiter, Rate
 
 LINES = Rate(per_second=0.1, burst=20.0)
-SAME_LINE = Rate(per_second=1 / 60, burst=1.0)  # a request that fails is usually repeated several times a second
+SAME_LINE = Rate(per_second=1 / 60, burst=1.0)  # a request that fails is usually retried several times a second
 _KEPT_LINES = 64
 
 

@@ -46,9 +46,9 @@ class _Request(aiohttp.ClientRequest):
 class _AbortingConnector(aiohttp.TCPConnector):
     """Ends each connection with its request, and does not wait for the server's part in closing it.
 
-    A polite close of TLS waits for the server's farewell, and only then does the event loop close the socket. A server
-    could send that farewell late, and see how long the loop is busy with the response. A peer of private updates works
-    on its secret row at that moment.
+    A graceful TLS shutdown waits for the server's ``close_notify``, and only then does the event loop close the socket.
+    A server could send that alert late, and see how long the loop is busy with the response. That would be a timing
+    side channel, because a peer of private updates works on its secret row at that moment.
     """
 
     async def connect(self, *arguments: Any, **options: Any) -> Connection:
@@ -128,7 +128,7 @@ async def post(
             return await post(host, port, path, fields, body, longest=longest, tls=tls, session=own, proxy=proxy)
     url = _url("http" if tls is None else "https", host, port, path)
     via, login = (None, {}) if proxy is None else _split_credentials(proxy)
-    # With TLS, the login belongs to the request for a tunnel, and must not travel through that tunnel to the server.
+    # With TLS, the credentials belong to the CONNECT request, and must not travel through the tunnel to the server.
     fields, to_proxy = ({**fields, **login}, None) if tls is None else (fields, login)
     try:
         async with session.post(

@@ -1,4 +1,4 @@
-"""The HTTP proxy that the environment names, for parties that only send requests."""
+"""The HTTP proxy that the environment names, for outbound-only parties."""
 
 import urllib.request
 

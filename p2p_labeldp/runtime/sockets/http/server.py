@@ -1,9 +1,9 @@
 """Receives signed requests, checks them, calls a handler and signs the responses.
 
-A request is checked in this order, each step before the work of the next: number of connections, time for the header,
-size and number of its fields, rate of all requests, repeated fields, path, method, content type, no encodings, declared
-length, memory for bodies, time for the body, signature, clock, nonce, rate of the sender. A refusal has a status and a
-one-word reason, and is signed like every other response:
+To limit denial of service, each check comes before the work of the next. A request is checked in this order: number of
+connections, time for the header, size and number of its fields, rate of all requests, repeated fields, path, method,
+content type, no encodings, declared length, memory for bodies, time for the body, signature, clock skew, nonce, rate of
+the sender. A refusal has a status and a one-word reason, and is signed like every other response:
 
     400 malformed              not HTTP, a field that we read is repeated, or the handler could not decode the body
     401 authentication_failed  the signature does not verify; the log has the reason
@@ -20,7 +20,7 @@ The field ``p2p-detail`` of a response says what was malformed. It is not in the
 versions read only one word there.
 
 A connection on which no header arrives in time is closed without a response. Each sender is charged once for each
-request that it signed itself, so forged and repeated requests cannot use up the rate of another sender.
+request that it signed itself, so forged and replayed requests cannot use up the rate of another sender.
 """
 
 from __future__ import annotations
@@ -79,7 +79,8 @@ READ_TIMEOUT_SECONDS = 10.0  # a member that needs longer misses its round anywa
 NAME = "p2p-labeldp"  # for the field Server; aiohttp would send its version
 
 # Rounds of 3 to 1,000 peers with default settings need 10 requests a second of one sender in bursts of 3, and 200 a
-# second of all senders in bursts of 950, where one peer is the first contact of all. The nonce cache has room for that.
+# second of all senders in bursts of 950, where one peer is the bootstrap peer of all. The nonce cache has room for
+# that.
 SENDER_RATE = Rate(per_second=10.0, burst=60.0)
 TOTAL_RATE = Rate(per_second=200.0, burst=5000.0)
 
@@ -206,7 +207,7 @@ class HttpServer(Listener):
             is_malformed = isinstance(error, MalformedMessage)
             is_private = self.is_private(body)
             if not is_private:
-                # Anyone can send a request that does not verify, so that is no warning.
+                # Anyone can send a request that does not verify, so it is not logged as a warning.
                 log = self._warnings if is_malformed else self._notes
                 log.say(f"refused a request of {client}: {cause(error)}")
             refusal = Unfit(*_refusal_for(error), str(error) if is_malformed else "")

@@ -30,7 +30,7 @@ class Secured(asyncio.Protocol):
         self._handshake_done = False
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        self._plain = cast(asyncio.Transport, transport)  # uvloop's transports are no subclass
+        self._plain = cast(asyncio.Transport, transport)  # uvloop's transports are not subclasses
         self._inner.connection_made(_TlsTransport(self, self._plain))
 
     def connection_lost(self, exc: Exception | None) -> None:
