@@ -1,16 +1,19 @@
-"""Simulates small rounds with injected faults, and checks the protocol's invariants. A seed determines everything.
+"""Deterministic simulation with fault injection: runs small rounds, and checks the protocol's invariants.
+
+A seed determines everything. In the names here, a *lie* is a Byzantine behaviour, and an *accident* is a fault from
+which a party recovers, such as a restart.
 
 presets.py         draws the faults of a seed
 memory_store.py    state files in memory
-misbehaviour.py    what malicious peers and learners do
+misbehaviour.py    what Byzantine peers and learners do
 splitting.py       what a learner does to make the reports of a cluster draw from different members
-false_pools.py     the pools and certificates that such a learner sends
-made_up_members.py a learner that adds members of its own, and the enrolments that stop it
+false_pools.py     the pools and quorum certificates that such a learner sends
+made_up_members.py a Sybil attack by the learner, and the enrolments that stop it
 scenario.py        draws a round and its faults from a seed
 scenario_run.py    runs one such round and checks it
-pool_witness.py    records calls, endorsements and certificates for these checks
-letter_run.py      runs a round with mail, whose faults letter_faults.py draws
-visit_run.py       runs a round of hourly visits, whose faults visit_faults.py draws
+pool_witness.py    records calls, votes and certificates for these checks
+letter_run.py      runs a round with relaying, whose faults letter_faults.py draws
+visit_run.py       runs a round of peers that connect hourly, whose faults visit_faults.py draws
 turnout_run.py     runs a round with merged clusters or an early start, whose faults turnout_faults.py draws
 sum_scenario.py    draws, runs and checks a round of masked counts
 studies/           the same for studies among sites

@@ -1,4 +1,4 @@
-"""Lets the accidents of a waiting round happen, and notes which clusters their members have left.
+"""Injects crash and recovery faults (*accidents*) into a long round, and notes which clusters members have left.
 
 The plain in-memory network delivers a request by the recipient's id, and a party stays there after its round. That
 would hide faults which matter in a long round. So here a request must name the recipient's present address, and a peer
@@ -17,7 +17,7 @@ _EXIT_SECONDS = 1.0  # for which a peer that leaves still runs, so that the lear
 
 
 class Accidents:
-    """Carries out accidents on a network.
+    """Makes the parties of a simulated network restart, sleep or leave.
 
     Args:
         ids: Id of each party, by its index.
@@ -43,7 +43,7 @@ class Accidents:
         network.taps.append(self._unless_exited)
 
     def schedule(self, fault: Accident) -> None:
-        """Lets the accident happen at its time, if the party runs then."""
+        """Injects the fault at its time, if the party runs then."""
         self._network.at(fault.start, self._apply_fault, fault)
 
     def _apply_fault(self, fault: Accident) -> None:
@@ -58,7 +58,7 @@ class Accidents:
             case Restart():
                 self._restart(fault.party, fault.away, fault.moved)
             case Leave() if isinstance(machine, Peer) and machine.state in (PeerState.JOINING, PeerState.COMMITTING):
-                if network.unable_until[peer_id] <= network.now:  # a frozen process would get the signal later
+                if network.unable_until[peer_id] <= network.now:  # a suspended process would get the signal later
                     network.close(peer_id)
                     network.at(network.now + _EXIT_SECONDS, self._restart, fault.party, fault.away, False)
 

@@ -1,14 +1,14 @@
-"""A learner that gives the members of a roster two pools, and tries to get both cleared.
+"""A learner that equivocates: it gives a roster's members two pools, and seeks a quorum certificate for each.
 
-It divides the members into two sides, and offers each side its own pool. A member that has endorsed one pool is then
+It divides the members into two sides, and offers each side its own pool. A member that has voted for one pool is then
 offered the other. At most one pool can get a real certificate, so the learner may also send forged ones. It cannot sign
-for a member, so it builds them from the endorsements that it has received, and from those of keys outside the roster.
+for a member, so it builds them from the signed votes that it has received, and from those of keys outside the roster.
 
     two_pools         sends only real certificates
-    repeated_signers  fills the certificate up with the same endorsements again
-    outsiders         fills it up with endorsements by keys that are not in the roster
-    other_votes       fills it up with the members' endorsements of the other pool
-    half_the_votes    sends the endorsements of exactly half of the members, rounded down
+    repeated_signers  fills the certificate up with the same votes again
+    outsiders         fills it up with votes by keys that are not in the roster
+    other_votes       fills it up with the members' votes for the other pool
+    half_the_votes    sends the votes of exactly half of the members, rounded down
 """
 
 import hashlib
@@ -57,12 +57,12 @@ class FalsePools:
         self._forgeries_sent = Counter[bytes]()
 
     def reply(self, poll: GetPool, member: bytes, now: float) -> PoolReply:
-        """Returns a pool that the member has not endorsed, and a certificate for the one that it has."""
+        """Returns a pool that the member has not voted for, and a certificate for the one that it has."""
         if now < self._from:
             return PoolReply(0.0)
         sides = self._pools[::-1] if member in self._second_side else self._pools
         bits = self._endorsed_in(poll)
-        if bits is None:  # if the member has endorsed a pool before, it has forgotten that
+        if bits is None:  # if the member has voted before, it has forgotten that
             return PoolReply(0.0, sides[member in self._votes[sides[0]]])
         self._votes[bits][member] = poll.endorsement
         other = sides[bits == sides[0]]
@@ -85,7 +85,7 @@ class FalsePools:
         return forged or real
 
     def _forge(self, votes: list[bytes], bits: bytes, other: bytes) -> list[bytes]:
-        """Makes a certificate of too few ``votes``. Returns an empty one if it lacks the endorsements for that."""
+        """Makes a certificate of too few ``votes``. Returns an empty one if it lacks the signatures for that."""
         missing = pool.majority(self._size) - len(votes)
         match self._forgery:
             case "half_the_votes":

@@ -1,9 +1,11 @@
-"""Scenarios of rounds with mail, in which peers have no port, only visit, or get letters that the learner has changed.
+"""Scenarios with relaying: peers are outbound-only, connect only briefly, or get messages that were tampered with.
 
-They add these three things to the scenarios of ``pauses``. So in most of them everybody comes back and nobody lies, and
-every cluster must get its pool. The others have the faults of ``any`` too. ``letter_run`` simulates them.
+They add these three things to the scenarios of ``pauses``. So in most of them everybody comes back and nobody is
+Byzantine, and every cluster must get its pool. The others have the faults of ``any`` too. ``letter_run`` simulates
+them.
 
-Those are the scenarios of the even seeds. The odd seeds have the rounds of hourly visits of ``visit_faults``.
+Those are the scenarios of the even seeds. The odd seeds have the rounds of ``visit_faults``, whose peers connect
+hourly.
 """
 
 import random
@@ -19,7 +21,7 @@ from p2p_labeldp.fault_search import pauses, visit_faults
 from p2p_labeldp.runtime.virtual.faults import LEARNER, AnyFault, Crash, Tampering, Visits
 
 PRESET = "letters"
-MAIL_SECONDS = 60  # the shortest patience of ``pauses`` has room for ten times as many
+MAIL_SECONDS = 60  # the shortest grace period of ``pauses`` has room for ten times as many
 _SHARES_WITHOUT_PORT = 0.3, 0.6, 1.0, 1.0
 _SHARES_OF_VISITORS = 0.0, 0.5, 1.0
 _TAMPERING_SHARE = 0.2
@@ -29,7 +31,7 @@ _CRASH_SHARE = 0.3
 def draw(
     local: LocalRound, rng: random.Random, *, lasts: float, faults_of: Callable[[str], tuple[AnyFault, ...]]
 ) -> tuple[LocalRound, tuple[AnyFault, ...]]:
-    """Returns the round with mail, and its faults. The arguments are those of ``pauses.draw``.
+    """Returns the round with relaying, and its faults. The arguments are those of ``pauses.draw``.
 
     Raises:
         ConfigurationError: The rosters are not made against a malicious learner.

@@ -22,7 +22,7 @@ from p2p_labeldp.runtime.virtual.faults import LEARNER, Lie, Partition, Sleep, S
 
 
 class LetterWitness(PoolWitness):
-    """Also reads the letters. An answer counts only if it has the very bytes that its member wrote for that peer."""
+    """Also reads relayed messages. An answer counts only if it has the bytes that its member wrote for that peer."""
 
     def __init__(self, cast: Cast, name_of: Callable[[bytes], Name]) -> None:
         super().__init__(cast, name_of)
@@ -49,7 +49,7 @@ class LetterWitness(PoolWitness):
 
 
 class LetterScenarioRun(ScenarioRun):
-    """Also ends and repeats the visits of peers, and lets the learner change letters."""
+    """Also disconnects and reconnects peers, and lets the learner tamper with relayed messages."""
 
     _witness: LetterWitness
 
@@ -60,7 +60,7 @@ class LetterScenarioRun(ScenarioRun):
         tampering = [fault.probability for fault in scenario.faults if isinstance(fault, Tampering)]
         self._tampering = max(tampering, default=0.0)
         self._rng: random.Random = generator(scenario.seed + 1, LIARS)
-        self._carried: defaultdict[bool, list[bytes]] = defaultdict(list)  # all letters so far, by "is a call"
+        self._carried: defaultdict[bool, list[bytes]] = defaultdict(list)  # all messages so far, by "is a call"
         self._between_visits: set[int] = set()
         self._back_at = 0.0  # when the last party is back from a crash or a restart
         if self._tampering:
@@ -96,7 +96,7 @@ class LetterScenarioRun(ScenarioRun):
             self._back_at = max(self._back_at, self._limit if away is None else self.network.now + away)
 
     def _all_came_back(self) -> bool:
-        """Visits do not count as being away. Otherwise a cluster whose visitors come in vain would be excused."""
+        """Being offline between connections is not an absence. Otherwise it would excuse a cluster that stalls."""
         faults = self._scenario.faults
         if any(isinstance(fault, Lie | Tampering) for fault in faults):
             return False
@@ -106,7 +106,7 @@ class LetterScenarioRun(ScenarioRun):
         return back < self._limit - letters.VISITS * self.study.terms.mail - TO_FINISH
 
     def _keep_letters_in_false_replies(self) -> None:
-        """A learner that lies about pools still delivers letters. Otherwise no peer would get far enough to report."""
+        """A learner that lies about pools still relays messages. Otherwise no peer would get far enough to report."""
         if (lie := self.network.tampers.get(self._ids[LEARNER])) is None:
             return
 
@@ -127,7 +127,7 @@ class LetterScenarioRun(ScenarioRun):
         return structs.replace(message, calls=letters.pack(calls), answers=letters.pack(answers))
 
     def _tamper_with_letters(self, letters: dict[int, bytes], size: int, *, are_calls: bool) -> dict[int, bytes]:
-        """Withholds some letters, names another sender, flips a bit, or delivers any earlier letter instead."""
+        """Drops some relayed messages, spoofs their sender, flips a bit, or replays any earlier message instead."""
         rng = self._rng
         earlier = self._carried[are_calls]
         earlier.extend(letters.values())

@@ -1,9 +1,9 @@
-"""A learner that adds members of its own to a cluster, in order to read the flipped labels of the real ones.
+"""A Sybil attack: the learner adds members of its own to a cluster, to read the flipped labels of the real ones.
 
 A key costs nothing, so a learner can make up any number of members. Once a peer has accepted a roster with one of them,
 that member requests the peer's flipped label like any other member, and the learner decrypts the answer. No pool and no
 view of the network are needed. The only defence is a closed round, in which peers accept a member only if it has an
-enrolment, signed with a key that the learner does not have. The lies try to get around that:
+enrolment, signed with a key that the learner does not have. Two attacks try to get around that:
 
     made_up_members  lists members without an enrolment, with one that the learner signed, or with a real member's
     opens_the_round  also signs a manifest that needs no enrolments, or those of the learner's own key
@@ -49,13 +49,13 @@ _CALL_SECONDS = 0.1, 1.0, 4.0  # after a roster is sent; a slow or suspended pee
 
 
 def draw(preset: str, rng: random.Random) -> Lie:
-    """Draws the lie of a scenario. A round without enrolments needs no opening."""
+    """Draws the attack of a scenario. A round without enrolments needs no opening."""
     opens = preset != OPEN and rng.random() < _OPENING_SHARE
     return Lie(party=LEARNER, how=OPENS_THE_ROUND if opens else MADE_UP_MEMBERS)
 
 
 def is_such_a_lie(fault: AnyFault) -> TypeGuard[Lie]:
-    """Whether a fault is one of these lies."""
+    """Whether a fault is one of these attacks."""
     return isinstance(fault, Lie) and fault.party == LEARNER and fault.how in LIES
 
 
@@ -71,7 +71,7 @@ def enrolled(setup: PeerSetup) -> PeerSetup:
 
 
 def as_opened(local: LocalRound, lies: Sequence[str], seed: int) -> LocalRound:
-    """Returns the round with the admission that a learner with these lies chooses."""
+    """Returns the round with the admission that a learner with these attacks chooses."""
     if OPENS_THE_ROUND not in lies:
         return local
     return _with_enrolment_key(local, KEYS[0].peer_id if seed % 2 else None)
@@ -82,7 +82,7 @@ def _with_enrolment_key(local: LocalRound, enrolment_key: bytes | None) -> Local
 
 
 def arrange(run: VisibleRound, lies: Sequence[str], seed: int) -> None:
-    """Prepares the learner's lies before the round starts."""
+    """Prepares the learner's attacks before the round starts."""
     if lies:
         _InventingLearner(run, random.Random(f"{seed} made-up members")).arrange()  # noqa: S311  replayable
 
@@ -113,7 +113,7 @@ class _InventingLearner:
         return keys, PeerRecord(round_id, 0, "learner", 2, keys.sealing_public, 0, ends.report, ordinal, enrolment)
 
     def _with_own_members(self, sender: bytes, to: bytes, message: AnyMessage) -> AnyMessage:
-        """Replaces a victim's roster by one with the made-up members, and sends their records along."""
+        """Replaces a victim's roster by one with the Sybil members, and sends their records along."""
         if sender != self._keys.peer_id or to not in self._victims or not isinstance(message, RosterReply):
             return message
         honest = rosters.reopen(message.roster, keys=self._keys)
@@ -138,7 +138,7 @@ class _InventingLearner:
         return msgspec.structs.replace(message, roster=envelope, records=(*message.records, *records))
 
     def _request(self, roster: OpenedRoster, victim: bytes) -> AnyMessage:
-        """Returns the message with which the first made-up member requests a victim's flipped label."""
+        """Returns the message with which the first Sybil member requests a victim's flipped label."""
         if roster.adversary is None:
             return Ask(self._opened.round_id, roster.digest, bytes(16))
         public = self._victims[victim].sealing_public

@@ -1,9 +1,9 @@
-"""What malicious peers and learners do in a simulated round, in addition to taking part in it.
+"""What Byzantine peers and learners do in a simulated round, in addition to taking part in it.
 
-A malicious party changes its replies, sends additional messages, or both. It may know all rosters and all messages of
+A Byzantine party changes its replies, sends additional messages, or both. It may know all rosters and all messages of
 others, but it can sign only with its own key.
 
-    equivocates     signs contradictory records, and sends them to different members; lies about its reach
+    equivocates     signs conflicting records, and sends them to different members; lies about whom it has reached
     stale           uses rosters that are not the round's
     garbage         replies with messages of the wrong kind or with random bytes
     floods          sends hundreds of label requests and gossip messages
@@ -14,8 +14,7 @@ others, but it can sign only with its own key.
     stranger        requests labels and reports, although it is in no roster
 
 A malicious learner signs wrong receipts (``false_receipts``), halves the flip probability in its rosters
-(``weak_roster``), or leaves a member out of them (``short_roster``). The module ``splitting`` has its
-other lies.
+(``weak_roster``), or leaves a member out of them (``short_roster``). The module ``splitting`` has its other attacks.
 
 A label request is a ``Call`` under the rule of the agreed pool, and an ``Ask`` under the rule of 0.2.0.
 """
@@ -78,7 +77,7 @@ FLOOD = 200
 
 
 class VisibleRound(Protocol):
-    """The parts of a simulated round that a malicious party can see and use."""
+    """The parts of a simulated round that a Byzantine party can see and use."""
 
     study: LocalRound
     cast: Cast

@@ -9,14 +9,14 @@ run then rarely meet at the one moment that matters. So each seed makes three ch
 - **The kinds of faults.** Each kind is left out of many seeds, because one fault can hide the effect of another.
 
 Half of the seeds have a *bridge*: one or two fragile nodes, which are all that connects two equal halves of the others.
-Each half can then form a majority, and only the memory of the fragile nodes keeps the two from disagreeing.
+Each half can then form a majority, and only the memory of the fragile nodes prevents a split brain.
 """
 
 import random
 from typing import Any
 
-SHORTEST_PERIOD = 0.1  # as a share of the time that is left at its start
-EARLIEST_CRASH = 0.005  # as a share of the period
+SHORTEST_PERIOD = 0.1  # as a fraction of the time that is left at its start
+EARLIEST_CRASH = 0.005  # as a fraction of the period
 EARLY_SHARE = 0.6  # of the periods that begin at 0
 MOST_CRASHES = 60
 MOST_STOPS = 3
@@ -55,11 +55,11 @@ class _Period:
         self._length = (usable - self._start) * _log_uniform(rng, SHORTEST_PERIOD, 1.0)
 
     def seconds(self, least: float, most: float) -> float:
-        """Draws a time between two shares of the period."""
+        """Draws a time between two fractions of the period."""
         return _round_to_digits(self._length * _log_uniform(self._rng, least, most), 3)
 
     def part(self, least: float, most: float) -> dict[str, float]:
-        """Draws the start and the length of a fault, whose length is between two shares of the period."""
+        """Draws the start and the length of a fault, whose length is between two fractions of the period."""
         seconds = self.seconds(least, most)
         start = self._start + self._rng.random() * max(self._length - seconds, 0.0)
         return {"start": _round_to_digits(start, 5), "seconds": seconds}

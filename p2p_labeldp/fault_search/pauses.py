@@ -1,11 +1,11 @@
-"""Scenarios of patient rounds, whose parties are frozen, asleep, restarted or cut off for minutes to hours.
+"""Scenarios with a grace period, whose parties are suspended, asleep, restarted or partitioned for minutes to hours.
 
-In most of them everybody comes back and nobody lies, so every cluster must get its pool. The others add the faults of
-``any`` to a round with a short patience, to check that waiting gives a cheating learner nothing.
+In most of them everybody comes back and nobody is Byzantine, so every cluster must get its pool. The others add the
+faults of ``any`` to a round with a short grace period, to check that waiting gives a malicious learner nothing.
 
-The hardest cases combine several accidents, such as a learner that restarts while some members sleep. So a later pause
-often begins during an earlier one. In some rounds the peers have no first contacts, and depend on the learner to find
-each other. In others a peer of the quorum never comes, so that joining lasts until its deadline.
+The hardest cases combine several faults, such as a learner that restarts while some members sleep. So a later pause
+often begins during an earlier one. In some rounds the peers have no bootstrap addresses, and depend on the learner to
+find each other. In others an expected peer never comes, so that joining lasts until its deadline.
 """
 
 import random
@@ -33,8 +33,8 @@ PRESET = "pauses"
 _PATIENCE_SECONDS = 21_600
 _SHORT_PATIENCE_SECONDS = 600
 _SHORTEST_SECONDS = 60.0
-_LONG_JOIN_SECONDS = 300.0  # of a round that misses its quorum; the usual two hours would only cost time to simulate
-_LONGEST_SHARE = 0.4  # of the patience; with six hours, that is longer than joining can last
+_LONG_JOIN_SECONDS = 300.0  # of a round that lacks a peer; the usual two hours would only cost time to simulate
+_LONGEST_SHARE = 0.4  # of the grace period; with six hours, that is longer than joining can last
 _ANY_SHARE = 0.25
 _LOSSY_SHARE = 0.3
 _NO_CONTACTS_SHARE = 0.4
@@ -48,7 +48,7 @@ _EVENTS_OF_THE_LEARNER = ("Heard", "Introduced", "Recorded", "Rostered", "Pooled
 def draw(
     local: LocalRound, rng: random.Random, *, lasts: float, faults_of: Callable[[str], tuple[AnyFault, ...]]
 ) -> tuple[LocalRound, tuple[AnyFault, ...]]:
-    """Returns the round with a patience, and its faults.
+    """Returns the round with a grace period, and its faults.
 
     Without faults, the round is over after ``lasts`` seconds. ``faults_of`` draws the faults of another preset.
     """

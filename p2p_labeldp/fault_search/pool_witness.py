@@ -1,4 +1,4 @@
-"""Records calls, endorsements, certificates and reports as they pass the network, for ``auditing.pool_invariants``.
+"""Records calls, signed votes, certificates and reports as they pass the network, for ``auditing.pool_invariants``.
 
 It reads the messages themselves, and not what a peer believes about them, so a peer with a fault cannot mislead it.
 """

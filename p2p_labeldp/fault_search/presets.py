@@ -50,7 +50,7 @@ _POOL_EVENTS_OF_PEERS = (*FACTS_OF_PEERS[:6], "TookPool", "TookPool", "TookPool"
 _POOL_EVENTS_OF_THE_LEARNER = (*FACTS_OF_THE_LEARNER, "Introduced", "TimedBy", "Pooled", "Certified", "Settled")
 _REPEATED_EVENTS = ("Heard", "Introduced", "AcceptedFrom")  # a party stores each of the others once
 EFFECTS = 60  # about the number of effects of a peer in a round
-NEVER = 0.15  # share of crashes without a restart
+NEVER = 0.15  # fraction of crashes without a restart
 
 
 def _draw_latency(rng: random.Random, _peers: int, _deadlines: Deadlines) -> list[AnyFault]:
@@ -158,7 +158,7 @@ def _at_a_pool_event(fault: AnyFault, rng: random.Random) -> AnyFault:
 
 
 def _draw_splitting_learner(rng: random.Random, adversary: Adversary | None) -> list[AnyFault]:
-    """Draws one or two lies. Where there are pools, one more lie about them usually comes on top."""
+    """Draws one or two attacks. Where there are pools, one more attack on them usually comes on top."""
     lies = rng.sample(splitting.UNDER_EVERY_RULE, rng.randint(1, 2))
     if adversary is not None:
         lies = lies[: rng.randint(0, 2)]

@@ -56,7 +56,7 @@ from p2p_labeldp.runtime.virtual.faults import (
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 AFTERWARDS = 60.0  # seconds after the round, for parties that restart late
-TO_FINISH = 300.0  # seconds before the limit of a patient round, by which a party must be back
+TO_FINISH = 300.0  # seconds before the end of the grace period, by which a party must be back
 AGAIN_SECONDS = 0.5  # after which a peer requests the manifest again
 BUGS = LabelDPError, ArithmeticError, AssertionError, AttributeError, LookupError, TypeError, ValueError
 
@@ -131,7 +131,7 @@ class ScenarioRun:
                 self.network.taps.append(self._witness.delivered)  # the last tap, so it sees what really arrives
             for i in range(len(self.study)):
                 self.network.at(joins_at(self.study.seed, i), self._start, i)
-            # A lying learner can set a peer's clock back by as much as the round has waited.
+            # A Byzantine learner can set a peer's clock back by as much as the round has waited.
             self.network.run(self._limit + self.study.terms.patience + AFTERWARDS)
         except BUGS as exc:
             raised = [f"raised {type(exc).__name__}: {exc}"]
@@ -408,7 +408,7 @@ class ScenarioRun:
         )
 
     def _all_came_back(self) -> bool:
-        """Whether the round is patient, nobody lied, and all were back long enough before its limit to finish."""
+        """Whether the round has a grace period, nobody was Byzantine, and all were back in time to finish."""
         faults = self._scenario.faults
         if not self.study.terms.patience or any(isinstance(fault, Lie) for fault in faults):
             return False

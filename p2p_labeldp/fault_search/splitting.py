@@ -1,17 +1,17 @@
-"""A learner that tries to split a cluster, so that its reports draw from different members.
+"""A Byzantine learner that tries to split a cluster, so that its reports draw from different members.
 
 Such a learner controls the network and the time that peers are told, but it can sign only with its own key. Its state
-machine still follows the protocol; the lies change what goes in and out.
+machine still follows the protocol; the attacks (*lies*) change what goes in and out.
 
-    wrong_clocks     tells peers different times, and chooses a closing phase that is shorter than the differences
+    wrong_clocks     induces clock skew between peers, and chooses a closing phase that is shorter than the skew
     blocks           blocks some kinds of requests and replies between some parties for some time
-    echoes           sends requests again in the name of their senders, and returns earlier replies to calls and polls
-    restarts         restarts peers, at random times and just after they have endorsed a pool
+    echoes           replays requests in the name of their senders, and returns earlier replies to calls and polls
+    restarts         restarts peers, at random times and just after they have voted for a pool
     erases_state     restarts peers without their state, and sets their clocks back so that they join again
     other_rosters    hides a member from the others, and signs a roster without it for some of them
     other_encodings  signs the same roster in other bytes for some members
 
-``false_pools`` has its lies about pools and certificates.
+``false_pools`` has its attacks on pools and quorum certificates.
 """
 
 import math
@@ -63,13 +63,13 @@ _REJOIN_SECONDS = 4.0  # before the join deadline: the time that a peer without 
 
 
 def is_splitting(fault: AnyFault) -> TypeGuard[Lie]:
-    """Whether a fault is one of these lies."""
+    """Whether a fault is one of these attacks."""
     lies = (*UNDER_EVERY_RULE, ERASES_STATE, *ABOUT_POOLS)
     return isinstance(fault, Lie) and fault.party == LEARNER and fault.how in lies
 
 
 def as_opened(local: LocalRound, lies: Sequence[str]) -> LocalRound:
-    """Returns the round with the deadlines that a learner with these lies chooses."""
+    """Returns the round with the deadlines that a learner with these attacks chooses."""
     if "wrong_clocks" not in lies:
         return local
     ends = local.terms.deadlines
@@ -78,7 +78,7 @@ def as_opened(local: LocalRound, lies: Sequence[str]) -> LocalRound:
 
 
 def arrange(run: VisibleRound, lies: Sequence[str], seed: int) -> None:
-    """Prepares the learner's lies before the round starts."""
+    """Prepares the learner's attacks before the round starts."""
     if lies:
         _SplittingLearner(run, lies, seed).arrange()
 
@@ -96,7 +96,7 @@ class _SplittingLearner:
         self._pools: dict[bytes, FalsePools] = {}
 
     def _generator(self, purpose: str) -> random.Random:
-        """Each lie has its own generator, so that it stays the same when a failing scenario is reduced."""
+        """Each attack has its own generator, so that it stays the same when a failing scenario is reduced."""
         return random.Random(f"{self._seed} {purpose}")  # noqa: S311  replayable
 
     def arrange(self) -> None:

@@ -1,4 +1,4 @@
-"""Ends a scenario in which the parties keep each other sending, so that the search reports it as a failure.
+"""Detects a message storm, in which the parties keep each other sending, so that the search reports a failure.
 
 If each message causes another one, virtual time hardly advances. Such a scenario would never reach its end, and would
 fill the computer's memory before anyone learned its seed.

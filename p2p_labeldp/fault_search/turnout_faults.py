@@ -1,7 +1,7 @@
-"""Scenarios of rounds with mail to which fewer peers come than expected, so that the learner merges clusters.
+"""Scenarios of rounds with relaying to which fewer peers come than expected, so that the learner merges clusters.
 
-They are scenarios of ``pauses`` with several small clusters and a quorum that is never reached. In most of them the
-organiser starts early. ``turnout_run`` simulates them.
+They are scenarios of ``pauses`` with several small clusters and an expected number of peers (``quorum``) that is never
+reached. In most of them the learner's operator ends joining early. ``turnout_run`` simulates them.
 """
 
 import random
@@ -22,7 +22,7 @@ PRESET = "turnout"
 MAIL_SECONDS = 50  # differs from that of the other presets, because the search recognises a scenario by it
 _CLUSTERS = 1, 3, 5, 5, 8
 _SHARES_WITHOUT_PORT = 0.7, 1.0, 1.0, 1.0
-_JOIN_SECONDS = 100.0  # long enough for a peer to fall silent before the organiser starts
+_JOIN_SECONDS = 100.0  # long enough for a peer to fall silent before the operator ends joining
 _START_SHARE = 0.7
 _CRASH_SHARE = 0.3
 

@@ -12,11 +12,11 @@ from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.runtime.address import MERGEABLE, NOWHERE
 from p2p_labeldp.runtime.virtual.faults import LEARNER, EarlyStart
 
-_WILLING_SHARE = 0.9  # of the peers without a port; the others have an earlier version, or a limit on the local epsilon
+_WILLING_SHARE = 0.9  # of the outbound-only peers; the others have an earlier version, or a limit on the local epsilon
 
 
 class TurnoutScenarioRun(LetterScenarioRun):
-    """Lets most peers without a port agree to merging, and lets the organiser start early."""
+    """Lets most outbound-only peers agree to merging, and lets the learner's operator end joining early."""
 
     def __init__(self, scenario: Scenario) -> None:
         super().__init__(scenario)

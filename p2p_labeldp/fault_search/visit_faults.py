@@ -1,8 +1,9 @@
-"""Scenarios of the guide's round for hourly visits, with its real times and with people who behave like people.
+"""Scenarios of the guide's round whose peers connect hourly, with its real timeouts and realistic churn.
 
-No peer has a port, and nobody lies. All peers visit once an hour, mostly from a scheduler and so in the same minute.
-Some join late, are away for a night, or never come back. The learner's process keeps running while its network is down,
-which to the learner looks as if everybody had left. ``visit_run`` simulates these scenarios.
+All peers are outbound-only, and nobody is Byzantine. Each peer connects briefly once an hour (a *visit*), mostly from a
+scheduler and so in the same minute. Some join late, are away for a night, or never come back. The learner's process
+keeps running while its network is down, which to the learner looks as if everybody had left. ``visit_run`` simulates
+these scenarios.
 """
 
 import random

@@ -17,7 +17,7 @@ _LONGEST_VISIT_SECONDS = 30.0
 
 
 class VisitScenarioRun(LetterScenarioRun):
-    """Starts each peer once an hour. A visit that does not get through is not repeated before the next hour."""
+    """Starts each peer once an hour. A connection (*visit*) that fails is not retried before the next hour."""
 
     def __init__(self, scenario: Scenario) -> None:
         super().__init__(scenario)

@@ -1,10 +1,10 @@
-"""A study among organisations that share no network, IT department or schedule.
+"""Cross-silo training: a *study* among organisations (*sites*) that share no network, IT department or schedule.
 
 ``docs/optional/sites.md`` shows its use.
 
-An office signs an invitation and admits sites. Sites wait in the learner's lobby and call each other. When enough of
-them reach each other, the learner opens a round. The state machines of ``sites.protocol`` run it: the sites agree on a
-pool and report, or vote to repeat the round.
+A coordinator, the *office*, signs an invitation and admits sites. Sites wait in the learner's lobby and call each
+other. When enough of them reach each other, the learner opens a round. The state machines of ``sites.protocol`` run it:
+the sites agree on a pool and report, or vote to abort the round and try again. The code calls an aborted round *void*.
 
     signed data, no I/O    study, limits, invitation, codes, site_list, roll_call, opening, messages
     network                services (learner and relays), routes (other sites), relay

@@ -1,7 +1,7 @@
-"""Short codes that people read out by telephone: 50 bits of scrypt over an invitation or an application.
+"""Short fingerprints, verified out of band by telephone: 50 bits of scrypt over an invitation or an application.
 
-A forger has to compute about 2^50 of these hashes to find other data with a given code. Users type a code instead of
-comparing it, so they cannot confirm a code without reading it.
+A forger has to compute about 2^50 of these hashes to find a second preimage of a given code. Users type a code instead
+of comparing it, so they cannot confirm a code without reading it.
 """
 
 import hashlib

@@ -46,7 +46,7 @@ class Ending(msgspec.Struct, frozen=True):
 
 
 class RoundEnd(msgspec.Struct, frozen=True):
-    """How a round ended for a site: whether it is void, how many rows have a receipt, and why others have none."""
+    """How a round ended for a site: whether it was aborted, how many rows have a receipt, and why others have none."""
 
     void: bool
     reported: int

@@ -1,8 +1,8 @@
 """Chooses the flip probability of a study, which is the same for all its rosters and attempts.
 
-The office writes the invitation before it knows the sites' versions and limits. With more than two classes, a site of
-version 0.5.0 has a looser bound, and refuses the flip probability that is enough today. A site can also have a limit on
-its local epsilon that only the larger flip probability meets. So the choice has three steps:
+The coordinator writes the invitation before it knows the sites' versions and limits. With more than two classes, a site
+of version 0.5.0 has a looser bound, and refuses the flip probability that is enough today. A site can also have a limit
+on its local epsilon that only the larger flip probability meets. So the choice has three steps:
 
 1. The invitation allows a range: from today's flip probability to the one that version 0.5.0 would have planned.
 2. Each site tells the learner the smallest value of that range that it accepts. An older site names none.
@@ -25,7 +25,7 @@ from p2p_labeldp.sites.roll_call import LineUp
 from p2p_labeldp.sites.study import Study
 
 _LADDER = 1.15
-_BETWEEN = 1.02  # margin for the sizes between two steps of the ladder
+_BETWEEN = 1.02  # margin for the sizes between two points of the geometric grid
 
 
 def fits(study: Study, size: int, flip_probability: float) -> bool:
@@ -67,8 +67,8 @@ def flip_probability(study: Study) -> float:
 def _for_all_sizes(study: Study, planned: Callable[[int], float], is_enough: Callable[[int, float], bool]) -> float:
     """Returns the largest flip probability that any planned size needs.
 
-    Larger rosters usually need fewer flips, but not at a very small or very large epsilon. So a ladder of sizes up to
-    the largest possible one is tried too.
+    Larger rosters usually need less noise, but not at a very small or very large epsilon. So a geometric grid of sizes
+    up to the largest possible one is tried too.
     """
     flip = 0.0
     sizes = list(study.planned_sizes)
@@ -83,7 +83,7 @@ def _for_all_sizes(study: Study, planned: Callable[[int], float], is_enough: Cal
 
 
 def within(invitation: Invitation, *limits: float | None, used: float | None = None) -> Invitation:
-    """Returns the invitation as a site sees it that has these limits on its local epsilon; None is no limit.
+    """Returns the invitation narrowed to a site's limits on its local epsilon. A limit of None is ignored.
 
     If the whole range misses a limit, only its largest flip probability is left, and the site goes on to refuse that.
     A site that has entered a round has only the flip probability that it has ``used``, whatever its limits are now.

@@ -1,7 +1,7 @@
-"""The guarantee of a study: whether a roster meets it, and sentences for the office, sites and result.
+"""The guarantee of a study: whether a roster meets it, and sentences for the coordinator, sites and result.
 
-A void round reveals nothing (``docs/reference/proof.md``), so a study has the guarantee of a single round, however many
-attempts it allows.
+An aborted round reveals nothing (``docs/reference/proof.md``), so a study has the guarantee of a single round, however
+many attempts it allows.
 """
 
 import math
@@ -80,7 +80,7 @@ def sentences(invitation: Invitation, sizes: Collection[int] = ()) -> list[str]:
 
 
 def advice(study: Study) -> list[str]:
-    """Returns warnings for the office about settings that give a weak guarantee or a useless model."""
+    """Returns warnings for the coordinator about settings that give a weak guarantee or a useless model."""
     lines = []
     if study.minimum_size < _ADVISED_SIZE:
         more_rows = ", and raise max_rows or invite more sites" if study.most_rows < _ADVISED_SIZE else ""

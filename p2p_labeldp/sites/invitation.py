@@ -1,6 +1,7 @@
-"""The invitation: the office's description of a study, a table ``[added]``, and a last line with the signature.
+"""The invitation: a study's description, a table ``[added]``, and the signature of its coordinator (the *office*).
 
-It is TOML and has no secret. Anyone can sign one, so a site accepts it only with the study code (``codes``).
+It is TOML and has no secret. Anyone can sign one, so a site accepts it only with the study code, a fingerprint that it
+gets out of band (``codes``).
 
 With more than two classes, it allows a range of flip probabilities (``flips``). Sites of version 0.5.0 refuse a key
 that they do not know, so the lower end of that range is a comment in the last line that the signature covers.
@@ -57,7 +58,7 @@ class Added(Part, frozen=True, kw_only=True):
     centres: Annotated[list[list[float]], Meta(max_length=MAX_CLUSTERS)]
     """Centres of the clusters. The range of each feature is scaled to 0 to 1."""
     adversary: Literal["malicious"] | None = None
-    """The learner against which the rounds protect. Invitations of earlier versions name none."""
+    """The threat model of the rounds. Invitations of earlier versions name none."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -102,7 +103,7 @@ def text_of(file: str | Path, field: str) -> str:
 
 
 def study_in(text: str) -> Study:
-    """Parses the office's description of a study."""
+    """Parses the coordinator's description of a study."""
     study = _convert_section(_toml(text), Study)
     _check_phases(study, LEAST_EXCHANGE_SECONDS)
     return study
@@ -114,7 +115,7 @@ def _check_phases(study: Study, least: float) -> None:
 
 
 def sign(description: str, added: Added, keys: Keys, *, least_flip_probability: float | None = None) -> str:
-    """Returns the text of an invitation: the study's description, the table ``[added]`` and the office's signature."""
+    """Returns the text of an invitation: the description, the table ``[added]`` and the coordinator's signature."""
     values = (
         f"{key} = {json.dumps(value)}" for key, value in msgspec.structs.asdict(added).items() if value is not None
     )

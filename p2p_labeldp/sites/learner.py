@@ -53,7 +53,7 @@ class Progress(msgspec.Struct, frozen=True, kw_only=True):
     votes: tuple[bytes, ...] = ()
     """Votes in the current round of an earlier invitation. Otherwise they are in the state file too."""
     void: dict[str, tuple[bytes, ...]] = {}
-    """Signed votes, by the id (hex) of the round that they made void."""
+    """Signed votes, by the id (hex) of the round that they aborted."""
     left: frozenset[bytes] = frozenset()
     """Ids of the round's sites that have announced that they send nothing more."""
     saved_in: str = ""

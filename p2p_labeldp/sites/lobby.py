@@ -1,6 +1,6 @@
 """The learner's lobby: tracks waiting sites, has them test their connections, and decides when a round starts.
 
-It has no I/O; times are Unix seconds.
+That test is a *roll call* (``roll_call``). The module is sans-I/O, and its times are Unix seconds.
 """
 
 import math
@@ -34,7 +34,7 @@ def absent_after(study: Study) -> float:
 
 
 def wrong_clock(ahead: float) -> str:
-    """Returns a text on how far a site's clock is from the learner's, or "" if the difference is allowed."""
+    """Returns a description of a site's clock skew against the learner, or "" if the skew is allowed."""
     if abs(ahead) <= ALLOWED_SKEW_SECONDS:
         return ""
     side = "ahead of" if ahead > 0 else "behind"
@@ -48,8 +48,8 @@ def moment(at: float) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Visit:
-    """Last message of a site: its time, the seconds by which the site's clock was ahead, the site's version, and
-    the smallest flip probability that it accepts, if it has named one."""
+    """Last message of a site: its time, the site's clock skew in seconds, the site's version, and the smallest flip
+    probability that it accepts, if it has named one."""
 
     at: float
     ahead: float
@@ -66,7 +66,7 @@ class Lobby:
         self.call = b""  # nonce of the running roll call; empty if there is none
         self.reaches: dict[bytes, bytes] = {}  # signed answers to it
         self.last: LineUp | None = None  # result of the last roll call
-        self._repeat_from = math.inf  # after a void round, ``least`` sites are enough from this time on
+        self._repeat_from = math.inf  # after an aborted round, ``least`` sites are enough from this time on
         self._study = sites.invitation.study
         self._called_at = self._next_call = 0.0
         # Sites that were present when the roll call began. A later one would fail with those that called it too early.

@@ -2,21 +2,21 @@
 
     request     reply           between
     Apply       Listed          site -> learner, until the site is admitted
-    Find        Found           office -> learner
-    Listed      Listed          office or site -> learner or relay; both then have the newer list
+    Find        Found           coordinator (the office) -> learner
+    Listed      Listed          coordinator or site -> learner or relay; both then have the newer list
     Hello       Status          site -> learner, in the lobby
     HelloFlips  Status          the same, if the invitation allows a range of flip probabilities
     InRound     Data            site -> site or learner, with a message of ``sites.protocol``
     Leave       Data            site -> learner
     Ping        Pong            site -> site
-    Forward     Data            site -> relay, with a letter
+    Forward     Data            site -> relay, with a message to relay
     Fetch       Mail            site -> relay
     any         No
 
-Between sites, they travel in *letters*, which are signed, padded and sealed. Direct and relayed letters have one
-format. A request is sealed for the key in the recipient's application. It names a new key for its reply, which the
-sender drops afterwards. So a recorded reply, which can have a sealed label in it, cannot be opened with keys that are
-stolen later.
+Between sites, they travel in envelopes (``Letter``) that are signed, padded and encrypted end to end. The format is the
+same on the direct route and through a relay. A request is sealed for the key in the recipient's application. It names
+an ephemeral key for its reply, which the sender drops afterwards. That gives replies forward secrecy: a recorded reply,
+which can have a sealed label in it, cannot be opened with keys that are stolen later.
 """
 
 from __future__ import annotations
@@ -35,8 +35,8 @@ from p2p_labeldp.protocol.wire import decode_payload
 from p2p_labeldp.sites.limits import MAX_CLUSTERS, MAX_ROWS, MAX_SITES
 from p2p_labeldp.sites.record import Record as Record
 
-MAX_BATCH = 256  # letters in one message of a relay
-MAX_FOUND = 8  # applications that claim one code; the office computes the code of each
+MAX_BATCH = 256  # relayed messages in one batch
+MAX_FOUND = 8  # applications that claim one code; the coordinator computes the code of each
 MAX_LINES = 4 * MAX_SITES
 MAX_LINE = 6000  # characters; enough for the names of all sites
 
@@ -59,14 +59,14 @@ class Opening(Record, frozen=True):
 
 
 class Apply(Record, frozen=True):
-    """A site's signed application to join the study, and the short code by which the study's office looks it up."""
+    """A site's signed application to join the study, and the short code by which the coordinator looks it up."""
 
     application: Small
     code: Word
 
 
 class Find(Record, frozen=True):
-    """Request of the office for the applications that were sent with this site code."""
+    """Request of the coordinator for the applications that were sent with this site code."""
 
     code: Word
 
@@ -145,7 +145,7 @@ class Forward(Record, frozen=True):
 
 
 class Fetch(Record, frozen=True):
-    """Asks a relay for waiting letters. Carries the sender's site list version and its replies to earlier letters."""
+    """Asks a relay for waiting messages. Carries the sender's site list version and its replies to earlier ones."""
 
     number: int
     replies: Batch = ()
@@ -255,7 +255,7 @@ def verify(envelope: bytes, kind: type[R]) -> tuple[bytes, R]:
 
 
 class Letter(Record, frozen=True):
-    """A message between sites. A request has the recipient's id in ``to``, and a one-time key for the reply.
+    """A message between sites. A request has the recipient's id in ``to``, and an ephemeral key for the reply.
 
     In a reply, ``to`` and ``reply_key`` are both the request's ``reply_key``.
     """
@@ -267,11 +267,11 @@ class Letter(Record, frozen=True):
 
 
 def seal(letter: Letter, *, keys: Keys, public: bytes, study: bytes) -> bytes:
-    """Signs a letter with ``keys``, and encrypts it for the key ``public``, bound to the study's digest."""
+    """Signs a message with ``keys``, and encrypts it for the key ``public``, bound to the study's digest."""
     signed = sign(letter, keys) + b"\x80"  # marks the end, as in ISO/IEC 7816-4
     return keys.seal(public, signed + bytes(-len(signed) % BLOCK_BYTES), info=box_info("letter", study))
 
 
 def unseal(sealed: bytes, *, keys: Keys, study: bytes) -> tuple[bytes, Letter]:
-    """Returns the sender's id and the letter, or raises ``RemoteProtocolError``."""
+    """Returns the sender's id and the message, or raises ``RemoteProtocolError``."""
     return verify(keys.open(sealed, info=box_info("letter", study)).rstrip(b"\0")[:-1], Letter)

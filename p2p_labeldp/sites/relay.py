@@ -1,9 +1,9 @@
-"""The relay: passes sealed letters between admitted sites, so that a site needs only outgoing connections.
+"""The relay: forwards encrypted messages between admitted sites, so that a site can be outbound-only, as behind NAT.
 
-Each site long-polls the relay for its letters, and sends its replies with the next poll. A sender's request stays open
-until the relay can return the reply. The relay only answers calls and stores nothing, so it can restart at any time. It
-sees which sites exchange letters, when, and their padded lengths. Together with the learner's view, that can show whose
-label is in which report.
+Each site long-polls the relay for its messages (*letters*), and sends its replies with the next poll. A sender's
+request stays open until the relay can return the reply. The relay only answers calls and stores nothing, so it can
+restart at any time. It sees which sites exchange messages, when, and their padded lengths. Together with the learner's
+view, such traffic analysis can show whose label is in which report.
 """
 
 import asyncio
@@ -22,8 +22,8 @@ from p2p_labeldp.sites.messages import MAX_BATCH, Data, Fetch, Forward, Listed, 
 from p2p_labeldp.sites.services import ANSWER_SECONDS, CONNECTIONS
 from p2p_labeldp.sites.site_list import ForkedList, SiteList
 
-FETCH_SECONDS = 25.0  # proxies often close a silent connection after 30 s
-BATCH_BYTES = 1_000_000  # limit for the letters in one message, and for those that one sender has waiting
+FETCH_SECONDS = 25.0  # proxies often close an idle connection after 30 s
+BATCH_BYTES = 1_000_000  # limit for one batch, and for the messages that one sender has waiting
 SITE_RATE = Rate(per_second=200.0, burst=4000.0)  # each of 200 rows sends about ten messages at a time
 TOTAL_RATE = Rate(per_second=2000.0, burst=20_000.0)
 NONCES = 1 << 18  # enough for the total rate
@@ -104,7 +104,7 @@ class Relay:
 
 
 def take_batch(letters: dict[bytes, bytes]) -> tuple[tuple[bytes, bytes], ...]:
-    """Removes and returns the oldest letters that fit into one message, with their tickets."""
+    """Removes and returns the oldest messages that fit into one batch, with their tickets."""
     batch = []
     free_bytes = BATCH_BYTES
     for ticket in list(letters)[:MAX_BATCH]:

@@ -1,4 +1,4 @@
-"""The roll call: before there is a roster, every site calls all others and signs a list of those that it reached.
+"""The roll call, a connectivity test before the rosters: every site pings all others, and signs whom it reached.
 
 The members of a round follow from these answers, and the learner and every site compute them:
 

@@ -1,7 +1,7 @@
-"""Exchanges letters with other sites: directly where that works, otherwise through a relay.
+"""Exchanges messages with other sites: directly where that works, otherwise through a relay.
 
 The only addresses that are called are the invitation's relays and those in the site list. The name of a site is
-resolved once for each call, and the call goes to the very IP address that was checked.
+resolved once for each call, and the call goes to the very IP address that was checked, which prevents DNS rebinding.
 """
 
 import asyncio
@@ -117,7 +117,7 @@ class Routes:
         raise _Failed(Direct.FORBIDDEN)
 
     def receive(self, sealed: bytes) -> bytes:
-        """Returns the sealed reply to a letter. Raises ``RemoteProtocolError`` unless the letter is recent, is not a
+        """Returns the sealed reply to a message. Raises ``RemoteProtocolError`` unless the message is recent, is not a
         replay, and was sent to this site by an admitted site."""
         sites = self._sites()
         now = time.time()
@@ -152,7 +152,7 @@ class Routes:
             published = False
             self.relay_faults.pop(client.route, None)
             for ticket, sealed in mail.letters:
-                replies[ticket] = b""  # the sender of a refused letter need not wait
+                replies[ticket] = b""  # the sender of a refused message need not wait
                 with suppress(RemoteProtocolError):
                     replies[ticket] = self.receive(sealed)
 

@@ -31,8 +31,8 @@ FAILURES = (TransportError, RemoteProtocolError)
 class ServiceClient(HttpClient):
     """Client for the learner or a relay. Use it with ``async with``. It trusts the system's certificate authorities.
 
-    If the service refuses this computer's time, requests are signed with the service's time from then on. So a site
-    with a wrong clock can still reach the learner, which then reports the wrong clock.
+    If the service refuses a request for clock skew, requests are signed with the service's time from then on. So a site
+    with a wrong clock can still reach the learner, which then reports the skew.
 
     The attribute ``ahead`` holds the seconds by which this computer's clock is ahead of the service's. It is negative
     if the clock is behind, and 0 until the service has refused its time.
@@ -65,7 +65,7 @@ class ServiceClient(HttpClient):
         return messages.expect(reply, kind)
 
     async def _post_and_correct_clock(self, body: bytes, timeout: float) -> bytes:
-        """Posts a request. If the service refuses this computer's time, posts it once more with the service's time."""
+        """Posts a request. If the service refuses it for clock skew, posts it once more with the service's time."""
         key = self._keys.signing_key
         try:
             return await self.post(key, self._to, body, timeout=timeout)

@@ -31,10 +31,10 @@ if TYPE_CHECKING:
 
 
 def check_restart(state: SiteState, *, name: str, place: Place | None, say: Say) -> str:
-    """Compares the name and the address of a site that has entered a round with those that the office has admitted.
+    """Checks that a site that has entered a round still has the name and address that the coordinator admitted.
 
-    The other sites call only the admitted address, because the office has signed it. A relay makes up for a new one.
-    Returns the name under which the site goes on, which is the admitted one.
+    The other sites call only the admitted address, because the coordinator has signed it. A relay makes up for a new
+    one. Returns the name under which the site goes on, which is the admitted one.
 
     Raises:
         ConfigurationError: The site cannot continue with this address. It keeps its round.
@@ -69,7 +69,7 @@ async def take_part(
     Args:
         state: The site's state, with its rows.
         name: Its name in the invitation.
-        place: Address at which other sites reach it; None if it has no open port.
+        place: Address at which other sites reach it; None if it is outbound-only.
         bind: Address to listen on. By default this is the host of ``place``.
         say: Shows progress.
         stopped: Interrupts the site. The next start continues.
@@ -87,7 +87,7 @@ async def take_part(
     async with AsyncExitStack() as stack:
         services = [(study.learner, invitation.learner), *zip(study.relays, invitation.relays, strict=True)]
         learner, *relays = [await stack.enter_async_context(ServiceClient(*service, keys)) for service in services]
-        # Fetching has separate clients: otherwise outgoing letters could use up all connections, and none is fetched.
+        # Fetching has separate clients: otherwise outgoing messages could use up all connections, and none is fetched.
         mailboxes = [await stack.enter_async_context(ServiceClient(*service, keys)) for service in services[1:]]
         client = await stack.enter_async_context(HttpClient())
         site = Site(state, application, learner=learner, relays=relays, client=client, say=say)
@@ -136,7 +136,7 @@ class Site:
             return No("the site cannot store its state")
 
     async def fetch(self, relay: ServiceClient) -> None:
-        """Waits until this site is admitted, then fetches and answers the letters that the relay receives for it."""
+        """Waits until this site is admitted, then fetches and answers the messages that the relay receives for it."""
         while self._state.keys.peer_id not in self._state.sites.sites:  # noqa: ASYNC110  changes once a pulse at most
             await asyncio.sleep(self._study.pulse / 10)
         await self.routes.fetch(relay)

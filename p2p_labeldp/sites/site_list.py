@@ -1,8 +1,8 @@
-"""Applications, which sites sign, and the site list, in which the office admits them.
+"""Applications, which sites sign, and the site list, in which the coordinator (the *office*) admits them.
 
-The list is complete, so the learner cannot choose a site's contacts. It only grows: a later entry for a name replaces
-or removes the earlier one. A party that passes the list on can withhold it, but not change it. Two lists of which
-neither extends the other prove that the office signed different lists for different sites.
+The list is complete, so the learner cannot choose a site's contacts. It is append-only: a later entry for a name
+replaces or removes the earlier one. A party that passes the list on can withhold it, but not change it. Two lists of
+which neither extends the other prove that the coordinator has equivocated.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ MAX_ENTRIES = 4 * MAX_SITES
 
 
 class ForkedList(PrivacyError):
-    """The office has signed two site lists that contradict each other."""
+    """The coordinator has equivocated: it has signed two conflicting site lists."""
 
 
 class Application(Record, frozen=True):
@@ -110,14 +110,14 @@ class SiteList:
         return self if number == self.number else SiteList(self.invitation, b"", self.entries[:number])
 
     def extended(self, name: str, application: bytes, office: Keys) -> SiteList:
-        """Returns the site list with one more entry, signed by the office."""
+        """Returns the site list with one more entry, signed by the coordinator."""
         return self.newest(messages.sign(Entries(self.invitation.digest, (*self.entries, (name, application))), office))
 
     def newest(self, envelope: bytes) -> SiteList:
         """Returns the list in ``envelope`` if it is newer, otherwise this list. ``envelope`` can be empty.
 
         Raises:
-            RemoteProtocolError: The office did not sign the list for this study, or its content is invalid.
+            RemoteProtocolError: The coordinator did not sign the list for this study, or its content is invalid.
             ForkedList: Neither list extends the other.
         """
         if envelope in (b"", self.envelope):

@@ -54,7 +54,7 @@ class SiteLobby:
         """Waits until the site enters a round, and returns None. If no round will include the site, returns why.
 
         Raises:
-            PrivacyError: The office or the learner broke a rule.
+            PrivacyError: The coordinator or the learner violated the protocol.
         """
         try:
             return await first_of(self._wait(), self._answer_calls())
@@ -111,7 +111,7 @@ class SiteLobby:
     async def _status(self) -> Status:
         min_flip, max_flip = self._state.sites.invitation.flip_range
         if min_flip < max_flip:
-            with suppress(Declined):  # a learner of 0.5.0 does not know this message, and takes the most flips
+            with suppress(Declined):  # a learner of 0.5.0 does not know this message, and assumes the most noise
                 return await self._learner.ask(HelloFlips(time.time(), __version__, self._reach, min_flip), Status)
         return await self._learner.ask(Hello(time.time(), __version__, self._reach), Status)
 

@@ -1,4 +1,4 @@
-"""Description of a study, as its office writes it in a TOML file."""
+"""Description of a study, as its coordinator (the *office*) writes it in a TOML file."""
 
 from __future__ import annotations
 
@@ -89,7 +89,7 @@ class Clusters(Part, frozen=True, kw_only=True):
     more than one cluster."""
     minimum_size: Annotated[int, Meta(ge=0)] = 0
     """Minimum number of rows in a roster; ``start.least`` applies if it is larger. The delta of the guarantee is 1
-    divided by the square of the minimum. Raise it if the sites have many rows, because larger rosters need fewer flips.
+    divided by the square of the minimum. Raise it if the sites have many rows, because larger rosters need less noise.
     """
 
 
@@ -117,8 +117,8 @@ class Study(Part, frozen=True, kw_only=True):
     attempts: Annotated[int, Meta(ge=1, le=5)] = 3
     """Maximum number of rounds in which a label is exchanged. Only one has reports."""
     tolerated_loss: Annotated[float, Meta(ge=0, le=0.25)] = 0.05
-    """Share of a cluster's rows whose sites may drop out of a round. A round survives the loss of a site only if that
-    site has at most this share of the rows in every cluster."""
+    """Fraction of a cluster's rows whose sites may drop out of a round. A round survives the loss of a site only if
+    that site has at most this fraction of the rows in every cluster."""
     max_rows: Annotated[int, Meta(ge=1, le=MAX_ROWS)] = 1
     """Maximum number of rows of one site."""
     clusters: Clusters = Clusters()
@@ -129,7 +129,7 @@ class Study(Part, frozen=True, kw_only=True):
     networks: Annotated[tuple[str, ...], Meta(max_length=MAX_SITES)] = ()
     """Private networks in which sites may be called, such as ``10.8.0.0/16``. Default: only public addresses."""
     phase_seconds: Annotated[float, Meta(gt=0, le=3600)] = 600.0
-    """Time for which a round waits for a missing site, at least 1.6. After three times as long, it is void."""
+    """Time for which a round waits for a missing site, at least 1.6. After three times as long, it is aborted."""
 
     def __post_init__(self) -> None:
         _check_names([self.title], "title")
@@ -196,7 +196,8 @@ class Study(Part, frozen=True, kw_only=True):
     def may_call(self, ip: str) -> bool:
         """Returns whether the IP address is public or in ``networks``, so that a site may be called there.
 
-        Without this check, a malicious site could make other sites scan their own private networks.
+        Without this check, a malicious site could make other sites scan their own private networks (server-side request
+        forgery).
         """
         address = ipaddress.ip_address(ip)
         address = getattr(address, "ipv4_mapped", None) or address

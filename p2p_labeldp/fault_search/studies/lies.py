@@ -1,6 +1,7 @@
-"""What a malicious learner or relay does in a simulated study. Both can sign only with their own keys.
+"""What a Byzantine learner or relay does in a simulated study. Both can sign only with their own keys.
 
-The learner's state machine still follows the protocol; its lies change what comes out, and what sites are given.
+The learner's state machine still follows the protocol; its attacks (*lies*) change what comes out, and what sites are
+given.
 
     two_pools           gives one half of the sites another pool than the other half, and shows everyone all votes
     changes_the_pool    restarts a site as soon as it has voted, and then gives it another pool
@@ -13,12 +14,12 @@ The learner's state machine still follows the protocol; its lies change what com
     restarts            restarts sites at random times
     erases_state        restarts sites without their logs after they have voted, and gives them another pool
 
-A relay carries the calls between sites. A real one sees only letters, which refuse replays and changes by themselves.
-This one gets the messages of the state machines, so it can do more.
+A relay carries the calls between sites. A real one sees only authenticated envelopes, which already protect against
+replay and tampering. This one gets the messages of the state machines, so it can do more.
 
     drops       drops all calls or all replies between some sites for some time
-    replays     sends calls again, also later and to other sites, and returns earlier replies of any site
-    alters      changes or cuts the encrypted part of calls and replies
+    replays     replays calls, also later and to other sites, and returns earlier replies of any site
+    alters      modifies or truncates the encrypted part of calls and replies
 """
 
 import random
@@ -47,14 +48,14 @@ from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 from p2p_labeldp.sites.protocol import votes
 from p2p_labeldp.sites.protocol.rosters import SiteRosters
 
-_TAKES_OVER = (*ABOUT_VOTES, "other_encodings", "erases_state")  # lies with which the learner answers all polls itself
+_TAKES_OVER = (*ABOUT_VOTES, "other_encodings", "erases_state")  # attacks in which the learner answers all polls itself
 _PATIENCE_SECONDS = 5.0  # for which it waits until a site has reached its pool
 _REPLAYED_SHARE = 0.3
 _ALTERED_SHARE = 0.2
 
 
 class RunningStudy(Protocol):
-    """The running study, as far as the lies use it."""
+    """The running study, as far as the attacks use it."""
 
     network: VirtualNetwork
     clocks: dict[int, float]
@@ -71,7 +72,7 @@ class RunningStudy(Protocol):
 
 
 class Lies:
-    """Arranges the lies with these ``names`` in a study of so many ``sites``."""
+    """Sets up the attacks with these ``names`` in a study of so many ``sites``."""
 
     def __init__(self, study: RunningStudy, names: Collection[str], rng: random.Random, *, sites: int) -> None:
         self._study = study

@@ -36,7 +36,7 @@ from p2p_labeldp.sites.protocol.rosters import SiteRosters
 from p2p_labeldp.sites.protocol.rows import RowSetup
 from p2p_labeldp.sites.protocol.site import SiteMachine
 
-PULSE_SECONDS = 1.0  # between two looks of the lobby; sites learn of a round within this time
+PULSE_SECONDS = 1.0  # between two ticks of the lobby; sites learn of a round within this time
 LAST_START = STUDY_SECONDS - 6 * PHASE_SECONDS
 RESTART_SECONDS = 0.2  # if the learner restarts a site
 
@@ -148,7 +148,7 @@ class StudyRun:
         return machine is None or (self.network.alive(id_of(site)) and bool(machine.outcome and machine.outcome.void))
 
     def _look(self) -> None:
-        """Opens the next round after a void one. A lying learner opens it for any sites that wait."""
+        """Opens the next round after an aborted one. A Byzantine learner opens it for any sites that wait."""
         if self.network.now > LAST_START or len(self._rounds) >= self._scenario.attempts:
             return
         self.network.at(self.network.now + 3 * PULSE_SECONDS, self._look)
@@ -190,7 +190,8 @@ class StudyRun:
     def restart(self, site: int, *, erase: bool = False) -> None:
         """Crashes a site, and starts it again a moment later. With ``erase`` it loses its log.
 
-        An even site then has a copy from before the round, and an odd one has lost all its files except its key.
+        An even site is then rolled back to a copy from before the round, and an odd one has lost all its files except
+        its key.
         """
         if not self.network.alive(id_of(site)):
             return

@@ -21,7 +21,7 @@ ROWS = (1, 1, 2, 3, 5, 12)  # of a site; one site can have more rows than all ot
 ABOUT_VOTES = ("two_pools", "changes_the_pool", "forged_votes", "false_void")
 OF_THE_LEARNER = (*ABOUT_VOTES, "other_encodings", "second_round", "wrong_clocks", "blocks", "restarts", "erases_state")
 OF_THE_RELAY = ("drops", "replays", "alters")
-"""The lies that ``lies`` explains."""
+"""The attacks that ``lies`` explains."""
 
 _WRITES_OF_A_SITE = (
     "EnteredRound",

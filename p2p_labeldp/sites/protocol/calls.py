@@ -1,13 +1,13 @@
 """Calls between sites: each row gets the sealed label of the member that it selected.
 
-A site sends every other site one call. It has one byte for each of the caller's rows: the place of the selected member
-among the rows of the called site, or ``NOBODY`` if the member is elsewhere. For each byte, the reply has a newly
-sealed label: the flipped one, or 0. A site answers its own rows in the same way.
+A site sends every other site one call. It has one byte for each of the caller's rows: the index of the selected member
+among the rows of the called site, or the dummy value ``NOBODY`` if the member is elsewhere. For each byte, the reply
+has a newly sealed label: the flipped one, or 0. A site answers its own rows in the same way.
 
-So the lengths of calls, replies and stored events depend only on the public numbers of rows. A call can be repeated
-and timed, so the code that makes or answers one treats selections and flipped labels as a peer does
-(``protocol.peer.resampling``): they stay in arrays, and no branch and no address depends on them. Calls and replies are
-encrypted between the two sites, because the learner has the key of the sealed labels.
+So the lengths of calls, replies and stored events depend only on the public numbers of rows. A call can be replayed and
+timed. To avoid a timing side channel, the code that makes or answers one treats selections and flipped labels as a peer
+does (``protocol.peer.resampling``): they stay in arrays, and no branch and no memory address depends on them. Calls and
+replies are encrypted between the two sites, because the learner has the key of the sealed labels.
 """
 
 from collections.abc import Callable, Sequence
@@ -31,10 +31,10 @@ from p2p_labeldp.sites.protocol.rows import RowMember
 
 ALARM = "calls"
 NOBODY = 255  # a site has fewer rows
-BEAT_SECONDS = 0.5  # first pause before a call is repeated
-SLOWEST_SECONDS = 8.0  # longest such pause
+BEAT_SECONDS = 0.5  # the retry interval
+SLOWEST_SECONDS = 8.0  # cap of the backoff
 AGAIN_SECONDS = 2.0  # after a refusal or an invalid reply
-AT_ONCE = 16  # calls that wait for a reply
+AT_ONCE = 16  # calls in flight
 
 
 def address_of(party: bytes) -> Address:
@@ -84,7 +84,7 @@ class SiteCalls:
         return sum(1 << place for place in self._sealed_labels)
 
     def sealed_label(self, row: int) -> bytes:
-        """Returns the sealed label of the member that a row selected. That member's site must be in the reach."""
+        """Returns the sealed label of the member that a row selected. That member's site must have answered."""
         length = len(self._sealed_labels[self._own_place]) // len(self._selected)
         return self._sealed_labels[self._selected[row][0]][row * length : (row + 1) * length]
 
@@ -145,7 +145,7 @@ class SiteCalls:
             if is_final(reply):  # the call or its reply may have been changed on the way, so the site tries again
                 self._out.set_alarm(f"call {place}", now + AGAIN_SECONDS, partial(self._call, place))
             return
-        # All sealed labels are stored, not only the wanted ones, so that the write does not show how many were wanted.
+        # All sealed labels are stored, including the dummies, so that the write does not show how many were real.
         self._out.persist(
             answer := GotSealedLabels(peer=self._out.name, at=now, site=place, sealed_labels=sealed_labels)
         )

@@ -1,4 +1,4 @@
-"""State machine of the learner in one round among sites: fixes the pool, passes votes on, and accepts reports.
+"""State machine of the learner in one round among sites: fixes the pool, relays votes, and accepts reports.
 
 The rosters are signed when the round opens, so its log begins with them. Sites stop calling when they get the pool, and
 a site needs time to restart. So the learner waits for missing sites:
@@ -8,12 +8,13 @@ a site needs time to restart. So the learner waits for missing sites:
     the end of the first phase          its best pool, if that keeps enough rows of every cluster, and if every site
                                         that is present can report with it
     the end of the third phase          its best pool, if that keeps enough rows of every cluster; otherwise the empty
-                                        pool, against which all sites vote, so that the round is void
+                                        pool, against which all sites vote, so that the round is aborted
 
 In the study's last attempt, a pool that keeps only some clusters comes before the empty one, because nothing better can
-follow. The learner never proposes a smaller pool while reaches still grow. After its own restart, or after a time in
-which it heard from fewer than half of the sites, it waits a whole phase again, because some sites may not even have
-fetched the opening. So its own absence costs the sites no attempt. No guarantee depends on these times.
+follow. The learner never proposes a smaller pool while the sites' reachable sets still grow. After its own restart, or
+after a time in which it heard from fewer than half of the sites, it waits a whole phase again, because some sites may
+not even have fetched the round's announcement. So its own absence costs the sites no attempt. No guarantee depends on
+these times.
 """
 
 from typing import Any
@@ -41,7 +42,7 @@ from p2p_labeldp.sites.protocol.rosters import SiteRosters
 from p2p_labeldp.sites.protocol.votes import Votes
 
 ALARM = "pool"
-QUIET_SECONDS = 5.0  # a little more than the longest pause between two polls of a site
+QUIET_SECONDS = 5.0  # a little more than the longest interval between two polls of a site
 PRESENT_SECONDS = 20.0  # after its last poll, a site still counts as present; several polls in a row can be lost
 
 
@@ -50,7 +51,7 @@ class SiteCollector(Collector):
 
     Args:
         sites: The round's sites and rosters.
-        last_attempt: Whether the study ends if this round is void.
+        last_attempt: Whether the study ends if this round is aborted.
     """
 
     def __init__(self, *, sites: SiteRosters, last_attempt: bool, **arguments: Any) -> None:
@@ -62,13 +63,13 @@ class SiteCollector(Collector):
         self._size = len(sites.sites)
         self._reaches: dict[int, int] = {}
         self._heard: dict[int, float] = {}  # time of each site's last poll
-        self._news_at = 0.0  # when a reach last grew
+        self._news_at = 0.0  # when a reachable set last grew
         self._listens_since = 0.0  # its start, or the last time at which too few sites were present
         self._abstained: set[bytes] = set()
 
     @property
     def decision(self) -> bool | None:
-        """True if the pool has a certificate, False if the round is void, otherwise None."""
+        """True if the pool has a quorum certificate, False if the round is aborted, otherwise None."""
         return False if self.votes.void else (self.pool is not None and self.votes.certify(self.pool)) or None
 
     @property

@@ -1,4 +1,4 @@
-"""Chooses the pool of a round among sites from the reaches that the sites claim.
+"""Chooses the pool of a round among sites from the reachable sets (*reaches*) that the sites claim.
 
 The search is that of ``protocol.learner.pool_choice``, with sites weighted by their rows. It starts with all sites.
 Each site divides as many votes as it has rows among the sites of the pool that it has not reached. The site with the
@@ -31,7 +31,7 @@ class SiteChoice(NamedTuple):
 def best_pool(rosters: SiteRosters, reaches: Mapping[int, int], *, present: int) -> SiteChoice | None:
     """Returns the best pool that the search finds, or None if a majority would vote for none.
 
-    ``reaches`` has the claimed reach of sites, by their places. Only the sites in ``present`` are expected to vote.
+    ``reaches`` has each site's reachable set, by its index. Only the sites in ``present`` are expected to vote.
     """
     size = len(rosters.sites)
     choices = []

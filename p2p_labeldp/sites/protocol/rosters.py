@@ -9,7 +9,7 @@ from p2p_labeldp.protocol.roster import OpenedRoster
 
 
 class SiteRosters:
-    """The sites and rosters of one round. Sets of sites are integers, in which bit i is the site at place i.
+    """The sites and rosters of one round. Sets of sites are integers, in which bit i is the site at index i.
 
     Args:
         opened: The round's verified manifest.
@@ -19,8 +19,8 @@ class SiteRosters:
 
     Attributes:
         sites: Sorted ids of the sites that have a row in a roster.
-        rows: Sorted ids of each site's rows, by the site's place.
-        location: Place of each row's site, and the row's place among the rows of this site.
+        rows: Sorted ids of each site's rows, by the site's index (*place*).
+        location: Index of each row's site, and the row's index among the rows of this site.
     """
 
     def __init__(

@@ -52,10 +52,10 @@ class RowMember:
         return self._row.ledger.holds(self._label_id, round_id=self._opened.round_id, roster=self.roster.digest)
 
     def objection(self, *, void: Collection[bytes], state_id: bytes) -> str | None:
-        """Returns why the row must not take part, or None. ``void`` has the ids of rounds that the site knows as void.
+        """Returns why the row must not take part, or None. ``void`` has the ids of rounds known to be aborted.
 
-        A site that has lost its state has also forgotten its vote, and could sign a second one. Its new state has
-        another id than the one in the roster.
+        A site that has lost its state has also forgotten its vote, and could equivocate by signing a second one. Its
+        new state has another id than the one in the roster.
         """
         if self.roster.adversary != "malicious" or self.roster.listed_state_id(self._row.keys.peer_id) != state_id:
             return "the roster was made for another state of this site, which may have voted already"

@@ -1,16 +1,17 @@
-"""State machine of a site in one round of a study. It has no I/O: messages and the time come in, effects go out.
+"""State machine of a site in one round of a study. It is sans-I/O: messages and the time come in, effects go out.
 
     state       until                           what the site does
-    CALLING     it has a pool                   calls the other sites, and tells the learner its reach
-    VOTED       it sees a certificate           sends its vote, and asks for those of the others
+    CALLING     it has a pool                   calls the other sites, and tells the learner which have answered
+    VOTED       it sees a quorum certificate    sends its signed vote, and asks for those of the others
     REPORTING   it has the learner's receipts   sends the reports of its rows
     ENDED                                       has its outcome; selections and sealed labels are erased
 
-It answers calls in all states but the last. A proof that the round is void ends the first two states. No state ends by
-the clock before the study does, so a wrong clock or an absent learner costs no attempt.
+It answers calls in all states but the last. A proof that the round is aborted (*void*) ends the first two states. No
+state ends by the clock before the study does, so clock skew or an absent learner costs no attempt.
 
 Until it sees a certificate, nothing that a site sends, stores or logs may depend on a selection, except inside
-encrypted calls. Its vote depends only on its reach and the pool. The selections are first looked at in ``_on_cleared``.
+encrypted calls. Its vote depends only on its reachable set and the pool. The selections are first looked at in
+``_on_cleared``.
 
 Each step is one write, so a crash cannot leave half a step. In particular, ``Voted`` has both the vote and the pool by
 which the rows will decide. A restarted site finds its selections, its answers, its vote and its reports in its log.
@@ -63,7 +64,7 @@ TRANSITIONS: dict[tuple[Stage, str], Stage] = {
 
 
 def void_rounds(log: Iterable[Event]) -> set[bytes]:
-    """Returns the ids of the rounds that a site has left with a proof that they are void."""
+    """Returns the ids of the rounds that a site has left with a proof that they are aborted."""
     return {event.round_id for event in log if isinstance(event, LeftRound) and event.void}
 
 

@@ -1,13 +1,14 @@
 """The votes of the sites in one round, and what they decide.
 
-A vote is an endorsement (``protocol.pool``) that names the digest of all rosters. A site votes *for* a pool by
-endorsing it, and *against* the round by endorsing the empty pool. It votes only once, so among n sites:
+A vote is a signed ``pool.Endorsement`` that names the digest of all rosters. A site votes *for* a pool by signing it,
+and *against* the round by signing the empty pool. It votes only once, so among n sites:
 
 - two pools cannot both have more than n/2 votes, and
 - no pool can have more than n/2 votes if at least n/2 sites have voted against the round.
 
-The first makes a certificate unique. The second proves that nobody will ever report in a *void* round, which is why its
-labels may be used in another one. Whoever passes votes on can hide some, but that only keeps a site waiting.
+The first makes a quorum certificate unique. The second proves that nobody will ever report in an aborted (*void*)
+round, which is why its labels may be used in another one. Whoever relays votes can withhold some, but that only keeps a
+site waiting.
 """
 
 from collections import Counter
@@ -59,5 +60,5 @@ class Votes:
 
     @property
     def void(self) -> bool:
-        """Whether so many sites have voted against the round that no pool can get a certificate."""
+        """Whether the round is aborted: so many sites have voted against it that no pool can get a certificate."""
         return self._size - self._for(0) < pool.majority(self._size)
