@@ -329,7 +329,7 @@ def check_guarantee(roster: Roster, size: int, opened: OpenedManifest) -> None:
     if roster.delta != planning.roster_delta(size):
         raise PrivacyError("the roster's delta is not 1/s^2")
     if roster.holding_minimum != planning.holding_minimum(size, manifest.tolerated_loss):
-        raise PrivacyError("the roster's minimum number of members that must hold an answer is wrong for its size")
+        raise PrivacyError("the roster's minimum pool size is wrong for its size")
     if manifest.flip_probability is not None:
         if roster.flip_probability != manifest.flip_probability:
             raise PrivacyError("the roster's flip probability is not the manifest's")

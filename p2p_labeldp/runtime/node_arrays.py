@@ -33,7 +33,7 @@ _CODES = {(kind.kind, kind.itemsize): code for code, kind in enumerate(TYPES)}
 def to_bytes(array: npt.NDArray[Any]) -> bytes:
     """Returns the bytes of an array. Raises ``TypeError`` if they could not hold all of it."""
     if type(array) is not np.ndarray:  # a masked array would lose its mask, for example
-        raise TypeError(f"a {type(array).__name__} is no plain array; convert it with np.asarray")
+        raise TypeError(f"a {type(array).__name__} is not a plain array; convert it with np.asarray")
     if (code := _CODES.get((array.dtype.kind, array.dtype.itemsize))) is None:
         raise TypeError(f"an array must hold numbers of at most 64 bits, and this one has the type {array.dtype}")
     if not _is_allowed(array.shape):

@@ -80,7 +80,7 @@ class NodeCodec(Codec):
             return msgpack.Ext(_CODES.get(type(value), _CODES[dict]), self._pack(pairs))
         if type(value) in _CODES:
             return msgpack.Ext(_CODES[type(value)], self._pack(self._wrap_in_extensions([*value])))
-        allowed = "numbers, texts, bytes, arrays and your messages, also in lists, tuples, sets and dictionaries"
+        allowed = "numbers, strings, bytes, arrays and your messages, also in lists, tuples, sets and dictionaries"
         raise TypeError(f"it contains the type {type(value).__name__}; use {allowed}")
 
     def _decode_extension(self, code: int, data: memoryview) -> Any:

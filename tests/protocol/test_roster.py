@@ -44,7 +44,7 @@ SAID = {
     "unsorted": "roster: its members are out of order",
     "with a flip too small for the target": "policy: the roster's flip probability is too small",
     "with another delta": "policy: the roster's delta",
-    "with a smaller holding minimum": "policy: the roster's minimum number of members",
+    "with a smaller holding minimum": "policy: the roster's minimum pool size",
 }
 
 

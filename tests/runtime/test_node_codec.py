@@ -129,7 +129,7 @@ def test_every_byte_of_a_boolean_array_becomes_0_or_1():
     "array", [np.array([{}]), np.array(["text"]), np.zeros(1, "i4,i4"), np.zeros(1, "M8[s]"), np.ma.zeros(1)]
 )
 def test_only_plain_arrays_of_numbers_are_sent(array):
-    with pytest.raises(TypeError, match=r"must hold numbers|no plain array"):
+    with pytest.raises(TypeError, match=r"must hold numbers|not a plain array"):
         CODEC.encode(Plain(array))
 
 
