@@ -6,11 +6,13 @@ import logging
 import threading
 
 import pytest
-from support.rounds.deployed_rounds import CLASSES, LEARNER, SUM, DeployedRound
+from support.rounds.deployed_rounds import SUM, DeployedRound
+from support.rounds.round_setup import CLASSES, LEARNER
+from support.rounds.rules import RULE_OF_0_2_0
 
 from p2p_labeldp.cli import main, peer
 from p2p_labeldp.events import Guaranteed
-from p2p_labeldp.results.adversaries import RULES
+from p2p_labeldp.results.adversaries import rule_of
 from p2p_labeldp.results.peer_guarantee import MASKED_SUM
 
 ADDRESS = f"{LEARNER.peer_id.hex()}@127.0.0.1:7800"
@@ -90,13 +92,17 @@ def told(*states, label_budget=None, **parameters):
 
 
 @pytest.mark.parametrize("command", ["peer", "shard"])
-def test_the_guarantee_of_resampling_is_printed_once_with_its_adversaries(run, command):
-    events = told(target_epsilon=None, flip_probability=0.25)
-    assert [line for line in run(command, events=events * 2) if "epsilon " in line and "warning" not in line] == [
-        "epsilon 0.370646 at delta 0.112 against the learner alone, if it follows the protocol, with 0 of the 3 members"
+@pytest.mark.parametrize(
+    ("adversary", "condition"), [("malicious", "adds no members of its own"), (RULE_OF_0_2_0, "follows the protocol")]
+)
+def test_the_guarantee_of_resampling_is_printed_once_with_its_adversaries(run, command, adversary, condition):
+    events = told(target_epsilon=None, flip_probability=0.25, adversary=adversary)
+    lines = run(command, events=events * 2)
+    assert [line for line in lines if "epsilon " in line and "warning" not in line] == [
+        f"epsilon 0.370646 at delta 0.112 against the learner alone, if it {condition}, with 0 of the 3 members"
         " colluding",
         "local epsilon 1.09861 at delta 0 against the learner and one or more malicious members",
-        str(RULES[None]),
+        str(rule_of(adversary, open_to_all=True)),
         ANYONE,
     ]
 

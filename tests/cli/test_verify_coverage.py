@@ -7,8 +7,10 @@ import shutil
 import pytest
 from support.features import needs
 from support.rounds.deployed_rounds import SUM, DeployedRound
+from support.rounds.rules import RULE_OF_0_2_0
 
 from p2p_labeldp.cli import main
+from p2p_labeldp.events import Outcome
 
 
 @pytest.fixture(scope="module")
@@ -76,27 +78,36 @@ def test_a_run_with_a_seed_or_without_noise_holds_but_is_not_private(tmp_path, v
     assert (verdict["holds"], verdict["private"]) == (True, private)
 
 
-@pytest.mark.parametrize(
-    ("earlier", "total"),
-    [([], None), ([{}], "2 releases"), ([{}, SUM | {"target_epsilon": 0.5}], "3 releases")],
-)
-def test_the_line_of_a_receipt_covers_all_releases_of_its_label(tmp_path, verified, earlier, total):
-    state = tmp_path / "state"
-    for parameters in (*earlier, {}):
+def receipt_line(rounds, folder, verified):
+    """Runs rounds with these parameters for one label. Returns the last one's line of the receipt and local epsilon."""
+    state = folder / "state"
+    for parameters in rounds:
         played = DeployedRound(**parameters)
-        assert played.play(state, another_roster=True, label_budget=10.0) == "reported"
-    verdict = verified(played.save(tmp_path / "run"), "--receipt", state)
-    local = json.loads((tmp_path / "run" / "result.json").read_text())["clusters"][0]["local_epsilon"]
+        assert played.play(state, another_roster=True, label_budget=10.0) == Outcome.REPORTED
+    verdict = verified(played.save(folder / "run"), "--receipt", state)
     status, text = verdict["own receipt"]
     assert status == "ok"
-    if total is None:
-        assert (
-            f"1 at 0.112 against this learner alone, if it follows the protocol; local epsilon {local:.6g} at" in text
-        )
-    else:
-        summed = sum(parameters.get("target_epsilon", 0.0) for parameters in earlier)
-        assert f"{total} of this label, in total: epsilon {local + summed:.6g} at 0 against their learners" in text
-        assert "epsilon 1 " not in text
+    result = json.loads((folder / "run" / "result.json").read_text())
+    return text, result["clusters"][0]["local_epsilon"]
+
+
+@pytest.mark.parametrize(
+    ("adversary", "condition"),
+    [("malicious", "even if it breaks the protocol"), (RULE_OF_0_2_0, "if it follows the protocol")],
+)
+def test_the_line_of_a_receipt_gives_the_guarantee_of_a_single_release(tmp_path, verified, adversary, condition):
+    text, local = receipt_line([{"adversary": adversary}], tmp_path, verified)
+    assert f"1 at 0.112 against this learner alone, {condition}; local epsilon {local:.6g} at" in text
+
+
+@pytest.mark.parametrize(
+    ("earlier", "total"), [([{}], "2 releases"), ([{}, SUM | {"target_epsilon": 0.5}], "3 releases")]
+)
+def test_the_line_of_a_receipt_covers_all_releases_of_its_label(tmp_path, verified, earlier, total):
+    text, local = receipt_line([*earlier, {}], tmp_path, verified)
+    summed = sum(parameters.get("target_epsilon", 0.0) for parameters in earlier)
+    assert f"{total} of this label, in total: epsilon {local + summed:.6g} at 0 against their learners" in text
+    assert "epsilon 1 " not in text
 
 
 @pytest.mark.parametrize(

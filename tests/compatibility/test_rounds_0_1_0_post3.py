@@ -15,7 +15,8 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from support.rounds.deployed_rounds import LEARNER, SUM, DeployedRound
+from support.rounds.deployed_rounds import SUM, DeployedRound
+from support.rounds.round_setup import LEARNER
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.network import store

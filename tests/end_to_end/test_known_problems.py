@@ -23,7 +23,8 @@ from support.network.raw_http import ADA, BEN, Place, ask, client, clock, listen
 from support.rounds.faulty_peers import Scene
 from support.rounds.launched_round import MOMENTS, assert_that_a_signal_leaves_no_process, processes_of
 from support.rounds.restarting_peers import LEARNER, RestartingRound
-from support.rounds.socket_round import REPORTED, SKEW, play
+from support.rounds.round_setup import REPORTED
+from support.rounds.socket_round import SKEW, play
 
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.processes import launcher

@@ -8,7 +8,8 @@ from pathlib import Path
 import msgspec
 import pytest
 from support.network import own_clock
-from support.rounds.deployed_rounds import LEARNER, ROUND_KEYS, DeployedRound
+from support.rounds.deployed_rounds import DeployedRound
+from support.rounds.round_setup import LEARNER, ROUND_KEYS
 
 from p2p_labeldp import config, experiment, open_round, take_part
 from p2p_labeldp.accounting import masked_sums

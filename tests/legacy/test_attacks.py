@@ -6,13 +6,13 @@ import pytest
 from support.rounds.attacked_round import (
     BAD_BOX,
     NEXT_ROUND,
-    REPORTED,
     VICTIM,
     count_endings,
     count_rejections,
     weaken_answer_binding,
 )
 from support.rounds.faulty_peers import Scene
+from support.rounds.round_setup import REPORTED
 
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Accepted, Answered, Asked, Ended, transcript
@@ -64,7 +64,7 @@ def test_an_answer_for_another_member_is_not_accepted(local_run):
 
 
 def test_without_the_recipient_in_the_seal_answers_for_others_are_accepted(local_run, monkeypatch):
-    weaken_answer_binding(monkeypatch, binds=(True, True, False))
+    weaken_answer_binding(monkeypatch, omit=["recipient"])
     scene = swapped(lambda tamper: Scene(local_run, tamper=tamper).play())
     assert len(robbed(scene)) >= 2
     assert count_endings(scene) == {REPORTED: 12}
@@ -94,7 +94,7 @@ def test_an_answer_of_another_round_is_not_accepted(local_run):
 
 
 def test_without_the_round_in_the_seal_old_answers_are_accepted(local_run, monkeypatch):
-    weaken_answer_binding(monkeypatch, binds=(False, False, True))
+    weaken_answer_binding(monkeypatch, omit=["round", "roster"])
     scene, victims = from_another_round(local_run)
     assert victims
     assert count_endings(scene) == {REPORTED: 12}
@@ -206,7 +206,7 @@ def doubled(local_run):
 
     def tamper(machine, message, sender, reply):
         if not isinstance(message, GetManifest):
-            pairs.append((message, reply, machine._machine.receive(message, sender, scene.network.now)))
+            pairs.append((message, reply, machine.wrapped.receive(message, sender, scene.network.now)))
         return reply
 
     scene.tamper = tamper

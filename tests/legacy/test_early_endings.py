@@ -6,8 +6,10 @@ from functools import partial
 import msgspec
 import pytest
 from support.rounds import early_endings
-from support.rounds.early_endings import LATEST, REPORTED, losing
+from support.rounds.early_endings import LATEST, lose_requests
 from support.rounds.faulty_peers import Scene
+from support.rounds.round_setup import REPORTED
+from support.rounds.rules import RULE_OF_0_2_0
 from support.rounds.synthetic_round import make_round
 
 from p2p_labeldp import events
@@ -17,7 +19,7 @@ from p2p_labeldp.legacy.report_phase import ReportPhase
 from p2p_labeldp.protocol import timetable
 from p2p_labeldp.protocol.messages import Answer, Ask, Begin, Probe, RosterReply
 
-scene = partial(early_endings.scene, adversary=None)
+scene = partial(early_endings.scene, adversary=RULE_OF_0_2_0)
 
 
 def test_a_peer_that_is_stopped_in_the_closing_phase_still_finds_the_others():
@@ -25,7 +27,7 @@ def test_a_peer_that_is_stopped_in_the_closing_phase_still_finds_the_others():
         return first < now < first + 3
 
     first = ready_at(scene().play())
-    played = scene(change_peer=losing(stopped, of=[5])).play()
+    played = scene(change_peer=lose_requests(stopped, to=[5])).play()
     assert set(played.ends().values()) == {REPORTED}
 
 
@@ -110,7 +112,7 @@ def test_until_the_exchange_ends_nothing_tells_who_selected_a_peer_whose_roster_
         return isinstance(message, RosterReply) and now < first + seconds
 
     first = min(event.at for event in seen(3, seed=2)[0].facts(events.Signed))
-    runs = [seen(member, seed=2, change_peer=losing(held_back, of=[HELD_BACK])) for member in (HELD_BACK, 9)]
+    runs = [seen(member, seed=2, change_peer=lose_requests(held_back, to=[HELD_BACK])) for member in (HELD_BACK, 9)]
     end = min(_timetable(played).exchange for played, _ in runs)
     before = [[one for one in messages if one[0] < end] for _, messages in runs]
     assert any(kind is Probe for *_, kind, _ in before[0])
@@ -147,7 +149,7 @@ def test_closing_ends_early_only_with_the_ready_records_of_all(defence, monkeypa
 
 
 def test_two_timetables_are_a_proof_and_no_peer_reports():
-    run = make_round(seed=4, sizes=(12,), quorum=12, deadlines=LATEST, adversary=None)
+    run = make_round(seed=4, sizes=(12,), quorum=12, deadlines=LATEST, adversary=RULE_OF_0_2_0)
     played = Scene(run, change_peer=lambda ordinal, machine: Misled(machine, played) if ordinal < 6 else None)
     ends = played.play().ends()
     assert set(ends.values()) == {(Outcome.REFUSED, Reason.ROSTER_MISMATCH)}

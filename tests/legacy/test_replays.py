@@ -1,8 +1,9 @@
 """Under the rule of 0.2.0, late label requests and answers are refused. Without the checks they are taken."""
 
 import pytest
-from support.rounds.attacked_round import REPORTED, VICTIM, replay_requests
+from support.rounds.attacked_round import VICTIM, replay_requests
 from support.rounds.faulty_peers import Scene
+from support.rounds.round_setup import REPORTED
 
 from p2p_labeldp.events import Held, Outcome, Reason
 from p2p_labeldp.legacy.exchange_phase import ExchangePhase

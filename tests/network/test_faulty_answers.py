@@ -10,7 +10,8 @@ import re
 
 import pytest
 from support.network.own_clock import on_own_clock
-from support.rounds.socket_round import REPORTED, play, terms
+from support.rounds.round_setup import REPORTED
+from support.rounds.socket_round import play, terms
 
 from p2p_labeldp.crypto import http_signatures as signatures
 from p2p_labeldp.errors import ProtocolError

@@ -9,7 +9,7 @@ import gc
 import os
 import sqlite3
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from functools import partial
 from pathlib import Path
 
@@ -17,18 +17,8 @@ import pytest
 from support.inputs.damaged_bytes import altered
 from support.network.free_ports import free_ports
 from support.network.own_clock import on_own_clock
-from support.rounds.socket_round import (
-    ENROLMENT,
-    LEARNER,
-    POLICY,
-    REPORTED,
-    SKEW,
-    SPENT,
-    _closing,
-    parties,
-    play,
-    terms,
-)
+from support.rounds.round_setup import REPORTED
+from support.rounds.socket_round import ENROLMENT, LEARNER, POLICY, SKEW, SPENT, parties, play, terms
 
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS, ClockSkew
@@ -354,8 +344,8 @@ async def test_all_report_although_one_peer_has_only_a_wrong_contact(tmp_path, m
         others = [dataclasses.replace(one, contacts=one.contacts[1:]) for one in others]
         return [dataclasses.replace(first, contacts=(wrong,)), *others]
 
-    monkeypatch.setitem(globals(), "parties", apart)
-    assert (await play(tmp_path))[0] == [REPORTED] * 3
+    monkeypatch.setattr("support.rounds.socket_round.parties", apart)
+    assert (await play(tmp_path)).endings == [REPORTED] * 3
 
 
 @on_own_clock
@@ -370,5 +360,5 @@ async def test_a_learner_that_cannot_store_its_round_returns_no_result(tmp_path)
 
     short = terms(deadlines=Deadlines(join=0.1, exchange=0.2, closing=0.3, report=0.4))
     others = {"host": "127.0.0.1", "port": 0, "sink": id, "announce": id, "stopped": asyncio.Event()}
-    with _closing(Full(tmp_path / "state", peer_id="00")) as store, pytest.raises(OSError, match="No space"):
+    with closing(Full(tmp_path / "state", peer_id="00")) as store, pytest.raises(OSError, match="No space"):
         await serve(partial(asyncio.sleep, 0, short), keys=LEARNER, store=store, **others)

@@ -6,8 +6,9 @@ from functools import partial
 
 import pytest
 from support.inputs.damaged_bytes import altered
-from support.rounds.faulty_peers import ADVERSARIES, Scene
+from support.rounds.faulty_peers import Scene
 from support.rounds.hand_driven_round import LEARNER, Driver, keys, manifest, open_round, peer
+from support.rounds.rules import ADVERSARIES
 
 from p2p_labeldp.engines.virtual import transparent_keys
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage

@@ -6,13 +6,14 @@ import pytest
 from support.rounds.attacked_round import (
     BAD_BOX,
     NEXT_ROUND,
-    REPORTED,
     VICTIM,
     count_endings,
     count_rejections,
     weaken_answer_binding,
 )
-from support.rounds.faulty_peers import ADVERSARIES, Scene
+from support.rounds.faulty_peers import Scene
+from support.rounds.round_setup import REPORTED
+from support.rounds.rules import ADVERSARIES
 
 from p2p_labeldp.events import Accepted, Answered, Asked, Ended, Outcome, Reason, transcript
 from p2p_labeldp.protocol.messages import CallReply, GetRoster, Refusal, Report
@@ -54,7 +55,7 @@ def test_a_box_that_the_learner_cannot_open_ends_the_round_only_for_its_recipien
 
 
 def test_without_the_recipient_in_the_seal_a_box_for_another_member_is_accepted(local_run, monkeypatch):
-    weaken_answer_binding(monkeypatch, binds=(True, True, False))
+    weaken_answer_binding(monkeypatch, omit=["recipient"])
     assert count_endings(with_boxes(local_run, monkeypatch, lambda _, others: others)) == {REPORTED: 12}
 
 
@@ -91,7 +92,7 @@ def test_a_call_that_another_peer_repeats_as_its_own_gets_no_answer(local_run):
         if isinstance(reply, CallReply) and not replies:
             other = next(one for one in scene.ids if one not in (sender, machine.peer_id))
             for name in (sender, other, b"stranger" * 4):
-                replies.append(machine._machine.receive(message, name, scene.network.now))
+                replies.append(machine.wrapped.receive(message, name, scene.network.now))
         return reply
 
     scene = Scene(local_run, tamper=tamper)
@@ -106,7 +107,7 @@ def test_a_request_that_arrives_twice_counts_once(local_run):
     pairs = []
 
     def tamper(machine, message, sender, reply):
-        pairs.append((message, reply, machine._machine.receive(message, sender, scene.network.now)))
+        pairs.append((message, reply, machine.wrapped.receive(message, sender, scene.network.now)))
         return reply
 
     scene = Scene(local_run, tamper=tamper)

@@ -6,8 +6,10 @@ from functools import partial
 import msgspec
 import pytest
 from support.rounds import deployed_rounds
-from support.rounds.early_endings import LATEST, PEERS, REPORTED, SIZES, losing, scene
-from support.rounds.faulty_peers import ADVERSARIES, RULES, Scene
+from support.rounds.early_endings import LATEST, PEERS, SIZES, lose_requests, scene
+from support.rounds.faulty_peers import Scene
+from support.rounds.round_setup import REPORTED
+from support.rounds.rules import ADVERSARIES, RULE_OF_0_2_0, RULES
 from support.rounds.synthetic_round import make_round
 
 from p2p_labeldp import events
@@ -61,7 +63,7 @@ def test_a_round_without_its_quorum_follows_the_manifest(adversary):
 @pytest.mark.parametrize("lost", [RosterReply, Begin, (RosterReply, Begin)])
 @pytest.mark.parametrize("adversary", TIMED)
 def test_if_all_peers_lose_the_learners_messages_all_report_by_the_manifest(lost, adversary):
-    played = scene(adversary=adversary, change_peer=losing(lambda message, _: isinstance(message, lost))).play()
+    played = scene(adversary=adversary, change_peer=lose_requests(lambda message, _: isinstance(message, lost))).play()
     assert set(played.ends().values()) == {REPORTED}
     assert WITHOUT_TIMETABLE[adversary] < ends_at(played) < LATEST.report + 1
 
@@ -69,7 +71,7 @@ def test_if_all_peers_lose_the_learners_messages_all_report_by_the_manifest(lost
 @pytest.mark.parametrize("adversary", TIMED)
 def test_a_peer_that_loses_the_timetable_gets_it_from_a_member(adversary):
     played = scene(
-        adversary=adversary, change_peer=losing(lambda message, _: isinstance(message, Begin), of=[3, 7, 11])
+        adversary=adversary, change_peer=lose_requests(lambda message, _: isinstance(message, Begin), to=[3, 7, 11])
     ).play()
     assert set(played.ends().values()) == {REPORTED}
     assert ends_at(played) < LATEST.join
@@ -79,7 +81,7 @@ def test_a_peer_that_loses_the_timetable_gets_it_from_a_member(adversary):
 def test_a_peer_that_loses_its_roster_costs_the_others_no_report(adversary):
     played = scene(
         adversary=adversary,
-        change_peer=losing(lambda message, _: isinstance(message, RosterReply), of=[3]),
+        change_peer=lose_requests(lambda message, _: isinstance(message, RosterReply), to=[3]),
         terms={"tolerated_loss": 0.2},
     )
     ends = played.play().ends()
@@ -138,14 +140,21 @@ def test_on_loopback_only_a_deployment_with_quick_rosters_has_a_shorter_exchange
     assert ends.exchange - 1 == pytest.approx(seconds)
 
 
-@pytest.mark.parametrize(("third", "short"), [("::1", True), ("localhost", True), ("192.0.2.1", False), ("p", False)])
-def test_one_member_on_another_computer_keeps_the_room_for_lost_calls(third, short, monkeypatch):
-    hosts = zip(deployed_rounds.KEYS, ("127.0.0.1", "127.0.0.2", third), strict=True)
-    monkeypatch.setattr(deployed_rounds, "ADDRESSES", tuple(Address(keys.peer_id, host, 1) for keys, host in hosts))
-    played = deployed_rounds.DeployedRound(quorum=3)
+@pytest.mark.parametrize(("adversary", "after_exchange"), [("curious", events.Reported), (RULE_OF_0_2_0, events.Ready)])
+@pytest.mark.parametrize(
+    ("third_host", "is_short"), [("::1", True), ("localhost", True), ("192.0.2.1", False), ("p", False)]
+)
+def test_one_member_on_another_computer_keeps_the_room_for_lost_calls(
+    third_host, is_short, adversary, after_exchange, monkeypatch
+):
+    hosts = ("127.0.0.1", "127.0.0.2", third_host)
+    addresses = tuple(Address(keys.peer_id, host, 1) for keys, host in zip(deployed_rounds.KEYS, hosts, strict=True))
+    monkeypatch.setattr(deployed_rounds, "ADDRESSES", addresses)
+    played = deployed_rounds.DeployedRound(quorum=3, adversary=adversary)
     assert played.play() == Outcome.REPORTED
-    (committed,), (ready,) = played.first_peer_events(events.Committed), played.first_peer_events(events.Ready)
-    assert (ready.at - committed.at < timetable.LEAST_EXCHANGE_SECONDS) is short
+    [start] = played.first_peer_events(events.Committed)
+    [end] = played.first_peer_events(after_exchange)
+    assert (end.at - start.at < timetable.LEAST_EXCHANGE_SECONDS) is is_short
 
 
 @pytest.mark.parametrize("limit", [3, PEERS])

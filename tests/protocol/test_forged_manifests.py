@@ -9,7 +9,8 @@ from collections import OrderedDict
 from functools import partial
 
 import pytest
-from support.rounds.faulty_peers import RULES, Scene
+from support.rounds.faulty_peers import Scene
+from support.rounds.rules import RULES
 
 from p2p_labeldp.crypto import envelope as envelopes
 from p2p_labeldp.crypto.keys import Keys

@@ -9,8 +9,9 @@ from functools import partial
 
 import msgspec
 import pytest
-from support.rounds.faulty_peers import ADVERSARIES, Scene
+from support.rounds.faulty_peers import Scene
 from support.rounds.hand_driven_round import keys, peer_awaiting_roster, record
+from support.rounds.rules import ADVERSARIES
 
 from p2p_labeldp.crypto import envelope as envelopes
 from p2p_labeldp.engines import virtual

@@ -2,7 +2,8 @@
 point."""
 
 import pytest
-from support.rounds.faulty_peers import RULES, Scene
+from support.rounds.faulty_peers import Scene
+from support.rounds.rules import RULES
 
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.legacy import closing_gossip

@@ -2,8 +2,10 @@
 
 import msgspec
 import pytest
-from support.rounds.attacked_round import REPORTED, ROUND_REQUESTS, VICTIM, replay_requests
-from support.rounds.faulty_peers import RULES, Scene
+from support.rounds.attacked_round import ROUND_REQUESTS, VICTIM, replay_requests
+from support.rounds.faulty_peers import Scene
+from support.rounds.round_setup import REPORTED
+from support.rounds.rules import RULES
 
 from p2p_labeldp.events import Accepted, Outcome, Reason, transcript
 from p2p_labeldp.protocol.learner.collector import Collector
@@ -97,7 +99,7 @@ def test_without_the_comparison_of_rounds_messages_of_another_round_are_answered
     served = {type(message) for message, reply in replies if not isinstance(reply, Refusal)}
     assert served >= {Digest, GetRoster}
     # Before this round's own requests to the same members.
-    _, replies = replay_requests(local_run, NEXT_ROUND, late=-0.2, said=Ask | Call)
+    _, replies = replay_requests(local_run, NEXT_ROUND, late=-0.2, kind=Ask | Call)
     if local_run.terms.adversary is None:
         assert any(isinstance(reply, Answer) for _, reply in replies)
     else:  # the key of a call derives from the round, so even then it cannot be decrypted

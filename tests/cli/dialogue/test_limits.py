@@ -3,7 +3,7 @@
 import msgspec
 import pytest
 from support.commands.scripted_dialogue import AGE, question
-from support.rounds.mail_round import LEARNER_ADDRESS
+from support.rounds.round_setup import LEARNER_ADDRESS
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.dialogue import offer, terminal

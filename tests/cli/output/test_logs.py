@@ -18,7 +18,7 @@ STEPS = ["listening", "joined", "gathered", "committed", "asked", "took", "repor
 
 async def lines_of_a_round(tmp_path, capsys, label):
     """Returns the log of the first of three peers in a round, as the command line writes it."""
-    await play(tmp_path, also=JsonLines().hear, keep=None, label=label)
+    await play(tmp_path, on_event=JsonLines().hear, keep=None, label=label)
     return [json.loads(line) for line in capsys.readouterr().err.splitlines()]
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 from support.commands.scripted_dialogue import AGE
-from support.rounds.mail_round import LEARNER_ADDRESS
+from support.rounds.round_setup import LEARNER_ADDRESS
 
 from p2p_labeldp.cli.output import owner_instructions, peer_ending
 from p2p_labeldp.data.user_tables import TableReading

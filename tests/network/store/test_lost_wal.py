@@ -5,7 +5,8 @@ from contextlib import closing
 
 import pytest
 from support.inputs.stored_events import ME, A, joined
-from support.rounds.deployed_rounds import KEYS, LEARNER, DeployedRound
+from support.rounds.deployed_rounds import KEYS, DeployedRound
+from support.rounds.round_setup import LEARNER
 
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import stored_events as stored

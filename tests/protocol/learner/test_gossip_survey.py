@@ -5,7 +5,8 @@ from dataclasses import replace
 
 import msgspec
 import pytest
-from support.rounds.faulty_peers import RULES, Scene
+from support.rounds.faulty_peers import Scene
+from support.rounds.rules import RULES
 from support.rounds.synthetic_round import make_round
 
 from p2p_labeldp import events

@@ -10,7 +10,8 @@ from contextlib import suppress
 import pytest
 from msgspec.structs import replace
 from support.bugs.stored_reach import store_the_reach
-from support.rounds.mail_round import ROUND_KEYS, MailRound
+from support.rounds.mail_round import MailRound
+from support.rounds.round_setup import ROUND_KEYS
 
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Away
@@ -114,7 +115,7 @@ def view(cheat, *, secret, visits):
     played.wait(300)
     labels = opened_reports(played)
     assert len({played.events_of(peer, TookPool)[0].pool for peer in labels}) <= 1
-    assert all(label == played.flipped(played.selected(peer)) for peer, label in labels.items())
+    assert all(label == played.flipped_label(played.selected(peer)) for peer, label in labels.items())
     end = min((at for at, _, _, message in played.messages if isinstance(message, Report)), default=300)
     seen = [(at, *ends, *visible(message)) for at, *ends, message in played.messages if at < end]
     return seen, [[away for away in played.events_of(peer, Away) if away.at < end] for peer in range(SIZE)]

@@ -2,7 +2,8 @@
 
 import msgspec
 import pytest
-from support.rounds.mail_round import HOUR, LEARNER, MailRound, SparseRound
+from support.rounds.mail_round import HOUR, MailRound, SparseRound
+from support.rounds.round_setup import LEARNER
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Flipped, Outcome
@@ -76,7 +77,8 @@ def test_a_start_counts_on_merging_but_not_on_a_single_merged_roster():
     played = SparseRound("00113344").play(10, peers=range(6))
     with pytest.raises(ConfigurationError, match="merging them would leave a single roster"):
         start(played)
-    assert len(start(played.play(10, peers=[6, 7])).restart_learner().wait(60).reports) == 8
+    start(played.play(10, peers=[6, 7])).restart_learner()
+    assert len(played.wait(60).reports) == 8
 
 
 def test_a_restart_names_the_adversary_only_once_the_rosters_have_another():

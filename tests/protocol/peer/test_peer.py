@@ -8,7 +8,7 @@ import dataclasses
 import math
 
 import pytest
-from support.rounds.faulty_peers import ADVERSARIES, RULES, Scene
+from support.rounds.faulty_peers import Scene
 from support.rounds.hand_driven_round import (
     DEADLINES,
     MEMBERS,
@@ -21,6 +21,7 @@ from support.rounds.hand_driven_round import (
     roster,
 )
 from support.rounds.peer_stages import NOT_IN_POOL, REPORTED, STAGES, askers_of, joining, popular
+from support.rounds.rules import ADVERSARIES, RULES
 
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.events import Accepted, Committed, Ended, Flipped, Gathered, Outcome, Reason, Rejected

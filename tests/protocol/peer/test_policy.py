@@ -6,8 +6,8 @@ from functools import partial
 
 import pytest
 from support.inputs.peer_limits import FLIP, LIMITS, LOCAL, wanting
-from support.rounds.faulty_peers import RULES
 from support.rounds.hand_driven_round import DEADLINES, open_round, peer_awaiting_roster, peer_given_roster, roster
+from support.rounds.rules import RULES
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.engines import virtual

@@ -9,7 +9,6 @@ import collections
 import functools
 
 import pytest
-from support.rounds.faulty_peers import RULES
 from support.rounds.hand_driven_round import (
     DEADLINES,
     Driver,
@@ -22,6 +21,7 @@ from support.rounds.hand_driven_round import (
     roster,
 )
 from support.rounds.restarting_peers import LEARNER, RestartingRound
+from support.rounds.rules import RULES
 from support.suites.any_input import snapshot
 
 from p2p_labeldp.errors import ConfigurationError

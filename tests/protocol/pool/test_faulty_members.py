@@ -2,7 +2,8 @@
 
 import msgspec
 import pytest
-from support.rounds.one_cluster import DEADLINES, IDS, KEYS, NEXT, ROUND_KEYS, SELF, SIZE, Cluster, crash_after_roster
+from support.rounds.one_cluster import DEADLINES, IDS, KEYS, NEXT, SELF, SIZE, Cluster, crash_after_roster
+from support.rounds.round_setup import ROUND_KEYS
 
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import MAX_ABOUT, Rejected

@@ -8,7 +8,6 @@ from support.rounds.one_cluster import (
     DEADLINES,
     IDS,
     NEXT,
-    ROUND_KEYS,
     SELF,
     SIZE,
     Cluster,
@@ -16,6 +15,7 @@ from support.rounds.one_cluster import (
     crash_once,
     public_form,
 )
+from support.rounds.round_setup import ROUND_KEYS
 
 from p2p_labeldp.crypto import pair_masks
 from p2p_labeldp.errors import ProtocolError
@@ -117,7 +117,7 @@ def labels_in_recorded_calls(adversary):
     cluster = Cluster(adversary, labels=(1,) * SIZE).play()
     assert len(cluster.reports) == SIZE
     roster, opened, wanted = cluster.learner.rosters[0].digest, [], []
-    for _, to, message in cluster.messages:
+    for _, _, to, message in cluster.messages:
         if isinstance(message, Call):
             wanted.append(message.wanted)
         elif isinstance(message, CallReply):
@@ -178,7 +178,7 @@ def test_without_stand_ins_such_a_peer_reports_only_its_own_label(monkeypatch):
 def test_against_a_curious_learner_a_peer_calls_only_its_selected_member():
     cluster = Cluster("curious", selections=[0, *NEXT[1:]]).play()
     called = [
-        {to for sender, to, one in cluster.messages if sender == i and isinstance(one, Call)} for i in range(SIZE)
+        {to for _, sender, to, one in cluster.messages if sender == i and isinstance(one, Call)} for i in range(SIZE)
     ]
     assert called[1:] == [{selected} for selected in NEXT[1:]]
     assert len(called[0] - {0}) == 3  # log2 of the size

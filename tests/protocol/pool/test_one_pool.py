@@ -4,18 +4,8 @@ import itertools
 
 import msgspec
 import pytest
-from support.rounds.one_cluster import (
-    ADDRESSES,
-    DEADLINES,
-    IDS,
-    KEYS,
-    LEARNER,
-    MIN_POOL_SIZE,
-    SELF,
-    SIZE,
-    Cluster,
-    crash_once,
-)
+from support.rounds.one_cluster import ADDRESSES, DEADLINES, IDS, KEYS, MIN_POOL_SIZE, SELF, SIZE, Cluster, crash_once
+from support.rounds.round_setup import LEARNER
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import MalformedMessage
@@ -142,7 +132,7 @@ def answers_across_encodings():
     cluster = Cluster().change_replies(None, change).play()
     assert cluster.events_of(0, Committed)
     assert cluster.sent_by(0, Call)
-    return sum(isinstance(one, CallReply) and 0 in (sender, to) for sender, to, one in cluster.messages)
+    return sum(isinstance(one, CallReply) and 0 in (sender, to) for _, sender, to, one in cluster.messages)
 
 
 def test_another_encoding_of_the_roster_gets_no_answer():

@@ -1,17 +1,8 @@
 """A patient round waits for parties that are frozen, down or cut off, and it waits cheaply."""
 
 import pytest
-from support.rounds.one_cluster import (
-    DEADLINES,
-    IDS,
-    LEARNER,
-    NEXT,
-    SELF,
-    SIZE,
-    Cluster,
-    crash_after_roster,
-    crash_once,
-)
+from support.rounds.one_cluster import DEADLINES, IDS, NEXT, SELF, SIZE, Cluster, crash_after_roster, crash_once
+from support.rounds.round_setup import LEARNER
 
 from p2p_labeldp.events import Committed, Ended, Flipped, Outcome, Patient, Pooled, Reason
 from p2p_labeldp.protocol.messages import Call, Digest, GetPool, GetRoster, Push, Report

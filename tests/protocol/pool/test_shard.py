@@ -8,7 +8,8 @@ import msgspec
 import pytest
 from support.network.free_ports import free_ports
 from support.network.own_clock import on_own_clock
-from support.rounds.one_cluster import IDS, KEYS, LEARNER, NEXT, PARAMETERS, SIZE, FixedChoices
+from support.rounds.one_cluster import IDS, KEYS, NEXT, PARAMETERS, SIZE, FixedChoices
+from support.rounds.round_setup import LEARNER
 
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Committed, Traffic

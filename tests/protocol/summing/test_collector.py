@@ -1,7 +1,8 @@
 """The learner of masked counts takes vectors only within a sum, stores its steps, and erases the round's key."""
 
 import pytest
-from support.rounds.deployed_rounds import ADDRESSES, KEYS, LEARNER, SUM, DeployedRound
+from support.rounds.deployed_rounds import ADDRESSES, KEYS, SUM, DeployedRound
+from support.rounds.round_setup import LEARNER
 
 from p2p_labeldp.events import Counted, SumEnded
 from p2p_labeldp.protocol.messages import Confirmations, Dealers, Receipt, Refusal, Report, Summands

@@ -6,7 +6,8 @@ import warnings
 
 import pytest
 from support.network import own_clock
-from support.rounds.deployed_rounds import KEYS, LEARNER, SUM, DeployedRound
+from support.rounds.deployed_rounds import KEYS, SUM, DeployedRound
+from support.rounds.round_setup import LEARNER
 
 from p2p_labeldp import open_round, take_part
 from p2p_labeldp.cli import main

@@ -4,7 +4,8 @@ import dataclasses
 
 import msgspec
 import pytest
-from support.rounds.deployed_rounds import KEYS, LEARNER, SUM, DeployedRound
+from support.rounds.deployed_rounds import KEYS, SUM, DeployedRound
+from support.rounds.round_setup import LEARNER
 
 from p2p_labeldp import randomness
 from p2p_labeldp.accounting import masked_sums

@@ -3,8 +3,9 @@
 from contextlib import closing
 
 import pytest
-from support.rounds.deployed_rounds import KEYS, LEARNER, ROUND_KEYS, SUM, DeployedRound
+from support.rounds.deployed_rounds import KEYS, SUM, DeployedRound
 from support.rounds.hand_driven_sum import decode_vector
+from support.rounds.round_setup import LEARNER, ROUND_KEYS
 
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.network.store import Store

@@ -10,7 +10,8 @@ from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.events import Ended, Outcome, exported
 from p2p_labeldp.protocol.peer import public_events
 from p2p_labeldp.runtime.address import Address
-from support.rounds.mail_round import LEARNER_ADDRESS, MailRound
+from support.rounds.mail_round import MailRound
+from support.rounds.round_setup import LEARNER_ADDRESS
 
 AGE = NumberColumn(name="age", median=30.0, unit="", range=(20.0, 40.0))
 USUAL_ANSWERS = {

@@ -1,12 +1,15 @@
-"""Starts local rounds of real processes, and finds, stops and signals those processes."""
+"""Starts local rounds of real processes, finds and signals those processes, and injects faults into them."""
 
 import contextlib
 import dataclasses
 import os
 import signal
 import time
+from collections.abc import Callable, Collection, Iterator, Mapping
 from pathlib import Path
+from typing import Any
 
+from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.protocol.manifest import Deadlines
 from support.commands.forked import Command
 
@@ -16,57 +19,60 @@ EARLY = {
     "gossip_period": 0.4,
     "quorum": sum(SIZES),
 }
+MOMENTS = {"while spawning": 5, "in the middle": 60}  # processes that run by then
+POLL_SECONDS = 0.05
 
 
-def with_simulated_clock(local, **changes):
-    return dataclasses.replace(local, simulated_clock=True, **changes)
+def with_simulated_clock(local_round: LocalRound, **changes: Any) -> LocalRound:
+    return dataclasses.replace(local_round, simulated_clock=True, **changes)
 
 
-def processes_of(launcher_pid):
-    """Ids of all processes started for a launcher, by their command line."""
-    found = []
-    for entry in Path("/proc").iterdir():
-        if entry.name.isdigit():
-            try:
-                command = (entry / "cmdline").read_bytes().split(b"\0")
-            except OSError:
-                continue
-            module, parent = command[2:4] if len(command) > 3 else (b"", b"")
-            if module.startswith(b"p2p_labeldp.engines.") and parent == str(launcher_pid).encode():
-                found.append(int(entry.name))
-    return found
+def processes_of(launcher_pid: int) -> list[int]:
+    """Returns the ids of all processes that were started for a launcher."""
+    pids = [int(entry.name) for entry in Path("/proc").iterdir() if entry.name.isdigit()]
+    return [pid for pid in pids if _belongs_to_launcher(pid, launcher_pid)]
 
 
-LOOK_SECONDS = 0.05
+def _belongs_to_launcher(pid: int, launcher_pid: int) -> bool:
+    try:
+        command = Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0")
+    except OSError:  # the process has ended
+        return False
+    if len(command) < 4:
+        return False
+    _python, _dash_m, module, parent = command[:4]
+    return module.startswith(b"p2p_labeldp.engines.") and parent == str(launcher_pid).encode()
 
 
-def wait_for(condition, *, seconds):
+def wait_for(condition: Callable[[], object], *, seconds: float) -> None:
     """Waits for a condition. Counts attempts instead of time, so that a busy computer gets longer."""
-    for _ in range(round(seconds / LOOK_SECONDS)):
+    for _ in range(round(seconds / POLL_SECONDS)):
         if condition():
             return
-        time.sleep(LOOK_SECONDS)
+        time.sleep(POLL_SECONDS)
     assert condition(), "it did not happen in time"
 
 
-MOMENTS = {"while spawning": 5, "in the middle": 60}  # processes that run by then
-
-
-def assert_that_a_signal_leaves_no_process(number, moment, logs):
+def assert_that_a_signal_leaves_no_process(signal_number: int, moment: str, logs: Path) -> None:
     """Starts ``run``, and sends the signal to its launcher. Two seconds after its end, no process may be left."""
-    settings = ("data.name=synthetic", "data.peers=60", "clusters.count=2", "clusters.minimum_size=5")
-    settings += ("exchange.deadlines.join=30",)
-    with Command("run", "--quiet", *(f"--set={setting}" for setting in settings), logs=logs) as run:
+    options = [
+        "--set=data.name=synthetic",
+        "--set=data.peers=60",
+        "--set=clusters.count=2",
+        "--set=clusters.minimum_size=5",
+        "--set=exchange.deadlines.join=30",
+    ]
+    with Command("run", "--quiet", *options, logs=logs) as run:
         pid = run.process.pid
         wait_for(lambda: len(processes_of(pid)) >= MOMENTS[moment], seconds=300)
-        os.kill(pid, number)
+        os.kill(pid, signal_number)
         run.process.join(60)
         assert run.process.exitcode not in (None, 0), run.said()
         wait_for(lambda: not processes_of(pid), seconds=2)
 
 
 @contextlib.contextmanager
-def suspend_processes(pids):
+def suspend_processes(pids: Collection[int]) -> Iterator[None]:
     """Suspends the processes. Otherwise the round could end before a busy computer has read their memory."""
     for pid in pids:
         os.kill(pid, signal.SIGSTOP)
@@ -90,6 +96,9 @@ if "p2p_labeldp.engines.processes.zygote" in sys.orig_argv:
 """
 
 
-def write_faults(directory, faults, *, event="Asked"):
-    """Takes the statement of each peer. They take effect if ``directory`` is on the launcher's ``sys.path``."""
+def write_faults(directory: Path, faults: Mapping[int, str], *, event: str = "Asked") -> None:
+    """Makes peers run a Python statement at an event, for example one that crashes or hangs their process.
+
+    ``faults`` has the statement of each such peer. They take effect if ``directory`` is on the launcher's ``sys.path``.
+    """
     (directory / "sitecustomize.py").write_text(_SITECUSTOMIZE.format(faults=faults, event=event))

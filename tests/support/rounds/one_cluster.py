@@ -1,40 +1,56 @@
 """One cluster of deployed peers on the in-memory network, with real keys and selections that a test chooses."""
 
 import random
-from collections import defaultdict
-from functools import partial
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from typing import Any, NamedTuple, Self
 
-import msgspec
+from msgspec.structs import replace
 
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.events import Ended
+from p2p_labeldp.events import Adversary, Event
 from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.mechanisms.resampling import mate_index
 from p2p_labeldp.network.peer_setup import PeerSetup
-from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import stored_events, wire
-from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import GetManifest, Report
 from p2p_labeldp.protocol.peer import public_events
+from p2p_labeldp.protocol.peer.peer import Peer
+from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.runtime.address import Address
-from p2p_labeldp.runtime.effects import Persist, Send
+from p2p_labeldp.runtime.codec import Message
+from p2p_labeldp.runtime.effects import Effect, Send
+from p2p_labeldp.runtime.virtual.faults import LEARNER as LEARNER_PLACE
+from p2p_labeldp.runtime.virtual.faults import LinkFault
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
+from support.rounds.recorded_round import (
+    THE_LEARNER,
+    CrashRule,
+    Kind,
+    Moment,
+    Party,
+    RecordedRound,
+    Transmission,
+    crash_at_write,
+    is_write,
+    never_crash,
+)
+from support.rounds.round_setup import CLASSES, LEARNER, LEARNER_ADDRESS, clusters_on_a_line, sign_manifest
 
-SIZE, MIN_POOL_SIZE = 8, 6
-LEARNER, ROUND_KEYS = Keys(b"l" * 32), Keys(b"r" * 32)
+SIZE = 8
+LAST = SIZE - 1
+MIN_POOL_SIZE = 6
 KEYS = sorted((Keys(bytes([i]) * 32) for i in range(SIZE)), key=lambda keys: keys.peer_id)  # in the roster's order
 IDS = [keys.peer_id for keys in KEYS]
 ADDRESSES = tuple(Address(peer_id, f"peer-{i}", 1) for i, peer_id in enumerate(IDS))
-LEARNER_ADDRESS = Address(LEARNER.peer_id, "learner", 1)
+NEXT = [(i + 1) % SIZE for i in range(SIZE)]  # each peer selects the member after it
+SELF = list(range(SIZE))  # each peer selects itself
 DEADLINES = Deadlines(join=8.0, exchange=20.0, closing=32.0, report=44.0)
-NEXT, SELF = [(i + 1) % SIZE for i in range(SIZE)], list(range(SIZE))
 PARAMETERS = RoundParameters(
-    classes=("no", "yes"),
-    clustering=Clustering(mean=[0.0], scale=[1.0], centroids=[[0.0]], cluster_of_centroid=[0]).to_payload(),
+    classes=CLASSES,
+    clustering=clusters_on_a_line(1),
     target_epsilon=None,
     flip_probability=0.25,
     tolerated_loss=0.25,
@@ -46,91 +62,125 @@ PARAMETERS = RoundParameters(
 
 
 class FixedChoices:
-    """Random choices that are fixed, but not those of a seeded run. No label is flipped."""
+    """Replaces the randomness of a deployed peer, so that it selects a given member and does not flip its label."""
 
-    def __init__(self, number, selected):
+    def __init__(self, number: int, selected: int) -> None:
         self._number = number
-        self._word = next(word for word in range(2**60, 2**64, 2**60 + 1) if mate_index(word, SIZE) == selected)
+        evenly_spaced_words = range(2**60, 2**64, 2**60 + 1)
+        self._word = next(word for word in evenly_spaced_words if mate_index(word, SIZE) == selected)
 
-    def flip_word(self, **_):
+    def flip_word(self, **_: object) -> int:
         return 2**64 - 1
 
-    def mate_word(self, **_):
+    def mate_word(self, **_: object) -> int:
         return self._word
 
-    def gossip(self):
+    def gossip(self) -> random.Random:
         return random.Random(self._number)
 
-    def report_delay(self):
+    def report_delay(self) -> float:
         return 0.5
 
 
-def public_form(event):
+def public_form(event: Event) -> Event | None:
     """Returns what a real peer's program gets of one of its events, or None."""
-    public = stored_events.exported(event)
-    return public and public_events.redact_selection(public)
+    exported = stored_events.exported(event)
+    if exported is None:
+        return None
+    return public_events.redact_selection(exported)
 
 
-class Cluster:
-    """Runs a round, and records all that a learner or the operator of a peer can see of it.
+class SeenMessage(NamedTuple):
+    """What the network shows of a message."""
+
+    at: float
+    sender: Party
+    to: Party
+    kind: type
+    length: int
+
+
+class SeenCount(NamedTuple):
+    """What a party's metrics show of one of its requests."""
+
+    at: float
+    party: Party
+    is_counted: bool
+
+
+class SeenEvent(NamedTuple):
+    """What a party's log and the size of its state file show of an event."""
+
+    at: float
+    party: Party
+    kind: type
+    is_stored: bool
+    length: int
+    public: Event | None
+
+
+class Cluster(RecordedRound):
+    """A round of eight peers. The number of a peer is its place in the roster.
 
     Args:
-        selections: The place that each peer selects.
+        selections: The member that each peer selects.
         old: Peers that request the manifest as version 0.2.0 does.
         policies: Limits by peer.
-        crash: Called with a party's number (None for the learner) and an effect. It returns ``before`` or ``after`` if
-            the party crashes there. The party restarts after ``away`` seconds, or never.
+        crash: Decides at which effects a party crashes.
+        away: Seconds after which a crashed party restarts. By default it never does.
         patience: Seconds by which the round can outlast its deadlines. With a quorum, joining then lasts long too.
         terms: The parameters of the round.
+
+    Attributes:
+        view: All that a learner or the operator of a peer can see until the first peer is cleared to report.
     """
 
     def __init__(
         self,
-        adversary="malicious",
+        adversary: Adversary | None = "malicious",
         *,
-        selections=NEXT,
-        labels=(0,) * SIZE,
-        faults=(),
-        old=(),
-        policies=None,
-        crash=lambda _party, _effect: None,
-        away=None,
-        quorum=0,
-        seed=0,
-        patience=0,
-        terms=PARAMETERS,
-    ):
+        selections: Sequence[int] = NEXT,
+        labels: Sequence[int] = (0,) * SIZE,
+        faults: Iterable[LinkFault] = (),
+        old: Collection[int] = (),
+        policies: Mapping[int, Policy] | None = None,
+        crash: CrashRule = never_crash,
+        away: float | None = None,
+        quorum: int = 0,
+        seed: int = 0,
+        patience: int = 0,
+        terms: RoundParameters = PARAMETERS,
+    ) -> None:
+        super().__init__(IDS)
         self.terms = terms
-        self.adversary, self.selections, self.labels, self.old = adversary, selections, labels, old
-        self.policies, self.crash, self.away = policies or {}, crash, away
-        parameters = msgspec.structs.replace(terms, quorum=quorum).with_patience(patience, keep_join=False)
-        manifest = parameters.manifest(round_key=ROUND_KEYS.sealing_public, opened=0.0)
-        manifest = msgspec.structs.replace(manifest, nonce=manifests.nonce_for(patience, bytes(16)))
-        self.envelope = manifests.sign(manifest, LEARNER)
-        self.opened = manifests.open_manifest(self.envelope, keys=LEARNER, learner=LEARNER.peer_id)
-        self.stores = {party: MemoryStore(f"{party or 0:02}" * 16) for party in (None, *range(SIZE))}
-        self.peers, self.messages, self.view = {}, [], []
-        self.events = defaultdict(list)
-        self._numbers = {LEARNER.peer_id: None} | {peer_id: i for i, peer_id in enumerate(IDS)}
-        self._cleared = False
-        places = dict(enumerate(IDS)) | {-1: LEARNER.peer_id}
-        self.network = VirtualNetwork(rng=random.Random(seed), faults=faults, places=places, watcher=self)
-        self.start(None)
-        for number in range(SIZE):
-            self.network.at(0.1 * number, self.start, number)
+        self.adversary = adversary
+        self.selections = selections
+        self.labels = labels
+        self.old = old
+        self.policies = policies or {}
+        self.crash = crash
+        self.away = away
 
-    def start(self, party):
-        if party is None:
-            self.learner = Collector.restore(
-                self.stores[None].facts(),
-                envelope=self.envelope,
-                opened=self.opened,
-                keys=LEARNER,
-                round_keys=ROUND_KEYS,
-                rng=random.Random(0),
-                adversary=self.adversary,
-            )
-            self.network.begin(self.learner, LEARNER_ADDRESS, store=self.stores[None])
+        parameters = replace(terms, quorum=quorum).with_patience(patience, keep_join=False)
+        self._manifest = sign_manifest(parameters)
+        self.opened = self._manifest.opened
+        self.stores = {party: MemoryStore(f"{party or 0:02}" * 16) for party in self.ids}
+        self.peers: dict[int, Peer] = {}
+        self.view: list[SeenMessage | SeenCount | SeenEvent] = []
+        self._is_any_peer_cleared = False
+
+        places = dict(enumerate(IDS)) | {LEARNER_PLACE: LEARNER.peer_id}
+        self.network = VirtualNetwork(rng=random.Random(seed), faults=faults, places=places, watcher=self)
+        self.start(THE_LEARNER)
+        for peer in range(SIZE):
+            self.network.at(0.1 * peer, self.start, peer)
+
+    def start(self, party: Party) -> None:
+        """Starts a new process of a party from its stored state. A peer retries until the learner replies."""
+        store = self.stores[party]
+        if party is THE_LEARNER:
+            self.learner = self._manifest.new_learner(self.adversary, store.facts())
+            self.network.begin(self.learner, LEARNER_ADDRESS, store=store)
             return
         setup = self.setup(party)
         request = GetManifest(setup.host, setup.port) if party in self.old else setup.manifest_request()
@@ -138,94 +188,98 @@ class Cluster:
             self.network.at(self.network.now + 0.5, self.start, party)
             return
         self.peers[party] = setup.peer(self.opened)
-        self.network.begin(self.peers[party], ADDRESSES[party], store=self.stores[party])
+        self.network.begin(self.peers[party], ADDRESSES[party], store=store)
 
-    def setup(self, party):
+    def setup(self, peer: int) -> PeerSetup:
         return PeerSetup(
-            keys=KEYS[party],
-            coins=FixedChoices(party, self.selections[party]),
-            example=Example(features=(float(party),), label=self.labels[party]),
+            keys=KEYS[peer],
+            coins=FixedChoices(peer, self.selections[peer]),
+            example=Example(features=(float(peer),), label=self.labels[peer]),
             label_space=LabelSpace(classes=self.terms.classes),
-            host=ADDRESSES[party].host,
+            host=ADDRESSES[peer].host,
             port=1,
             learner=LEARNER_ADDRESS,
             contacts=ADDRESSES,
-            policy=self.policies.get(party),
-            store=self.stores[party],
+            policy=self.policies.get(peer),
+            store=self.stores[peer],
         )
 
-    def play(self, until=DEADLINES.report + 10):
+    def play(self, until: float = DEADLINES.report + 10) -> Self:
+        """Runs the round up to this time. A later call continues it."""
         self.network.run(until)
         return self
 
-    def change_replies(self, party, change):
-        """Lets ``change`` replace the replies of a party. It gets request, sender's number and reply."""
-        peer_id = LEARNER.peer_id if party is None else IDS[party]
-        self.network.tampers[peer_id] = lambda message, sender, reply: change(message, self._numbers[sender], reply)
+    def change_replies(self, party: Party, change: Callable[[Any, Party, Any], Message | None]) -> Self:
+        """Replaces each reply of a party by ``change(request, sender, reply)``. None drops the reply."""
+
+        def tamper(request: Message, sender_id: bytes, reply: Message | None) -> Message | None:
+            return change(request, self.numbers[sender_id], reply)
+
+        self.network.tampers[self.ids[party]] = tamper
         return self
 
     @property
-    def reports(self):
+    def roster_digest(self) -> bytes:
+        return self.learner.rosters[0].digest
+
+    @property
+    def reports(self) -> dict[int, int]:
         """The accepted label of each peer."""
-        return {self._numbers[peer_id]: report.label for peer_id, report in self.learner.reports.items()}
+        return {self.numbers[peer_id]: report.label for peer_id, report in self.learner.reports.items()}
 
-    def events_of(self, party, kind):
-        return [event for event in self.events[party] if isinstance(event, kind)]
-
-    def sent_by(self, party, kind):
-        return [message for sender, _, message in self.messages if sender == party and isinstance(message, kind)]
-
-    def reason(self, party):
-        return self.events_of(party, Ended)[-1].reason
+    def messages_in_view(self, kind: type) -> list[SeenMessage]:
+        return [seen for seen in self.view if isinstance(seen, SeenMessage) and seen.kind is kind]
 
     # -- called by the network -------------------------------------------------------------------------------------
 
-    def _see(self, *what):
-        if not self._cleared:
-            self.view.append((self.network.now, *what))
+    def dies(self, peer_id: bytes, effect: Effect) -> Moment | None:
+        party = self.numbers[peer_id]
+        if _shows_clearance(effect):
+            self._is_any_peer_cleared = True
+        if not self._is_any_peer_cleared:
+            self.view.append(_visible_part(effect, party, self.network.now))
+        return self.crash(party, effect)
 
-    def dies(self, party, effect):
-        number = self._numbers[party]
-        if isinstance(effect, Send):
-            self._cleared |= isinstance(effect.message, Report)
-            self._see(number, "counts", effect.counted)
-        else:
-            self._cleared |= isinstance(effect.fact, stored_events.ReportedAs)
-            length = len(stored_events.encode(effect.fact))
-            self._see(number, type(effect.fact), isinstance(effect, Persist), length, public_form(effect.fact))
-        return self.crash(number, effect)
-
-    def died(self, party):
+    def died(self, peer_id: bytes) -> None:
         if self.away is not None:
-            self.network.at(self.network.now + self.away, partial(self.start, self._numbers[party]))
+            self.network.at(self.network.now + self.away, self.start, self.numbers[peer_id])
 
-    def happened(self, party, event):
-        self.events[self._numbers[party]].append(event)
+    def sent(self, sender_id: bytes, to_id: bytes, message: Message, _now: float) -> None:
+        sender = self.numbers[sender_id]
+        to = self.numbers[to_id]
+        self.messages.append(Transmission(self.network.now, sender, to, message))
+        if not self._is_any_peer_cleared:
+            self.view.append(SeenMessage(self.network.now, sender, to, type(message), len(wire.encode(message))))
 
-    def sent(self, party, to, message, _now):
-        self.messages.append((self._numbers[party], self._numbers[to], message))
-        self._see(self._numbers[party], self._numbers[to], type(message), len(wire.encode(message)))
-
-    def replied(self, party, to, _message, reply, now):
-        self.sent(party, to, reply, now)
-
-
-def crash_once(party, kind, when="after"):
-    """Returns a ``crash`` for ``Cluster``: the party crashes at its first write of this type."""
-    pending = [True]
-
-    def crash(number, effect):
-        hit = number == party and isinstance(effect, Persist) and isinstance(effect.fact, kind)
-        return when if hit and pending and pending.pop() else None
-
-    return crash
+    def replied(self, sender_id: bytes, to_id: bytes, _request: Message, reply: Message, now: float) -> None:
+        self.sent(sender_id, to_id, reply, now)
 
 
-def crash_after_roster(*parties):
-    """Returns a ``crash`` for ``Cluster``: the parties leave when they have stored their rosters."""
+def _shows_clearance(effect: Effect) -> bool:
+    if isinstance(effect, Send):
+        return isinstance(effect.message, Report)
+    return isinstance(effect.fact, stored_events.ReportedAs)
 
-    def crash(number, effect):
-        hit = number in parties and isinstance(effect, Persist) and isinstance(effect.fact, stored_events.CommittedTo)
-        return "after" if hit else None
+
+def _visible_part(effect: Effect, party: Party, now: float) -> SeenCount | SeenEvent:
+    if isinstance(effect, Send):
+        return SeenCount(now, party, effect.counted)
+    event = effect.fact
+    length = len(stored_events.encode(event))
+    return SeenEvent(now, party, type(event), is_write(effect), length, public_form(event))
+
+
+def crash_once(party: Party, kind: Kind, when: Moment = "after") -> CrashRule:
+    """Returns the rule by which the party crashes at its first write of this kind."""
+    return crash_at_write(party, 0, when, kind)
+
+
+def crash_after_roster(*peers: int) -> CrashRule:
+    """Returns the rule by which these peers crash when they have stored their roster."""
+
+    def crash(party: Party, effect: Effect) -> Moment | None:
+        if party in peers and is_write(effect, stored_events.CommittedTo):
+            return "after"
+        return None
 
     return crash

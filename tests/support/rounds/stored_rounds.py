@@ -4,52 +4,68 @@ import json
 import shutil
 from contextlib import closing
 from pathlib import Path
+from typing import Any
 
 import pandas as pd
+import pytest
 
 from p2p_labeldp.cli import main
-from p2p_labeldp.events import Ended
+from p2p_labeldp.events import Ended, Outcome
 from p2p_labeldp.network import store
-from support.rounds.deployed_rounds import LEARNER, DeployedRound
+from support.rounds.deployed_rounds import DeployedRound
+from support.rounds.round_setup import LEARNER
+
+SCORE_UNITS = 10_000  # scores are written with four decimals
 
 
-def work_in_copy_of(directory, tmp_path, monkeypatch):
+def work_in_copy_of(directory: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Makes a copy of ``directory`` the working directory, because opening a state file can change it."""
     monkeypatch.chdir(shutil.copytree(directory, tmp_path / "stored"))
 
 
-def json_output(capsys, line):
+def json_output(capsys: pytest.CaptureFixture[str], command: str) -> Any:
     """Runs a command that must succeed, and returns its JSON."""
-    assert main([*line.split(), "--json"]) == 0
+    assert main([*command.split(), "--json"]) == 0
     return json.loads(capsys.readouterr().out)
 
 
-def verified_statuses(capsys, line):
+def verified_statuses(capsys: pytest.CaptureFixture[str], command: str) -> dict[str, str]:
     """Runs ``verify`` for a statement that must hold, and returns the status of each check."""
-    verdict = json_output(capsys, line)
+    verdict = json_output(capsys, command)
     assert verdict["holds"]
     return {check["check"]: check["status"] for check in verdict["checks"]}
 
 
-def check_predictions(run, stored_file):
+def check_predictions(run: str, stored_file: str) -> None:
     """Checks that a model predicts for ``new.csv`` what it did, and that each row of scores sums to 1.
 
     Up to 0.7.0, rounding could make a row miss that sum. Its scores may change by exactly as much.
     """
     assert main(["predict", run, "new.csv", "--out", "again.csv"]) == 0
-    now, then = (pd.read_csv(file, dtype=str) for file in ("again.csv", stored_file))
-    scores = [name for name in then if name.startswith("score ")]
-    assert now.drop(columns=scores).equals(then.drop(columns=scores))
-    units_now, units_then = (table[scores].replace(r"\.", "", regex=True).astype(int) for table in (now, then))
-    assert (units_now.sum(axis=1) == 10_000).all()
-    assert abs(units_now - units_then).sum(axis=1).equals(abs(units_then.sum(axis=1) - 10_000))
+    new = pd.read_csv("again.csv", dtype=str)
+    old = pd.read_csv(stored_file, dtype=str)
+    score_columns = [name for name in old if name.startswith("score ")]
+    assert new.drop(columns=score_columns).equals(old.drop(columns=score_columns))
+
+    new_scores = _in_score_units(new[score_columns])
+    old_scores = _in_score_units(old[score_columns])
+    assert (new_scores.sum(axis=1) == SCORE_UNITS).all()
+    changes = abs(new_scores - old_scores).sum(axis=1)
+    old_rounding_errors = abs(old_scores.sum(axis=1) - SCORE_UNITS)
+    assert changes.equals(old_rounding_errors)
 
 
-def resume_round(name, *, since, end="reported"):
-    """Continues an interrupted round at the time ``since``, checks how its three peers end, and returns it."""
-    with closing(store.Store(Path(name, "learner.state"), peer_id=LEARNER.peer_id.hex())) as learner:
-        log = learner.facts()
-    played = DeployedRound(envelope=log[0].manifest, log=log)
-    played.play(*(Path(name, f"{number}.state") for number in range(3)), since=since)
-    assert [one.reason or one.outcome for one in played.network.facts if isinstance(one, Ended)] == [end] * 3
-    return played
+def _in_score_units(scores: pd.DataFrame) -> pd.DataFrame:
+    return scores.replace(r"\.", "", regex=True).astype(int)
+
+
+def resume_round(folder: str, *, since: float, end: str = Outcome.REPORTED) -> DeployedRound:
+    """Resumes an interrupted round at the time ``since``, checks how its three peers end, and returns it."""
+    with closing(store.Store(Path(folder, "learner.state"), peer_id=LEARNER.peer_id.hex())) as learner_store:
+        log = learner_store.facts()
+    resumed = DeployedRound(envelope=log[0].manifest, log=log)
+    state_files = [Path(folder, f"{number}.state") for number in range(3)]
+    resumed.play(*state_files, since=since)
+    endings = [event.reason or event.outcome for event in resumed.network.facts if isinstance(event, Ended)]
+    assert endings == [end] * 3
+    return resumed

@@ -1,5 +1,8 @@
 """A local round of synthetic peers, which every engine can run."""
 
+from collections.abc import Sequence
+from typing import Any
+
 import numpy as np
 
 from p2p_labeldp.data import topology
@@ -11,23 +14,32 @@ from p2p_labeldp.protocol.round_parameters import RoundParameters
 SIZES = (5, 12, 23, 40)  # unequal; the first is the minimum size of a cluster
 
 
-def make_round(*, seed=0, sizes=SIZES, labels=None, topology_seed=None, degree=4, **terms):
+def make_round(
+    *,
+    seed: int = 0,
+    sizes: Sequence[int] = SIZES,
+    labels: Sequence[int] | None = None,
+    topology_seed: int | None = None,
+    degree: int = 4,
+    **terms: Any,
+) -> LocalRound:
     """Returns a local round of synthetic peers in random order, with clusters around (0, 0), (20, 0), ...
 
     With two classes, the label says whether the second feature is positive. With more classes, it is the quantile group
     of that feature. About one label in ten is changed to the next class.
+
+    ``terms`` replaces fields of the round's parameters. As in every local run, the adversary is ``curious`` by default.
     """
     rng = np.random.default_rng(len(sizes))
     centres = np.array([[20.0 * i, 0.0] for i in range(len(sizes))])
     features = np.repeat(centres, sizes, axis=0) + rng.normal(size=(sum(sizes), 2))
     rng.shuffle(features)
-    noise = rng.random(len(features)) < 0.1
     clustering = Clustering(mean=[0.0, 0.0], scale=[1.0, 1.0], centroids=centres, cluster_of_centroid=range(len(sizes)))
-    values = {
+    defaults = {
         "classes": ("no", "yes"),
         "clustering": clustering.to_payload(),
         "target_epsilon": None,
-        "flip_probability": 0.1,
+        "flip_probability": None if "target_epsilon" in terms else 0.1,
         "tolerated_loss": 0.05,
         "minimum_size": min(sizes),
         # Phases of 16 and 8 gossip periods: 300 rounds of 80 peers, each on another graph, lost no report.
@@ -35,22 +47,18 @@ def make_round(*, seed=0, sizes=SIZES, labels=None, topology_seed=None, degree=4
         "gossip_period": 1.0,
         "study": True,
     }
-    if "target_epsilon" in terms:
-        values["flip_probability"] = None
+    parameters = RoundParameters(**defaults | terms)
+    if labels is None:
+        is_mislabelled = rng.random(len(features)) < 0.1
+        labels = _labels(features[:, 1], is_mislabelled, len(parameters.classes))
     graph = topology.neighbours("random_regular", len(features), degree=degree, seed=topology_seed or seed)
-    return LocalRound(
-        terms=RoundParameters(**{**values, **terms}),
-        features=features,
-        labels=_labels(features[:, 1], noise, len(terms.get("classes", "ab")))
-        if labels is None
-        else np.asarray(labels),
-        neighbours=graph,
-        seed=seed,
-    )
+    return LocalRound(terms=parameters, features=features, labels=np.asarray(labels), neighbours=graph, seed=seed)
 
 
-def _labels(feature, noise, num_classes):
+def _labels(feature: np.ndarray, is_mislabelled: np.ndarray, num_classes: int) -> np.ndarray:
     if num_classes == 2:
-        return ((feature > 0) ^ noise).astype(int)
-    parts = np.searchsorted(np.quantile(feature, np.arange(1, num_classes) / num_classes), feature)
-    return (parts + noise) % num_classes
+        classes = (feature > 0).astype(int)
+    else:
+        boundaries = np.quantile(feature, np.arange(1, num_classes) / num_classes)
+        classes = np.searchsorted(boundaries, feature)
+    return (classes + is_mislabelled) % num_classes
