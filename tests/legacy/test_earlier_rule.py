@@ -7,13 +7,13 @@ import collections
 
 import pytest
 from support.rounds.faulty_peers import Scene
-from support.rounds.hand_driven_round import (
-    DEADLINES,
-    committed_peer,
-)
+from support.rounds.hand_driven_exchange import reporting_peer
+from support.rounds.hand_driven_legacy import legacy_committed_peer
+from support.rounds.hand_driven_round import DEADLINES, MEMBERS
 from support.rounds.peer_stages import askers_of, popular
+from support.rounds.rules import RULE_OF_0_2_0
 
-from p2p_labeldp.events import Accepted, Answered, Flipped, Held, Outcome, Reason
+from p2p_labeldp.events import Accepted, Answered, Flipped, Held, Outcome, Reason, Reported
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Answer, Ask, Refusal
 
@@ -155,7 +155,7 @@ def test_all_peers_abstain_below_the_holding_minimum(round_of):
 @pytest.mark.parametrize("ringing", [True, False])
 def test_a_peer_that_was_suspended_past_the_exchange_deadline_answers_no_request(ringing, monkeypatch):
     """Messages can be handled before timers that are due."""
-    driver = committed_peer()
+    driver = legacy_committed_peer()
     if not ringing:  # the control
         monkeypatch.setattr(driver.machine, "wake", lambda now: None)
     accepted = driver.machine.my.roster
@@ -167,10 +167,17 @@ def test_a_peer_that_was_suspended_past_the_exchange_deadline_answers_no_request
 
 @pytest.mark.parametrize("ringing", [True, False])
 def test_a_peer_that_was_suspended_past_the_exchange_deadline_accepts_no_answer(ringing, monkeypatch):
-    driver = committed_peer()
+    driver = legacy_committed_peer()
     driver.run(DEADLINES.exchange - 0.1)
     (sent, *_) = driver.sent(Ask)
     if not ringing:  # the control
         monkeypatch.setattr(driver.machine, "wake", lambda now: None)
     driver.answer(sent, Answer(b"box"), DEADLINES.exchange + 0.5)
     assert (driver.facts(Held) == []) == ringing
+
+
+def test_a_report_is_sent_at_a_uniformly_random_time():
+    drivers = [reporting_peer(member, adversary=RULE_OF_0_2_0) for member in MEMBERS]
+    times = [driver.persisted(Reported)[0].at for driver in drivers]
+    assert all(DEADLINES.closing <= at < DEADLINES.report for at in times)
+    assert len(set(times)) == len(times)

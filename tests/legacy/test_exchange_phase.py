@@ -3,17 +3,9 @@
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.rounds.hand_driven_exchange import ROSTER, ask, expected_flip, opened_box
-from support.rounds.hand_driven_round import (
-    DEADLINES,
-    OPENED,
-    address,
-    committed_peer,
-    keys,
-    peer,
-    peer_awaiting_roster,
-    record,
-)
+from support.rounds.hand_driven_exchange import expected_flipped_label, open_label
+from support.rounds.hand_driven_legacy import LEGACY_ROSTER, label_request, legacy_committed_peer
+from support.rounds.hand_driven_round import DEADLINES, OPENED, address, keys, peer, peer_awaiting_roster, record
 
 from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.events import Answered, Asked, Ended, Flipped, Held, Outcome, Reason
@@ -28,7 +20,7 @@ NOW = DEADLINES.join + 3.5
 def drawn(mate, **changes):
     """Returns a peer 1 that has selected ``mate`` and just sent its calls."""
     for seed in range(200):
-        driver = committed_peer(seed=seed, **changes)
+        driver = legacy_committed_peer(seed=seed, **changes)
         while not driver.persisted(Asked):
             driver.run(driver.machine.wake_at())
         if driver.persisted(Asked)[0].mate == mate:
@@ -37,26 +29,26 @@ def drawn(mate, **changes):
 
 
 def test_the_flip_is_stored_once_and_before_the_first_answer():
-    driver = committed_peer()
+    driver = legacy_committed_peer()
     before = len(driver.effects)
-    driver.machine.receive(ask(2), keys(2).peer_id, NOW)
+    driver.machine.receive(label_request(2), keys(2).peer_id, NOW)
     flip, answered = driver.settle()
     assert isinstance(flip, Persist)
     assert isinstance(flip.fact, Flipped)
     assert isinstance(answered, Persist)
     assert exported(answered.fact) == Answered(peer=1, at=NOW, asker=2)
-    assert flip.fact.flipped_label == expected_flip(1, 0, 1)
-    assert flip.fact.flip_probability == ROSTER.roster.flip_probability
+    assert flip.fact.flipped_label == expected_flipped_label(roster=LEGACY_ROSTER)
+    assert flip.fact.flip_probability == LEGACY_ROSTER.roster.flip_probability
     assert flip.fact.label_id == "1"
-    assert (flip.fact.round_id, flip.fact.roster) == (OPENED.round_id.hex(), ROSTER.digest.hex())
-    driver.receive(ask(3), keys(3).peer_id, NOW)
-    driver.receive(ask(2), keys(2).peer_id, NOW)  # a repeated request stores no event
+    assert (flip.fact.round_id, flip.fact.roster) == (OPENED.round_id.hex(), LEGACY_ROSTER.digest.hex())
+    driver.receive(label_request(3), keys(3).peer_id, NOW)
+    driver.receive(label_request(2), keys(2).peer_id, NOW)  # a repeated request stores no event
     assert [e.fact.asker for e in driver.effects[before:] if isinstance(e.fact, Answered)] == [2, 3]
     assert len(driver.facts(Flipped)) == 1
 
 
 def test_the_selected_member_is_stored_before_the_label_request_is_sent():
-    driver = committed_peer()
+    driver = legacy_committed_peer()
     before = len(driver.effects)
     driver.run(DEADLINES.join + 6.0)
     asked, send, *_ = [
@@ -73,27 +65,29 @@ def test_the_selected_member_is_stored_before_the_label_request_is_sent():
 @pytest.mark.parametrize(
     ("message", "sender", "reason"),
     [
-        (Ask(bytes(32), ROSTER.digest, bytes(16)), 2, "another_round"),
+        (Ask(bytes(32), LEGACY_ROSTER.digest, bytes(16)), 2, "another_round"),
         (Ask(OPENED.round_id, bytes(32), bytes(16)), 2, "roster_mismatch"),
-        (Ask(OPENED.round_id, ROSTER.digest, bytes(16)), 9, "not_in_roster"),
+        (Ask(OPENED.round_id, LEGACY_ROSTER.digest, bytes(16)), 9, "not_in_roster"),
     ],
 )
 def test_an_invalid_label_request_is_refused_and_logged_without_a_flip(message, sender, reason):
-    driver = committed_peer()
+    driver = legacy_committed_peer()
     assert driver.receive(message, keys(sender).peer_id, NOW) == Refusal(reason)
     assert reason in driver.effects[-1].fact.about
     assert driver.label_is_untouched
-    assert isinstance(driver.receive(ask(2), keys(2).peer_id, NOW), Answer)
+    assert isinstance(driver.receive(label_request(2), keys(2).peer_id, NOW), Answer)
     assert not driver.label_is_untouched
 
 
 def test_label_requests_are_answered_only_in_the_exchange_phase():
-    assert peer_awaiting_roster().receive(ask(2), keys(2).peer_id, NOW) == Refusal("not_ready", retry=True)
-    driver = committed_peer()
-    assert isinstance(driver.receive(ask(2), keys(2).peer_id, DEADLINES.exchange - 0.1), Answer)
+    assert peer_awaiting_roster().receive(label_request(2), keys(2).peer_id, NOW) == Refusal("not_ready", retry=True)
+    driver = legacy_committed_peer()
+    assert isinstance(driver.receive(label_request(2), keys(2).peer_id, DEADLINES.exchange - 0.1), Answer)
     driver.run(DEADLINES.exchange)
     for asker in (2, 3):
-        assert driver.receive(ask(asker), keys(asker).peer_id, DEADLINES.exchange + 0.1) == Refusal("too_late")
+        assert driver.receive(label_request(asker), keys(asker).peer_id, DEADLINES.exchange + 0.1) == Refusal(
+            "too_late"
+        )
 
 
 def test_a_peer_that_selects_itself_calls_as_many_members_and_takes_its_own_answer():
@@ -102,7 +96,7 @@ def test_a_peer_that_selects_itself_calls_as_many_members_and_takes_its_own_answ
     assert len(driver.sent(Probe)) == len(other.sent(Probe)) + len(other.sent(Ask)) == 4
     assert [event.asker for event in driver.facts(Answered)] == [1]
     assert len(driver.persisted(Held)) == 1
-    assert opened_box(driver.machine.my.exchange.box, 1) == bytes([driver.persisted(Flipped)[0].flipped_label])
+    assert open_label(driver.machine.my.exchange.box, 1, LEGACY_ROSTER) == driver.persisted(Flipped)[0].flipped_label
 
 
 @pytest.mark.parametrize(
@@ -145,7 +139,7 @@ def test_an_answer_after_the_exchange_deadline_is_ignored():
 def test_an_excluded_selected_member_is_not_replaced():
     struck = []
     for seed in range(20):
-        driver = committed_peer(seed=seed)
+        driver = legacy_committed_peer(seed=seed)
         driver.push_records(record(3, port=7001), now=NOW)
         driver.run(DEADLINES.closing)
         if driver.persisted(Asked)[0].mate_id == keys(3).peer_id:
@@ -163,10 +157,10 @@ def test_an_excluded_selected_member_is_not_replaced():
 
 INPUTS = st.sampled_from(
     [
-        ("receive", Ask(OPENED.round_id, ROSTER.digest, bytes(16)), 2),
-        ("receive", Ask(OPENED.round_id, ROSTER.digest, b"\1" * 16), 2),
-        ("receive", Ask(OPENED.round_id, ROSTER.digest, bytes(16)), 9),
-        ("receive", Ask(bytes(32), ROSTER.digest, bytes(16)), 3),
+        ("receive", Ask(OPENED.round_id, LEGACY_ROSTER.digest, bytes(16)), 2),
+        ("receive", Ask(OPENED.round_id, LEGACY_ROSTER.digest, b"\1" * 16), 2),
+        ("receive", Ask(OPENED.round_id, LEGACY_ROSTER.digest, bytes(16)), 9),
+        ("receive", Ask(bytes(32), LEGACY_ROSTER.digest, bytes(16)), 3),
         ("receive", Done(), 2),
         ("receive", Refusal("odd"), 2),
         ("answered", Answer(b"box"), 0),
@@ -200,7 +194,7 @@ def shape(machine):
 @settings(max_examples=150, deadline=None)
 @given(st.booleans(), st.lists(st.tuples(st.sampled_from(MOMENTS), INPUTS), max_size=20))
 def test_any_input_in_any_state_is_legal_or_raises_and_changes_nothing(ahead, script):
-    driver = committed_peer() if ahead else None
+    driver = legacy_committed_peer() if ahead else None
     machine = driver.machine if driver else peer()
     ends, members, effects = 0, set(), []
     for now, (kind, what, number) in sorted(script, key=lambda step: step[0]):
@@ -246,7 +240,7 @@ def test_a_request_can_get_only_one_reply():
 
 
 def test_a_peer_joins_once():
-    driver = committed_peer()
+    driver = legacy_committed_peer()
     before = shape(driver.machine)
     with pytest.raises(LocalProtocolError):
         driver.machine.start(NOW)

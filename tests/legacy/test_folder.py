@@ -10,7 +10,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from support.rounds.hand_driven_round import committed_peer
+from support.rounds.hand_driven_legacy import legacy_committed_peer
 
 import p2p_labeldp
 from p2p_labeldp.legacy import unused_methods
@@ -126,7 +126,7 @@ def test_a_moved_method_can_be_called_inherited_and_overridden():
 
 
 def test_a_moved_attribute_reads_and_writes_the_part_that_has_it_now():
-    peer = committed_peer().machine
+    peer = legacy_committed_peer().machine
     exchange = peer.my.exchange
     peer.timetable, exchange.mate, exchange.box = b"timetable", b"member", b"sealed"
     today = peer.schedule.timetable, exchange.selected, exchange.requests.sealed_label

@@ -10,17 +10,16 @@ import dataclasses
 import msgspec
 import pytest
 from support.rounds.faulty_peers import Scene, only_the_label_request
+from support.rounds.hand_driven_legacy import legacy_committed_peer, legacy_roster
 from support.rounds.hand_driven_round import (
     DEADLINES,
     MEMBERS,
     OPENED,
     address,
-    committed_peer,
     keys,
     peer_awaiting_roster,
     peer_given_roster,
     restarted_peer,
-    roster,
 )
 
 from p2p_labeldp.events import Answered, Asked, Committed, Ended, Flipped, Outcome, Ready, Reason
@@ -86,7 +85,7 @@ def test_a_peer_that_accepts_its_roster_while_all_can_repeat_their_requests_is_r
 
 @pytest.mark.parametrize(("now", "ready"), [(LAST, True), (LAST + 0.001, False)])
 def test_a_roster_is_too_late_within_one_repetition_before_the_last_try(now, ready):
-    driver = peer_given_roster(roster(), driver=peer_awaiting_roster(), now=now)
+    driver = peer_given_roster(legacy_roster(), driver=peer_awaiting_roster(), now=now)
     driver.run(DEADLINES.exchange)
     assert len(driver.persisted(Ready)) == ready
     assert len(driver.sent(Ask)) >= 1  # it asks all the same
@@ -102,7 +101,7 @@ QUARTER = (DEADLINES.exchange - DEADLINES.join) / 4  # every member has sent its
 
 def stopped(*, since, until, driver=None):
     """A member that is suspended, and then handles a message that arrived meanwhile."""
-    driver = driver or committed_peer()
+    driver = driver or legacy_committed_peer()
     driver.run(since)
     driver.receive(Ask(OPENED.round_id, driver.machine.my.roster.digest, bytes(16)), keys(2).peer_id, until)
     driver.run(max(until, DEADLINES.exchange))
@@ -126,9 +125,9 @@ def test_a_peer_that_was_suspended_until_the_end_of_the_exchange_is_not_ready(si
 
 
 def test_a_restarted_peer_that_missed_the_end_of_the_exchange_is_not_ready():
-    driver = restarted_peer(committed_peer(), DEADLINES.join + 4.0)
+    driver = restarted_peer(legacy_committed_peer(), DEADLINES.join + 4.0)
     assert not stopped(since=DEADLINES.join + 4.5, until=DEADLINES.closing - 0.1, driver=driver).persisted(Ready)
-    driver = restarted_peer(committed_peer(), DEADLINES.join + 4.0)
+    driver = restarted_peer(legacy_committed_peer(), DEADLINES.join + 4.0)
     assert stopped(since=DEADLINES.exchange - 1.0, until=DEADLINES.closing - 0.1, driver=driver).persisted(Ready)
 
 

@@ -2,12 +2,11 @@
 
 import msgspec
 import pytest
-from support.rounds.hand_driven_exchange import ask
+from support.rounds.hand_driven_legacy import LEGACY_ROSTER, label_request, legacy_committed_peer, legacy_roster
 from support.rounds.hand_driven_round import (
     DEADLINES,
     OPENED,
     address,
-    committed_peer,
     keys,
     open_roster,
     open_round,
@@ -15,7 +14,6 @@ from support.rounds.hand_driven_round import (
     peer_given_roster,
     peer_ids,
     restarted_peer,
-    roster,
 )
 
 from p2p_labeldp import randomness
@@ -27,13 +25,13 @@ from p2p_labeldp.protocol.peer.timeouts import BEATS
 from p2p_labeldp.protocol.stored_events import ReadyWith, SealedFor, exported
 
 MANY = tuple(range(1, 13))
-ROSTER = open_roster(roster(MANY))
+ROSTER = open_roster(legacy_roster(MANY))
 NOW = DEADLINES.join + 3.5
 
 
 def exchanging(silent=(), *, answered=True, **changes):
     """Peer 1 of twelve at its exchange deadline; the ``silent`` members replied to no probe."""
-    driver = committed_peer(members=MANY, **changes)
+    driver = legacy_committed_peer(members=MANY, **changes)
     driver.silent = [address(member) for member in silent]
     driver.run(DEADLINES.join + 6.0)
     if answered:
@@ -50,7 +48,7 @@ FIVE = [number for number in MANY if address(number) in probed(exchanging())]
 
 
 def test_a_peer_probes_five_other_members_together_with_its_label_request():
-    driver = committed_peer(members=MANY)
+    driver = legacy_committed_peer(members=MANY)
     while not driver.sent(Probe):
         now = driver.machine.wake_at()
         driver.run(now)
@@ -74,7 +72,7 @@ def test_the_probed_members_are_uniform_among_those_that_get_no_label_request(se
 def test_the_label_request_has_a_uniform_place_among_the_calls():
     places = []
     for seed in range(120):
-        driver = committed_peer(members=MANY, seed=seed)
+        driver = legacy_committed_peer(members=MANY, seed=seed)
         driver.run(DEADLINES.join + 6.0)
         places += [place for place, send in enumerate(driver.sent(Ask | Probe)[:6]) if isinstance(send.message, Ask)]
     # Each count is Bin(120, 11/72): one of six is below 4 with probability under 1e-4.
@@ -83,7 +81,7 @@ def test_the_label_request_has_a_uniform_place_among_the_calls():
 
 def tries_of_silent_calls(place, result):
     """Returns the calls that leave at each moment. Only the first try at ``place`` has a result, at once."""
-    driver = committed_peer(members=MANY)
+    driver = legacy_committed_peer(members=MANY)
     driver.silent = [address(member) for member in MANY]
     tries = {}
     while (now := driver.machine.wake_at()) < DEADLINES.exchange:
@@ -114,7 +112,7 @@ def test_a_result_of_the_label_request_has_the_same_effect_on_all_tries_as_that_
 
 
 def test_a_second_answer_is_ignored():
-    driver = committed_peer(members=MANY)
+    driver = legacy_committed_peer(members=MANY)
     driver.run(DEADLINES.exchange - 0.5)
     first, second, *_ = driver.sent(Ask)
     driver.answer(second, Answer(b"box"), DEADLINES.exchange - 0.4)
@@ -123,7 +121,7 @@ def test_a_second_answer_is_ignored():
 
 
 def test_the_answer_is_stored_only_when_no_call_is_open():
-    driver = committed_peer(members=MANY)
+    driver = legacy_committed_peer(members=MANY)
     driver.silent = [address(FIVE[0])]
     driver.run(DEADLINES.join + 6.0)
     driver.answer(driver.sent(Ask)[0], Answer(b"box"), DEADLINES.join + 6.0)
@@ -140,7 +138,7 @@ def test_a_deployed_peer_draws_the_same_members_for_the_same_roster_only():
 
 
 def test_a_probe_without_a_reply_is_sent_again_to_the_same_member():
-    driver = committed_peer(members=MANY)
+    driver = legacy_committed_peer(members=MANY)
     driver.silent = [address(member) for member in MANY]
     while not driver.sent(Probe):
         now = driver.machine.wake_at()
@@ -157,33 +155,33 @@ def test_a_probe_without_a_reply_is_sent_again_to_the_same_member():
 
 
 @pytest.mark.parametrize("sender", [2, 9])
-@pytest.mark.parametrize("digest", [open_roster().digest, bytes(32)])
+@pytest.mark.parametrize("digest", [LEGACY_ROSTER.digest, bytes(32)])
 @pytest.mark.parametrize("round_id", [OPENED.round_id, bytes(32)])
 @pytest.mark.parametrize(
     ("driver", "now"),
     [
         (peer_awaiting_roster, NOW),
-        (committed_peer, NOW),
-        (committed_peer, DEADLINES.exchange - 0.1),
-        (committed_peer, DEADLINES.exchange + 0.1),
+        (legacy_committed_peer, NOW),
+        (legacy_committed_peer, DEADLINES.exchange - 0.1),
+        (legacy_committed_peer, DEADLINES.exchange + 0.1),
     ],
 )
 def test_a_member_replies_to_a_probe_exactly_when_it_would_answer_a_label_request(
     driver, now, round_id, digest, sender
 ):
-    request = msgspec.structs.replace(ask(sender), round_id=round_id, roster=digest)
+    request = msgspec.structs.replace(label_request(sender), round_id=round_id, roster=digest)
     asked = driver().receive(request, keys(sender).peer_id, now)
     replied = driver().receive(Probe(round_id, digest), keys(sender).peer_id, now)
     assert replied == (Done() if isinstance(asked, Answer) else asked)
 
 
-PROBE = Probe(OPENED.round_id, open_roster().digest)
+PROBE = Probe(OPENED.round_id, LEGACY_ROSTER.digest)
 
 
 def test_a_member_stores_as_much_for_a_probe_as_for_a_label_request_but_logs_no_answer():
-    probed_member, asked_member = committed_peer(), committed_peer()
+    probed_member, asked_member = legacy_committed_peer(), legacy_committed_peer()
     assert probed_member.receive(PROBE, keys(2).peer_id, NOW) == Done()
-    asked_member.receive(ask(2), keys(2).peer_id, NOW)
+    asked_member.receive(label_request(2), keys(2).peer_id, NOW)
     assert len(probed_member.persisted(object)) == len(asked_member.persisted(object))
     assert exported(probed_member.persisted(SealedFor)[0]) is None
     assert not probed_member.facts(Answered)
@@ -191,21 +189,21 @@ def test_a_member_stores_as_much_for_a_probe_as_for_a_label_request_but_logs_no_
 
 @pytest.mark.parametrize("restart", [False, True])
 def test_a_member_answers_an_older_peer_that_sends_it_both_a_probe_and_its_label_request(restart):
-    driver = committed_peer()
+    driver = legacy_committed_peer()
     driver.receive(PROBE, keys(2).peer_id, NOW)
     (sealed,) = driver.persisted(SealedFor)
     driver = restarted_peer(driver, NOW) if restart else driver
-    assert driver.receive(ask(2), keys(2).peer_id, NOW) == Answer(sealed.box)
+    assert driver.receive(label_request(2), keys(2).peer_id, NOW) == Answer(sealed.box)
     assert driver.receive(PROBE, keys(2).peer_id, NOW) == Done()
-    other = msgspec.structs.replace(ask(2), ask_id=b"x" * 16)
+    other = msgspec.structs.replace(label_request(2), ask_id=b"x" * 16)
     assert driver.receive(other, keys(2).peer_id, NOW) == Refusal("second_ask")
     assert [event.asker for event in driver.persisted(Answered)] == [2]
 
 
 def test_the_log_of_a_refused_call_names_neither_its_kind_nor_its_sender():
-    driver = committed_peer()
+    driver = legacy_committed_peer()
     driver.run(DEADLINES.exchange)
-    for sender, call in ((2, PROBE), (3, ask(3))):
+    for sender, call in ((2, PROBE), (3, label_request(3))):
         driver.receive(call, keys(sender).peer_id, DEADLINES.exchange)
     assert [event.about for event in driver.facts(Rejected)] == ["label request or probe: too_late"] * 2
 
@@ -245,7 +243,7 @@ def test_probed_members_that_reply_but_are_not_ready_count_like_silent_ones(late
     """Three of twelve members may be missing. As in a large cluster, a peer tolerates fewer among its probes."""
     monkeypatch.setattr(probes, "tolerated_silence", lambda *_: 2)
     opened = open_round(tolerated_loss=0.25)
-    driver = committed_peer(members=MANY, opened=opened)
+    driver = legacy_committed_peer(members=MANY, opened=opened)
     driver.run(DEADLINES.join + 6.0)
     driver.answer(driver.sent(Ask)[0], Answer(b"box"), DEADLINES.join + 6.0)
     driver.run(DEADLINES.exchange)
@@ -259,7 +257,7 @@ def test_probed_members_that_reply_but_are_not_ready_count_like_silent_ones(late
 
 
 def test_a_restarted_peer_calls_the_same_members_again_also_if_it_holds_an_answer():
-    driver = committed_peer(members=MANY)
+    driver = legacy_committed_peer(members=MANY)
     driver.run(DEADLINES.join + 6.0)
     driver.answer(driver.sent(Ask)[0], Answer(b"box"), DEADLINES.join + 6.0)
     again = restarted_peer(driver, DEADLINES.join + 4.5)
@@ -297,6 +295,8 @@ def test_ready_records_go_to_members_of_the_roster_only():
 
 
 def test_a_roster_that_arrives_at_the_last_moment_leaves_no_time_for_probes():
-    driver = peer_given_roster(roster(MANY), driver=peer_awaiting_roster(members=MANY), now=DEADLINES.exchange - 0.01)
+    driver = peer_given_roster(
+        legacy_roster(MANY), driver=peer_awaiting_roster(members=MANY), now=DEADLINES.exchange - 0.01
+    )
     driver.run(DEADLINES.exchange)
     assert not driver.persisted(Ready)

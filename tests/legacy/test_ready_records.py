@@ -7,19 +7,18 @@ from functools import lru_cache
 import msgspec
 import pytest
 from support.inputs.damaged_bytes import altered
+from support.rounds.hand_driven_legacy import legacy_committed_peer, legacy_roster
 from support.rounds.hand_driven_round import (
     DEADLINES,
     MEMBERS,
     OPENED,
     Driver,
     address,
-    committed_peer,
     keys,
     open_roster,
     open_round,
     peer,
     record,
-    roster,
 )
 
 from p2p_labeldp.events import Outcome, Ready, Reason, Rejected, Reported
@@ -29,7 +28,7 @@ from p2p_labeldp.protocol.messages import Answer, Ask, Digest, Offer, Push, Refu
 from p2p_labeldp.protocol.peer.peer import PeerState
 
 TOLERANT = open_round(tolerated_loss=0.4)  # h = 3 of 5
-ROSTER = open_roster(roster(opened=TOLERANT), opened=TOLERANT)
+ROSTER = open_roster(legacy_roster(opened=TOLERANT), opened=TOLERANT)
 
 
 def ready(number, *, holding=True, round_id=TOLERANT.round_id, digest=ROSTER.digest):
@@ -152,7 +151,7 @@ def closing_peer(*, holds=True):
     """Returns peer 1 of five members in the closing phase, and the number of its selected member, which is another
     one."""
     for seed in range(50):
-        driver = committed_peer(opened=TOLERANT, seed=seed)
+        driver = legacy_committed_peer(opened=TOLERANT, seed=seed)
         driver.run(DEADLINES.join + 6.0)
         if not driver.sent(Ask):  # it selected itself
             continue
@@ -221,7 +220,7 @@ def test_an_invalid_ready_record_is_logged_without_an_exception():
 
 
 def test_a_contradiction_of_a_process_with_the_same_key_ends_as_not_ready_without_an_exception():
-    driver = committed_peer(opened=TOLERANT)
+    driver = legacy_committed_peer(opened=TOLERANT)
     push(driver, ready(1, holding=True), now=DEADLINES.join + 5)  # this peer will hold nothing
     driver.run(DEADLINES.closing)
     assert driver.end == (Outcome.ABSTAINED, Reason.NOT_READY)
@@ -326,7 +325,7 @@ def chance(pool, h):
 def reports_of(h):
     """Returns which peers report, for each of the 4^4 choices of members and the given failures, by the real rule."""
     opened = open_round(tolerated_loss=1 - h / 4)
-    signed = open_roster(roster(FOUR, opened=opened), opened=opened)
+    signed = open_roster(legacy_roster(FOUR, opened=opened), opened=opened)
     assert signed.roster.holding_minimum == h
     envelopes = {
         (i, holding): ready(i, holding=holding, round_id=opened.round_id, digest=signed.digest)

@@ -5,9 +5,10 @@ import collections
 import msgspec
 import pytest
 from support.rounds.faulty_peers import Scene
-from support.rounds.hand_driven_round import DEADLINES, OPENED, committed_peer, keys, open_round
-from support.rounds.hand_driven_round import roster as signed
-from support.rounds.peer_stages import STAGES
+from support.rounds.hand_driven_exchange import RUNNING_STATES, peer_in_state
+from support.rounds.hand_driven_legacy import legacy_committed_peer, legacy_roster
+from support.rounds.hand_driven_round import DEADLINES, OPENED, keys, open_round
+from support.rounds.rules import RULE_OF_0_2_0
 
 from p2p_labeldp.engines.virtual import transparent_keys
 from p2p_labeldp.events import Outcome, Reason, Rejected, Reported
@@ -17,8 +18,8 @@ from p2p_labeldp.protocol.messages import Contradiction, Done, GetRoster, Refusa
 from p2p_labeldp.protocol.peer.peer import PeerState
 
 MISMATCH = (Outcome.REFUSED, Reason.ROSTER_MISMATCH)
-FIRST = signed()
-SECOND = signed(holding_minimum=4)
+FIRST = legacy_roster()
+SECOND = legacy_roster(holding_minimum=4)
 NOW = DEADLINES.join + 5.0
 
 
@@ -70,7 +71,7 @@ def test_if_no_peer_requests_the_other_roster_reports_are_sent(local_run, monkey
 
 
 def test_a_proof_ends_the_round_of_its_recipient_and_is_passed_on():
-    driver = committed_peer()
+    driver = legacy_committed_peer()
     assert driver.receive(Contradiction(FIRST, SECOND), keys(2).peer_id, NOW) == Done()
     assert driver.end == MISMATCH
     told = driver.sent(Contradiction)
@@ -80,10 +81,10 @@ def test_a_proof_ends_the_round_of_its_recipient_and_is_passed_on():
     assert driver.sent(Contradiction) == told
 
 
-@pytest.mark.parametrize("state", [state for state in STAGES if state is not PeerState.REPORTING])
+@pytest.mark.parametrize("state", [state for state in RUNNING_STATES if state is not PeerState.REPORTING])
 def test_a_proof_ends_the_round_of_a_peer_in_any_state(state):
-    make, now = STAGES[state]
-    driver = make()
+    driver = peer_in_state(state, adversary=RULE_OF_0_2_0)
+    now = driver.now
     assert driver.machine.state is state
     assert driver.receive(Contradiction(FIRST, SECOND), keys(2).peer_id, now) == Done()
     assert driver.end == MISMATCH
@@ -91,8 +92,8 @@ def test_a_proof_ends_the_round_of_a_peer_in_any_state(state):
 
 
 def test_a_proof_after_the_report_is_passed_on_and_the_receipt_still_counts():
-    make, now = STAGES[PeerState.REPORTING]
-    driver = make()
+    driver = peer_in_state(PeerState.REPORTING, adversary=RULE_OF_0_2_0)
+    now = driver.now
     driver.receive(Contradiction(FIRST, SECOND), keys(2).peer_id, now)
     assert driver.machine.state is PeerState.REPORTING
     assert driver.sent(Contradiction)
@@ -102,16 +103,16 @@ def test_a_proof_after_the_report_is_passed_on_and_the_receipt_still_counts():
     ("first", "second"),
     [
         (FIRST, FIRST),
-        (FIRST, signed(signer=keys(2))),
-        (FIRST, signed(opened=open_round(nonce=b"\1" * 16))),
-        (FIRST, signed(cluster=1)),
+        (FIRST, legacy_roster(signer=keys(2))),
+        (FIRST, legacy_roster(opened=open_round(nonce=b"\1" * 16))),
+        (FIRST, legacy_roster(cluster=1)),
         (FIRST, SECOND[:-1]),
         (FIRST, b""),
     ],
     ids=["the same twice", "by another key", "of another round", "of another cluster", "damaged", "empty"],
 )
 def test_an_invalid_proof_changes_nothing(first, second):
-    driver = committed_peer()
+    driver = legacy_committed_peer()
     for proof in (Contradiction(first, second), Contradiction(second, first)):
         assert driver.receive(proof, keys(2).peer_id, NOW) == Done()
     assert not driver.machine.over
@@ -119,7 +120,7 @@ def test_an_invalid_proof_changes_nothing(first, second):
 
 
 def test_a_member_sends_its_roster_only_for_its_round_and_cluster():
-    driver = committed_peer()
+    driver = legacy_committed_peer()
     assert driver.receive(GetRoster(OPENED.round_id, 0), keys(2).peer_id, NOW) == RosterReply(FIRST)
     assert driver.receive(GetRoster(OPENED.round_id, 1), keys(2).peer_id, NOW) == Refusal("no_roster", retry=True)
     assert driver.receive(GetRoster(bytes(32), 0), keys(2).peer_id, NOW) == Refusal("another_round")

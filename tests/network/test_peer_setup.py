@@ -11,8 +11,9 @@ from support.rounds.hand_driven_round import (
     committed_peer,
     example,
     keys,
-    peer,
+    started_peer,
 )
+from support.rounds.rules import RULES
 
 from p2p_labeldp import randomness
 from p2p_labeldp.data.labels import LabelSpace
@@ -20,16 +21,10 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Flipped, Outcome, Reason
 from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.network.peer_setup import PeerSetup
-from p2p_labeldp.protocol.stored_events import EndedIn, ReportedAs
+from p2p_labeldp.protocol.stored_events import CommittedTo, EndedIn, GatheredThese, JoinedAs, ReportedAs
 
 UNREACHABLE, NOT_READY = (Outcome.UNREACHABLE, None), (Outcome.ABSTAINED, Reason.NOT_READY)
 REPORT = ReportedAs(peer=1, at=33.0, sealed=b"sealed")
-
-
-def joined():
-    driver = Driver(peer())
-    driver.start()
-    return driver
 
 
 def party(driver=None, *more):
@@ -68,7 +63,7 @@ def told_by_a_restart(one):
 
 
 @pytest.mark.parametrize(
-    ("left", "end"), [(joined, UNREACHABLE), (committed_peer, UNREACHABLE), (committed_peer, NOT_READY)]
+    ("left", "end"), [(started_peer, UNREACHABLE), (committed_peer, UNREACHABLE), (committed_peer, NOT_READY)]
 )
 def test_a_peer_that_gives_up_an_unfinished_round_has_the_same_outcome_after_a_restart(left, end):
     one = party(left())
@@ -77,7 +72,7 @@ def test_a_peer_that_gives_up_an_unfinished_round_has_the_same_outcome_after_a_r
 
 
 def test_a_peer_that_is_stopped_without_a_roster_has_an_outcome_but_can_join_again():
-    one = party(joined())
+    one = party(started_peer())
     assert gives_up(one, NOT_READY) == NOT_READY
     assert not one.is_in_a_round
     assert one.last_outcome().reason is Reason.NOT_READY
@@ -86,7 +81,7 @@ def test_a_peer_that_is_stopped_without_a_roster_has_an_outcome_but_can_join_aga
 
 def test_without_a_stored_outcome_the_peer_resumes_the_round():
     """Control: it would publish another outcome."""
-    assert told_by_a_restart(party(joined())) == []
+    assert told_by_a_restart(party(started_peer())) == []
 
 
 def test_a_peer_that_had_sent_its_report_ends_without_a_receipt():
@@ -94,13 +89,16 @@ def test_a_peer_that_had_sent_its_report_ends_without_a_receipt():
     assert gives_up(one, UNREACHABLE) == (Outcome.FAILED, Reason.NO_RECEIPT)
 
 
-def test_the_label_is_spent_exactly_if_the_peer_had_a_roster():
-    assert [type(event) for event in party(committed_peer()).gives_up(*UNREACHABLE)] == [Flipped, EndedIn]
-    assert [type(event) for event in party(joined()).gives_up(*UNREACHABLE)] == [EndedIn]
+@pytest.mark.parametrize("adversary", RULES)
+def test_the_label_is_spent_exactly_if_the_peer_had_a_roster(adversary):
+    """The crash comes right after the roster is stored, and so before the flipped label is."""
+    before_the_flip = committed_peer(adversary=adversary).persisted(JoinedAs | GatheredThese | CommittedTo)
+    assert [type(event) for event in party(None, *before_the_flip).gives_up(*UNREACHABLE)] == [Flipped, EndedIn]
+    assert [type(event) for event in party(started_peer()).gives_up(*UNREACHABLE)] == [EndedIn]
 
 
 def test_a_peer_without_an_unfinished_round_has_nothing_to_store():
-    done = party(joined())
+    done = party(started_peer())
     gives_up(done, UNREACHABLE)
     for one in (party(), done, replace(party(), store=None)):
         (end,) = one.gives_up(*NOT_READY)

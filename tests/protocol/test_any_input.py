@@ -7,7 +7,9 @@ from hypothesis import strategies as st
 from hypothesis.stateful import rule, run_state_machine_as_test
 from support.inputs.any_message import ANY
 from support.rounds import hand_driven_round as little
+from support.rounds.hand_driven_legacy import legacy_committed_peer, legacy_roster
 from support.rounds.hand_driven_round import LEARNER, MEMBERS, OPENED, ROUND, keys, record, roster
+from support.rounds.rules import RULE_OF_0_2_0
 from support.suites.any_input import MESSAGE_SENDERS, SETTINGS, AnyInput, careless, snapshot
 
 from p2p_labeldp.crypto import sealing
@@ -59,7 +61,7 @@ from p2p_labeldp.protocol.stored_events import Certified
 # The examples also depend on the constants of all imported modules, so a rare state can need more of them.
 LONGER = settings(SETTINGS, max_examples=400)
 ROUND_IDS = st.sampled_from([OPENED.round_id, OPENED.round_id, OPENED.round_id, bytes(32)])
-ROSTER = little.open_roster()
+ROSTER = little.open_roster(legacy_roster())
 DIGESTS = st.sampled_from([ROSTER.digest, ROSTER.digest, bytes(32)])
 ASK_IDS = st.sampled_from([bytes(16), b"\1" * 16])
 RECORDS = st.lists(
@@ -89,7 +91,9 @@ READIES = st.lists(
     st.sampled_from([*READY.values(), ready(2, False), ready(9, True)]),
     max_size=4,
 ).map(tuple)
-ROSTERS = st.sampled_from([roster(), roster(flip_probability=0.0), roster((1, 2)), roster(signer=keys(7)), b""])
+ROSTERS = st.sampled_from(
+    [legacy_roster(), legacy_roster(flip_probability=0.0), legacy_roster((1, 2)), legacy_roster(signer=keys(7)), b""]
+)
 SAID = st.one_of(
     ANY,
     st.builds(Push, ROUND_IDS, st.just(Topic.DIRECTORY), RECORDS),
@@ -134,7 +138,7 @@ class PeerUnderAnyInput(AnyInput):
             case Digest():
                 return Offer(tuple(record(i) for i in MEMBERS), b"")
             case GetRoster():
-                return RosterReply(roster())
+                return RosterReply(legacy_roster())
             case Ask():
                 return sealed_answer(keys(1).peer_id)
             case Report():
@@ -191,7 +195,7 @@ class PeerThatIsAsked(PeerUnderAnyInput):
 class CollectorUnderAnyInput(AnyInput):
     """A learner whose cluster has five members, under the rule of 0.2.0."""
 
-    adversary = None
+    adversary = RULE_OF_0_2_0
     visited: set = set()  # noqa: RUF012  of all runs
 
     def make(self):
@@ -458,7 +462,7 @@ def test_a_learner_that_accepts_a_report_before_the_certificate_is_found(monkeyp
 
 
 def test_a_snapshot_includes_nested_state():
-    one, two = little.committed_peer().machine, little.committed_peer().machine
+    one, two = legacy_committed_peer().machine, legacy_committed_peer().machine
     assert snapshot(one) == snapshot(two)
     for change in (
         lambda m: m.part.exchange.requests._given.update({b"a": (b"b", b"c")}),
@@ -468,6 +472,6 @@ def test_a_snapshot_includes_nested_state():
         lambda m: m._joining.gossip._other_clusters._asked.add(b"x"),
         lambda m: m.ledger._releases.update({"x": []}),
     ):
-        two = little.committed_peer().machine
+        two = legacy_committed_peer().machine
         change(two)
         assert snapshot(one) != snapshot(two)

@@ -8,7 +8,6 @@ from support.inputs.damaged_bytes import altered
 from support.inputs.refused_manifests import DISAGREEMENTS
 from support.rounds.hand_driven_round import (
     CLASSES,
-    DEADLINES,
     LEARNER,
     OPENED,
     Driver,
@@ -118,10 +117,8 @@ def test_without_the_check_of_the_round_key_an_invalid_key_stops_a_peer_during_t
     """Control."""
     monkeypatch.setattr(manifests, "check_public", lambda _: None)
     useless = open_round(round_key=bytes(32))
-    driver = committed_peer(opened=useless)
-    question = Ask(useless.round_id, driver.machine.my.roster.digest, bytes(16))
-    with pytest.raises(MalformedMessage):  # from a machine that any input should leave legal or as it was
-        driver.machine.receive(question, keys(2).peer_id, DEADLINES.join + 4.0)
+    with pytest.raises(MalformedMessage, match="not a usable X25519 public key"):
+        committed_peer(opened=useless)  # it seals its own label as soon as it has its roster
 
 
 @pytest.mark.parametrize("ends", [(0, 1, 2, 3), (1, 1, 2, 3), (4, 3, 2, 1), (1, 2, 3, math.inf), (1, math.nan, 3, 4)])

@@ -11,16 +11,20 @@ from unittest import mock
 
 import pytest
 from support.inputs import earlier_releases, peer_limits, refused_manifests, refused_rosters
+from support.inputs.earlier_releases import SIX_MEMBERS
 from support.rounds import hand_driven_round
+from support.rounds.hand_driven_legacy import legacy_committed_peer, legacy_roster
 from support.rounds.hand_driven_round import (
     DEADLINES,
     MEMBERS,
+    NEXT_ROUND,
     Driver,
     committed_peer,
     keys,
     open_round,
     peer_awaiting_roster,
     peer_given_roster,
+    planned_flip,
     record,
 )
 from support.rounds.hand_driven_round import peer as party
@@ -68,19 +72,21 @@ def lacks_a_record(label):
 
 
 def two_rosters(label):
-    driver = committed_peer(label=label)
-    driver.receive(Contradiction(signed(), signed(holding_minimum=4)), keys(2).peer_id, DEADLINES.join + 5.0)
+    driver = legacy_committed_peer(label=label)
+    driver.receive(
+        Contradiction(legacy_roster(), legacy_roster(holding_minimum=4)), keys(2).peer_id, DEADLINES.join + 5.0
+    )
     return driver
 
 
 def again(label):
     """The label may be released in another roster, and a limit refuses what this costs."""
-    past = Ledger([earlier_releases.release(flip_probability=earlier_releases.SIX_FLIP)], another_roster=True)
-    return earlier_releases.six(label=label, ledger=past, policy=Policy(epsilon=1.0))
+    past = Ledger([earlier_releases.release(flip_probability=planned_flip(SIX_MEMBERS))], another_roster=True)
+    return committed_peer(members=SIX_MEMBERS, label=label, ledger=past, policy=Policy(epsilon=1.0))
 
 
 def spent(label, **changes):
-    return earlier_releases.six(label=label, ledger=Ledger([earlier_releases.release(**changes)]))
+    return committed_peer(members=SIX_MEMBERS, label=label, ledger=Ledger([earlier_releases.release(**changes)]))
 
 
 def after_a_sum(label):
@@ -96,9 +102,7 @@ def spent_in_this_roster(label):
     """The ledger has the release, but the log that would resume the roster is gone."""
     envelope = signed(adversary="malicious")
     flip = hand_driven_round.open_roster(envelope).roster.flip_probability
-    return peer_given_roster(
-        envelope, label=label, ledger=Ledger([earlier_releases.release(envelope=envelope, flip_probability=flip)])
-    )
+    return peer_given_roster(envelope, label=label, ledger=Ledger([earlier_releases.release(flip_probability=flip)]))
 
 
 def distrusting(label):
@@ -158,12 +162,12 @@ REFUSED = {
     "an enrolment by another key": lambda label: enrolled(label, enrol(keys(1).peer_id, OTHER)),
     "an enrolment of no form": lambda label: enrolled(label, ENROLMENT.sign(admission.KIND, b"\xc1")),
     "a label spent in another round": lambda label: joins(
-        label, opened=earlier_releases.OTHER, ledger=Ledger([earlier_releases.release()])
+        label, opened=NEXT_ROUND, ledger=Ledger([earlier_releases.release()])
     ),
     "a label spent in another label space": lambda label: joins(
         label, ledger=Ledger([earlier_releases.release(label_space=LabelSpace(classes=("yes", "no")).digest)])
     ),
-    "a label spent in another roster": lambda label: spent(label, flip_probability=earlier_releases.SIX_FLIP),
+    "a label spent in another roster": lambda label: spent(label, flip_probability=planned_flip(SIX_MEMBERS)),
     "a label spent in a masked sum": lambda label: summed(label, open_round()),
     "a masked sum that the learner repeats": lambda label: summed(label, MASKED),
     "a label spent at another flip probability": spent,
@@ -171,16 +175,18 @@ REFUSED = {
     "a learner that is not trusted": distrusting,
     "a label that costs the local epsilon by now": again,
     **{
-        f"limit: {view}": lambda label, limits=limits: peer_limits.wanting(limits, label=label)
-        for view, (limits, _, _) in peer_limits.LIMITS.items()
+        f"limit: {view}": lambda label, limit=limit: committed_peer(policy=limit.exceeded, label=label)
+        for view, limit in peer_limits.limits().items()
     },
     "a cluster below the peer's own minimum": lambda label: peer_given_roster(
         signed((1, 2), opened=open_round(minimum_size=3)),
         driver=peer_awaiting_roster(members=(1, 2), label=label, policy=Policy(minimum_size=3)),
     ),
     **{
-        f"roster: {why}": lambda label, make=make: peer_given_roster(make(), driver=peer_awaiting_roster(label=label))
-        for why, (make, _) in refused_rosters.REFUSED.items()
+        f"roster: {why}": lambda label, bad=bad: peer_given_roster(
+            bad.envelope, driver=peer_awaiting_roster(label=label)
+        )
+        for why, bad in refused_rosters.bad_rosters().items()
     },
     "a flip that is not the manifest's": lambda label: peer_given_roster(
         signed(opened=FIXED, flip_probability=0.19), driver=peer_awaiting_roster(opened=FIXED, label=label)

@@ -6,15 +6,9 @@ import math
 import msgspec
 import pytest
 from support.inputs.damaged_bytes import altered
-from support.rounds.hand_driven_round import (
-    DEADLINES,
-    LEARNER,
-    MEMBERS,
-    OPENED,
-    ROUND,
-    keys,
-)
-from support.rounds.reporting_peer import ROSTER, box, reporting
+from support.rounds.hand_driven_exchange import ROSTER, give_receipt, reporting_peer, sealed_label
+from support.rounds.hand_driven_round import DEADLINES, LEARNER, OPENED, ROUND, keys, open_roster, roster
+from support.rounds.rules import RULE_OF_0_2_0, RULES
 
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, ProtocolError
 from p2p_labeldp.events import Outcome, Reason, Reported
@@ -32,7 +26,11 @@ def sealed(payload, reporter=1, digest=ROSTER.digest):
 
 def made(features=FEATURES, mates_box=None, reporter=1):
     return reports.make(
-        features, mates_box or box(reporter), roster=ROSTER, keys=keys(reporter), round_key=ROUND.sealing_public
+        features,
+        mates_box or sealed_label(reporter),
+        roster=ROSTER,
+        keys=keys(reporter),
+        round_key=ROUND.sealing_public,
     )
 
 
@@ -42,31 +40,31 @@ def opened(report, reporter=1):
 
 @pytest.mark.parametrize("label", [0, 1])
 def test_a_report_contains_the_features_and_the_selected_members_label(label):
-    found = opened(made(mates_box=box(plaintext=bytes([label]))))
+    found = opened(made(mates_box=sealed_label(plaintext=bytes([label]))))
     assert (found.features, found.label) == (FEATURES, label)
 
 
 BAD = {
     "garbage for a box": made(mates_box=b"garbage"),
     "an empty box": made(mates_box=b"\0"),
-    "a box sealed for another asker": made(mates_box=box(reporter=3)),
-    "a box of another roster": made(mates_box=box(digest=bytes(32))),
-    "a box for somebody else": made(mates_box=box(to=keys(4))),
-    "a label out of the label space": made(mates_box=box(plaintext=b"\2")),
-    "two labels": made(mates_box=box(plaintext=b"\0\1")),
-    "no label": made(mates_box=box(plaintext=b"")),
+    "a box sealed for another asker": made(mates_box=sealed_label(reporter=3)),
+    "a box of another roster": made(mates_box=sealed_label(roster=open_roster(roster((1, 2, 3))))),
+    "a box for somebody else": made(mates_box=sealed_label(to=keys(4))),
+    "a label out of the label space": made(mates_box=sealed_label(plaintext=b"\2")),
+    "two labels": made(mates_box=sealed_label(plaintext=b"\0\1")),
+    "no label": made(mates_box=sealed_label(plaintext=b"")),
     "a feature too few": made(features=(1.0,)),
     "a feature too many": made(features=(1.0, 2.0, 3.0)),
     "no features": made(features=()),
     "a feature that is not a number": made(features=(math.nan, 1.0)),
     "an infinite feature": made(features=(1.0, -math.inf)),
     "a feature whose square overflows": made(features=(1.0, 1e200)),
-    "a word for a feature": sealed(msgspec.msgpack.encode([["a", "b"], box()])),
-    "more fields than a report has": sealed(msgspec.msgpack.encode([FEATURES, box(), 1])),
+    "a word for a feature": sealed(msgspec.msgpack.encode([["a", "b"], sealed_label()])),
+    "more fields than a report has": sealed(msgspec.msgpack.encode([FEATURES, sealed_label(), 1])),
     "nothing at all": sealed(b""),
-    "an unsealed report": Report(OPENED.round_id, ROSTER.digest, msgspec.msgpack.encode([FEATURES, box()])),
+    "an unsealed report": Report(OPENED.round_id, ROSTER.digest, msgspec.msgpack.encode([FEATURES, sealed_label()])),
     "another peer's report": made(reporter=3),
-    "another peer's report with a box of one's own": made(reporter=3, mates_box=box(reporter=1)),
+    "another peer's report with a box of one's own": made(reporter=3, mates_box=sealed_label(reporter=1)),
     "a report sealed for another roster": msgspec.structs.replace(made(), roster=bytes(32)),
     "a report sealed for another round": msgspec.structs.replace(made(), round_id=bytes(32)),
     "a damaged report": msgspec.structs.replace(made(), sealed=altered(made().sealed)),
@@ -89,7 +87,7 @@ def test_only_the_rounds_key_opens_a_report():
 
 
 def test_the_length_of_a_report_does_not_depend_on_the_label():
-    assert len({len(made(mates_box=box(plaintext=bytes([label]))).sealed) for label in (0, 1)}) == 1
+    assert len({len(made(mates_box=sealed_label(plaintext=bytes([label]))).sealed) for label in (0, 1)}) == 1
 
 
 # -- receipts -------------------------------------------------------------------------------------------------------
@@ -134,25 +132,29 @@ def test_a_signed_receipt_that_does_not_decode_is_malformed():
 # -- in the peer ----------------------------------------------------------------------------------------------------
 
 
-def test_a_report_is_sent_at_a_uniformly_random_time():
-    times = [reporting(i)[0].persisted(Reported)[0].at for i in MEMBERS]
-    assert all(DEADLINES.closing <= at < DEADLINES.report for at in times)
-    assert len(set(times)) == len(times)
+@pytest.fixture(params=RULES)
+def driver(request):
+    """A peer that has sent its report, under each rule."""
+    return reporting_peer(adversary=request.param)
 
 
-def test_a_report_contains_the_sealed_label_unchanged():
-    _, send = reporting()
-    assert opened(send.message).features == (0.1, 0.2)
-    assert opened(send.message).label == 1
+def test_a_report_contains_the_sealed_label_unchanged(driver):
+    content = opened(driver.sent(Report)[-1].message)
+    assert content.features == (0.1, 0.2)
+    assert content.label == 1
 
 
-def test_a_receipt_ends_the_round_as_reported_and_everything_is_erased():
-    driver, send = reporting()
+def test_a_receipt_ends_the_round_as_reported_and_everything_is_erased(driver):
     part = driver.machine.my
-    receipt = reports.sign_receipt(send.message, keys(1).peer_id, keys=LEARNER)
-    driver.answer(send, Receipt(receipt), DEADLINES.report)
+    give_receipt(driver)
     assert driver.end == (Outcome.REPORTED, None)
-    assert (part.report, part.exchange.box, part.exchange.mate, part.exchange.requests._given) == (None, None, None, {})
+    assert part.report is None
+    assert part.exchange.selected is None
+    if part.roster.roster.adversary is RULE_OF_0_2_0:
+        assert part.exchange.box is None
+        assert part.exchange.requests._given == {}
+    else:
+        assert part.calls.sealed_label == b""
 
 
 @pytest.mark.parametrize(
@@ -165,34 +167,32 @@ def test_a_receipt_ends_the_round_as_reported_and_everything_is_erased():
         (Receipt(reports.sign_receipt(made(), keys(1).peer_id, keys=LEARNER)), (Outcome.FAILED, Reason.NO_RECEIPT)),
     ],
 )
-def test_the_reply_of_the_learner_determines_the_outcome(reply, expected):
-    driver, send = reporting()
-    driver.answer(send, reply, DEADLINES.report)
+def test_the_reply_of_the_learner_determines_the_outcome(driver, reply, expected):
+    send = driver.sent(Report)[-1]
+    driver.answer(send, reply, driver.now)
     assert driver.end == expected
 
 
 @pytest.mark.parametrize("reply", [None, Refusal("not_yet", retry=True)])
-def test_the_same_report_is_sent_again_until_there_is_a_receipt(reply):
-    driver, send = reporting()
+def test_the_same_report_is_sent_again_until_there_is_a_receipt(driver, reply):
+    send = driver.sent(Report)[-1]
     if reply is None:
-        driver.fail(send, "timeout", DEADLINES.report)
+        driver.fail(send, "timeout", driver.now)
     else:
-        driver.answer(send, reply, DEADLINES.report)
+        driver.answer(send, reply, driver.now)
     before = len(driver.sent(Report))
-    driver.run(DEADLINES.report + 1.0)
+    driver.run(driver.now + 1.0)
     assert [one.message for one in driver.sent(Report)[before:]] == [send.message]
     assert len(driver.persisted(Reported)) == 1
 
 
-def test_the_round_also_ends_without_a_receipt():
-    driver, send = reporting()
-    driver.fail(send, "timeout", DEADLINES.report)
+def test_the_round_also_ends_without_a_receipt(driver):
+    send = driver.sent(Report)[-1]
+    driver.fail(send, "timeout", driver.now)
     driver.run(DEADLINES.report + GRACE_SECONDS)
     assert driver.end == (Outcome.FAILED, Reason.NO_RECEIPT)
 
 
-def test_a_peer_that_is_closed_after_sending_its_report_does_not_end_as_abstained():
-    driver, _ = reporting()
-    driver.machine.close(DEADLINES.report)
-    driver.settle()
+def test_a_peer_that_is_closed_after_sending_its_report_does_not_end_as_abstained(driver):
+    driver.close(driver.now)
     assert driver.end == (Outcome.FAILED, Reason.NO_RECEIPT)

@@ -4,7 +4,7 @@ import math
 
 import msgspec
 import pytest
-from support.inputs.refused_rosters import FLIP, MISMATCH, POLICY, REFUSED
+from support.inputs.refused_rosters import MISMATCH, POLICY, bad_rosters
 from support.rounds.hand_driven_round import (
     DEADLINES,
     LEARNER,
@@ -20,71 +20,75 @@ from support.rounds.hand_driven_round import (
     peer_awaiting_roster,
     peer_given_roster,
     peer_ids,
+    planned_flip,
     record,
     roster,
+    state_id,
 )
+from support.rounds.rules import RULE_OF_0_2_0, RULES
 
 from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import AuthenticationFailed, ClusterTooSmall, MalformedMessage, PrivacyError, RosterMismatch
 from p2p_labeldp.events import Committed, Ended, Gathered, Outcome, Reason, Rejected
 from p2p_labeldp.protocol import roster as rosters
-from p2p_labeldp.protocol.messages import Ask, Digest, GetRoster, Refusal, RosterReply
+from p2p_labeldp.protocol.messages import Ask, Call, Digest, GetRoster, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.peer import PeerState
 from p2p_labeldp.runtime.effects import Send
 
 TOO_SMALL = (Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL)
 
-SAID = {
-    "with another state id": "roster: it was signed for another state file",
-    "with a flip too small for a pool": "policy: the roster's flip probability is too small",
-    "empty": "roster: this peer is not in it",
-    "without the peer itself": "roster: this peer is not in it",
-    "without a mate that the peer must find": "roster: a member that this peer knew in time is not in it",
-    "unsorted": "roster: its members are out of order",
-    "with a flip too small for the target": "policy: the roster's flip probability is too small",
-    "with another delta": "policy: the roster's delta",
-    "with a smaller holding minimum": "policy: the roster's minimum pool size",
-}
 
-
-@pytest.mark.slow
-@pytest.mark.parametrize("why", REFUSED)
-def test_a_peer_refuses_a_roster(why):
-    make, expected = REFUSED[why]
-    driver = peer_given_roster(make())
-    assert driver.end == expected
-    (event,) = driver.facts(Rejected)  # a refusal says why
-    assert event.about.startswith(SAID.get(why, ""))
+@pytest.mark.parametrize("adversary", RULES)
+@pytest.mark.parametrize("fault", bad_rosters())
+def test_a_peer_refuses_a_roster(fault, adversary):
+    bad = bad_rosters(adversary)[fault]
+    driver = peer_given_roster(bad.envelope)
+    assert driver.end == bad.end
+    (rejection,) = driver.rejections
+    assert bad.rejection in rejection
     driver.run(DEADLINES.report + 10)
     assert driver.label_is_untouched
     assert not driver.facts(Committed)
     assert len(driver.facts(Ended)) == 1
 
 
-def test_a_peer_accepts_a_valid_roster():
-    driver = peer_given_roster(roster())
+@pytest.mark.parametrize(
+    ("adversary", "request_kind", "recipients"), [("malicious", Call, 4), ("curious", Call, 1), (RULE_OF_0_2_0, Ask, 1)]
+)
+def test_a_peer_accepts_a_valid_roster(adversary, request_kind, recipients):
+    driver = peer_given_roster(roster(adversary=adversary))
     assert driver.machine.state is PeerState.EXCHANGING
     assert [event.size for event in driver.facts(Committed)] == [5]
     driver.run(DEADLINES.exchange - 1)
-    assert len({send.to for send in driver.sent(Ask)}) == 1
+    assert len({send.to for send in driver.sent(request_kind)}) == recipients
 
 
-def test_a_larger_flip_than_needed_is_accepted():
-    assert peer_given_roster(roster(flip_probability=0.3)).machine.state is PeerState.EXCHANGING
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_larger_flip_than_needed_is_accepted(adversary):
+    assert peer_given_roster(roster(flip_probability=0.3, adversary=adversary)).machine.state is PeerState.EXCHANGING
 
 
-def test_a_roster_must_have_the_fixed_flip_probability_of_the_manifest():
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_roster_must_have_the_fixed_flip_probability_of_the_manifest(adversary):
     opened = open_round(target_epsilon=None, flip_probability=0.2)
-    assert peer_given_roster(roster(opened=opened), opened=opened).machine.state is PeerState.EXCHANGING
+    assert (
+        peer_given_roster(roster(opened=opened, adversary=adversary), opened=opened).machine.state
+        is PeerState.EXCHANGING
+    )
     for other in (0.19, 0.21):
-        assert peer_given_roster(roster(opened=opened, flip_probability=other), opened=opened).end == POLICY
+        assert (
+            peer_given_roster(roster(opened=opened, flip_probability=other, adversary=adversary), opened=opened).end
+            == POLICY
+        )
 
 
 @pytest.mark.parametrize(("minimum", "expected"), [(5, None), (6, TOO_SMALL)])
-def test_a_cluster_below_the_minimum_abstains(minimum, expected):
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_cluster_below_the_minimum_abstains(minimum, expected, adversary):
     opened = open_round(minimum_size=minimum)
-    driver = peer_given_roster(roster(opened=opened), opened=opened)
+    driver = peer_given_roster(roster(opened=opened, adversary=adversary), opened=opened)
     if expected is None:
         assert driver.machine.state is PeerState.EXCHANGING
     else:
@@ -236,11 +240,21 @@ def test_a_member_list_with_an_incomplete_id_is_malformed():
     assert open_roster(LEARNER.sign(rosters.KIND, msgspec.msgpack.encode(whole))).members == peer_ids(MEMBERS)
 
 
+def make_roster(opened, size, adversary):
+    """Lets the learner's own code plan and sign a roster."""
+    members = range(1, size + 1)
+    states = b"".join(map(state_id, members)) if adversary == "malicious" else b""
+    return rosters.make(
+        opened, cluster=0, members=list(peer_ids(members)), keys=LEARNER, adversary=adversary, states=states
+    )
+
+
 @pytest.mark.parametrize("size", [3, 5, 10, 20])
 @pytest.mark.parametrize("loss", [0.0, 0.05, 0.3])
-def test_the_rosters_of_an_honest_learner_pass_the_peers_check(size, loss):
+@pytest.mark.parametrize("adversary", RULES)
+def test_the_rosters_of_an_honest_learner_pass_the_peers_check(size, loss, adversary):
     opened = open_round(tolerated_loss=loss)
-    envelope, plan = rosters.make(opened, cluster=0, members=list(peer_ids(range(1, size + 1))), keys=LEARNER)
+    envelope, plan = make_roster(opened, size, adversary)
     made = open_roster(envelope, opened=opened)
     assert made.roster.delta == 1 / size**2 == plan.delta
     rosters.check_guarantee(made.roster, size, opened)
@@ -258,60 +272,76 @@ def test_a_peer_that_has_accepted_a_roster_ignores_another_one():
 
 
 @pytest.mark.parametrize(("num_classes", "size"), [(3, 5), (10, 5), (3, 30)])
-def test_a_roster_of_more_classes_is_made_and_checked_by_their_bound(num_classes, size):
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_roster_of_more_classes_is_made_and_checked_by_their_bound(num_classes, size, adversary):
     opened = open_round(classes=tuple(map(str, range(num_classes))))
-    envelope, plan = rosters.make(opened, cluster=0, members=list(peer_ids(range(1, size + 1))), keys=LEARNER)
+    envelope, plan = make_roster(opened, size, adversary)
     made = open_roster(envelope, opened=opened).roster
     assert plan.num_classes == num_classes
     rosters.check_guarantee(made, size, opened)
-    of_two = planning.plan_roster(size, target_epsilon=1.0, tolerated_loss=0.05, rule="0.2.0").flip_probability
+    of_two = planning.plan_roster(
+        size, target_epsilon=1.0, tolerated_loss=0.05, rule=Rule.of(adversary)
+    ).flip_probability
     assert of_two < 0.99 * made.flip_probability
-    earlier = planning.plan_roster(size, 1.0, 0.05, num_classes=num_classes, late_members=False).flip_probability
-    for flip in (of_two, 0.99 * earlier):  # what two classes would have to flip; less than a learner of 0.1.0 signs
+    # A roster without an adversary may come from a learner of 0.1.0, which planned smaller flips.
+    rule = Rule.VERSION_0_1 if adversary is RULE_OF_0_2_0 else Rule.of(adversary)
+    smallest = planning.plan_roster(size, 1.0, 0.05, num_classes=num_classes, rule=rule).flip_probability
+    for flip in (of_two, 0.99 * smallest):
         with pytest.raises(PrivacyError, match="too small for the target"):
             rosters.check_guarantee(msgspec.structs.replace(made, flip_probability=flip), size, opened)
 
 
-def test_the_flip_probability_can_be_up_to_k_minus_1_over_k_but_not_more():
+@pytest.mark.parametrize("adversary", RULES)
+def test_the_flip_probability_can_be_up_to_k_minus_1_over_k_but_not_more(adversary):
     opened = open_round(classes=("a", "b", "c"))
-    assert open_roster(roster(opened=opened, flip_probability=2 / 3), opened=opened).roster.flip_probability == 2 / 3
+    assert (
+        open_roster(
+            roster(opened=opened, flip_probability=2 / 3, adversary=adversary), opened=opened
+        ).roster.flip_probability
+        == 2 / 3
+    )
     for classes, flip in ((("a", "b", "c"), 0.67), (("a", "b"), 0.51)):
         of_so_many = open_round(classes=classes)
         with pytest.raises(MalformedMessage, match="the true label would be the least likely output"):
-            open_roster(roster(opened=of_so_many, flip_probability=flip), opened=of_so_many)
+            open_roster(roster(opened=of_so_many, flip_probability=flip, adversary=adversary), opened=of_so_many)
 
 
 THREE = ("no", "yes", "perhaps")
 
 
-def given_for_three(flip, **parameters):
+def given_for_three(flip, *, adversary, **parameters):
     opened = open_round(classes=THREE, **parameters)
     return peer_given_roster(
-        roster(opened=opened, flip_probability=flip), opened=opened, label_space=LabelSpace(classes=THREE)
+        roster(opened=opened, flip_probability=flip, adversary=adversary),
+        opened=opened,
+        label_space=LabelSpace(classes=THREE),
     )
 
 
-def test_a_peer_refuses_for_three_classes_a_flip_that_is_enough_only_for_two(monkeypatch):
-    driver = given_for_three(FLIP)
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_peer_refuses_for_three_classes_a_flip_that_is_enough_only_for_two(monkeypatch, adversary):
+    driver = given_for_three(planned_flip(adversary=adversary), adversary=adversary)
     assert driver.end == POLICY
     assert "too small for the target" in driver.facts(Rejected)[-1].about
     assert driver.label_is_untouched
     fits = rosters.fits
-    monkeypatch.setattr(rosters, "fits", lambda *asked: fits(*asked[:4], 2))  # the control: classes not counted
-    assert given_for_three(FLIP).machine.state is PeerState.EXCHANGING
+    monkeypatch.setattr(rosters, "fits", lambda *asked: fits(*asked[:4], 2, *asked[5:]))  # control: classes not counted
+    assert given_for_three(planned_flip(adversary=adversary), adversary=adversary).machine.state is PeerState.EXCHANGING
 
 
-def test_a_peer_accepts_the_planned_or_a_fixed_flip_for_three_classes():
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_peer_accepts_the_planned_or_a_fixed_flip_for_three_classes(adversary):
     flip = planning.plan_roster(
-        5, target_epsilon=1.0, tolerated_loss=0.05, num_classes=3, rule="0.2.0"
+        5, target_epsilon=1.0, tolerated_loss=0.05, num_classes=3, rule=Rule.of(adversary)
     ).flip_probability
-    assert given_for_three(flip).machine.state is PeerState.EXCHANGING
+    assert given_for_three(flip, adversary=adversary).machine.state is PeerState.EXCHANGING
     fixed = {"target_epsilon": None, "flip_probability": 0.3}
-    assert given_for_three(0.3, **fixed).machine.state is PeerState.EXCHANGING
+    assert given_for_three(0.3, adversary=adversary, **fixed).machine.state is PeerState.EXCHANGING
 
 
 @pytest.mark.parametrize("flip", [0.0, 5e-324, 1e-310, 1e-300, math.nan, 0.67])
-def test_no_flip_of_a_hostile_roster_of_three_classes_raises_in_a_peer(flip):
-    driver = given_for_three(flip)
+@pytest.mark.parametrize("adversary", RULES)
+def test_no_flip_of_a_hostile_roster_of_three_classes_raises_in_a_peer(flip, adversary):
+    driver = given_for_three(flip, adversary=adversary)
     assert driver.end in (POLICY, MISMATCH)
     assert driver.label_is_untouched

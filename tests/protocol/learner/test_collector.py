@@ -4,6 +4,7 @@ import random
 
 import msgspec
 import pytest
+from support.rounds.hand_driven_exchange import accepting_learner, agree_on_pool
 from support.rounds.hand_driven_round import (
     CLASSES,
     DEADLINES,
@@ -19,8 +20,10 @@ from support.rounds.hand_driven_round import (
     open_roster,
     open_round,
     peer_ids,
+    peer_records,
     record,
 )
+from support.rounds.rules import RULE_OF_0_2_0, RULES
 
 from p2p_labeldp.events import Accepted, Rejected
 from p2p_labeldp.protocol import report as reports
@@ -45,15 +48,19 @@ from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.stored_events import exported
 
 
-def accepting(**changes):
-    driver = learner_with_roster(**changes)
-    driver.run(DEADLINES.closing)
-    assert driver.machine.state is CollectorState.ACCEPTING
-    return driver
+@pytest.fixture(params=RULES)
+def adversary(request):
+    return request.param
 
 
-def report(driver, reporter=1, *, label=1, features=(0.1, 0.2), box=None, cluster=0):
-    signed = open_roster(driver.machine.rosters[cluster].envelope, opened=driver.machine.opened)
+@pytest.fixture
+def learner(adversary):
+    """A learner that accepts reports, under each rule."""
+    return accepting_learner(adversary=adversary)
+
+
+def report(learner, reporter=1, *, label=1, features=(0.1, 0.2), box=None, cluster=0):
+    signed = open_roster(learner.machine.rosters[cluster].envelope, opened=learner.machine.opened)
     info = answer_info(signed.roster.round_id, signed.digest, keys(reporter).peer_id)
     box = keys(2).seal(ROUND.sealing_public, bytes([label]), info=info) if box is None else box
     return reports.make(features, box, roster=signed, keys=keys(reporter), round_key=ROUND.sealing_public)
@@ -66,13 +73,13 @@ NOW = DEADLINES.closing + 1.0
 
 
 def test_any_peer_gets_the_manifest_and_the_age_of_the_round():
-    driver = Driver(collector(envelope=b"the manifest"))
-    driver.start()
-    assert driver.receive(GetManifest("h", 1), keys(1).peer_id, 3.25) == ManifestReply(b"the manifest", 3.25)
+    learner = Driver(collector(envelope=b"the manifest"))
+    learner.start()
+    assert learner.receive(GetManifest("h", 1), keys(1).peer_id, 3.25) == ManifestReply(b"the manifest", 3.25)
 
 
 def test_the_learner_serves_no_peer_records():
-    driver = learner_with_roster()
+    learner = learner_with_roster()
     for message in (
         Digest(OPENED.round_id, Topic.DIRECTORY, 0, b"", ()),
         Digest(OPENED.round_id, Topic.CLOSING, 0, b"", ()),
@@ -80,168 +87,169 @@ def test_the_learner_serves_no_peer_records():
         Answer(b""),
         Done(),
     ):
-        assert driver.receive(message, keys(1).peer_id, NOW) == Refusal("not_for_a_learner")
+        assert learner.receive(message, keys(1).peer_id, NOW) == Refusal("not_for_a_learner")
 
 
 # -- rosters --------------------------------------------------------------------------------------------------------
 
 
 def test_each_cluster_has_one_roster_in_order_of_ordinal():
-    driver = learner_with_roster(*(record(i, cluster=1) for i in (12, 11, 10)))
-    assert driver.machine.rosters[0].members == peer_ids(MEMBERS)
-    assert driver.machine.rosters[1].members == peer_ids((10, 11, 12))
-    opened = open_roster(driver.machine.rosters[0].envelope)
-    assert opened.digest == driver.machine.rosters[0].digest
-    assert driver.machine.rosters[0].plan.holding_minimum == 5
+    learner = learner_with_roster(*(record(i, cluster=1) for i in (12, 11, 10)))
+    assert learner.machine.rosters[0].members == peer_ids(MEMBERS)
+    assert learner.machine.rosters[1].members == peer_ids((10, 11, 12))
+    opened = open_roster(learner.machine.rosters[0].envelope)
+    assert opened.digest == learner.machine.rosters[0].digest
+    assert learner.machine.rosters[0].plan.holding_minimum == 5
 
 
 def test_members_with_equal_ordinals_are_sorted_by_id():
     numbers = (1, 2, 3, 4)
-    driver = Driver(collector())
-    driver.start()
-    offer_records(driver, *(record(i, ordinal=0) for i in numbers))
-    driver.run(DEADLINES.join)
-    assert driver.machine.rosters[0].members == tuple(sorted(peer_ids(numbers)))
+    learner = Driver(collector())
+    learner.start()
+    offer_records(learner, *(record(i, ordinal=0) for i in numbers))
+    learner.run(DEADLINES.join)
+    assert learner.machine.rosters[0].members == tuple(sorted(peer_ids(numbers)))
 
 
 def test_a_cluster_of_one_gets_no_roster():
-    driver = learner_with_roster(record(10, cluster=1))
-    assert set(driver.machine.rosters) == {0}
-    assert driver.receive(GetRoster(OPENED.round_id, 1), keys(10).peer_id, 17.0) == Refusal("no_roster")
-    assert isinstance(driver.receive(GetRoster(OPENED.round_id, 0), keys(10).peer_id, 17.0), RosterReply)
+    learner = learner_with_roster(record(10, cluster=1))
+    assert set(learner.machine.rosters) == {0}
+    assert learner.receive(GetRoster(OPENED.round_id, 1), keys(10).peer_id, 17.0) == Refusal("no_roster")
+    assert isinstance(learner.receive(GetRoster(OPENED.round_id, 0), keys(10).peer_id, 17.0), RosterReply)
 
 
 def test_rosters_are_sent_only_after_the_join_deadline():
-    driver = Driver(collector())
-    driver.start()
-    offer_records(driver, *(record(i) for i in MEMBERS))
+    learner = Driver(collector())
+    learner.start()
+    offer_records(learner, *(record(i) for i in MEMBERS))
     request = GetRoster(OPENED.round_id, 0)
-    assert driver.receive(request, keys(1).peer_id, DEADLINES.join - 0.1) == Refusal("not_yet", retry=True)
-    first = driver.receive(request, keys(1).peer_id, DEADLINES.join)  # before its own timer rang
+    assert learner.receive(request, keys(1).peer_id, DEADLINES.join - 0.1) == Refusal("not_yet", retry=True)
+    first = learner.receive(request, keys(1).peer_id, DEADLINES.join)  # before its own timer rang
     assert isinstance(first, RosterReply)
-    assert driver.receive(request, keys(2).peer_id, DEADLINES.closing + 1) == first
-    assert driver.receive(GetRoster(bytes(32), 0), keys(1).peer_id, 20.0) == Refusal("another_round")
+    assert learner.receive(request, keys(2).peer_id, DEADLINES.closing + 1) == first
+    assert learner.receive(GetRoster(bytes(32), 0), keys(1).peer_id, 20.0) == Refusal("another_round")
 
 
 def test_a_record_after_the_deadline_changes_nothing():
-    driver = Driver(collector())
-    driver.start()
-    offer_records(driver, *(record(i) for i in MEMBERS))
-    driver.run(DEADLINES.join - 0.1)
-    late = driver.sent(Digest)[-1]
-    driver.run(DEADLINES.join)
-    driver.answer(late, Offer((record(6),), b""), DEADLINES.join + 0.1)
-    assert driver.machine.rosters[0].members == peer_ids(MEMBERS)
+    learner = Driver(collector())
+    learner.start()
+    offer_records(learner, *(record(i) for i in MEMBERS))
+    learner.run(DEADLINES.join - 0.1)
+    late = learner.sent(Digest)[-1]
+    learner.run(DEADLINES.join)
+    learner.answer(late, Offer((record(6),), b""), DEADLINES.join + 0.1)
+    assert learner.machine.rosters[0].members == peer_ids(MEMBERS)
 
 
 # -- reports --------------------------------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("label", [0, 1])
-def test_a_report_is_accepted_once_and_gets_a_receipt_for_exactly_this_report(label):
-    driver = accepting()
-    sent = report(driver, label=label)
-    reply = driver.receive(sent, keys(1).peer_id, NOW)
+def test_a_report_is_accepted_once_and_gets_a_receipt_for_exactly_this_report(learner, label):
+    sent = report(learner, label=label)
+    reply = learner.receive(sent, keys(1).peer_id, NOW)
     assert isinstance(reply, Receipt)
     reports.check_receipt(reply.receipt, sent, keys=keys(1), learner=LEARNER.peer_id)
-    (accepted,) = driver.persisted(Accepted)
+    (accepted,) = learner.persisted(Accepted)
     assert exported(accepted) == Accepted(peer=1, at=NOW, cluster=0, label=label)
-    kept = driver.machine.reports[keys(1).peer_id]
+    kept = learner.machine.reports[keys(1).peer_id]
     assert (kept.features, kept.label, kept.cluster, kept.ordinal) == ((0.1, 0.2), label, 0, 1)
 
 
-def test_an_accepted_report_is_stored_before_the_receipt_is_sent():
-    driver = accepting()
-    driver.machine.receive(report(driver), keys(1).peer_id, NOW)
-    (effect,) = driver.machine.effects()
+def test_an_accepted_report_is_stored_before_the_receipt_is_sent(learner):
+    learner.machine.receive(report(learner), keys(1).peer_id, NOW)
+    (effect,) = learner.machine.effects()
     assert type(effect).__name__ == "Persist"
     assert isinstance(effect.fact, Accepted)
 
 
-def test_a_repeated_report_gets_the_same_receipt():
-    driver = accepting()
-    sent = report(driver)
-    first = driver.receive(sent, keys(1).peer_id, NOW)
-    driver.run(DEADLINES.report + 10)
-    assert driver.machine.state is CollectorState.ENDED
-    assert driver.receive(sent, keys(1).peer_id, DEADLINES.report + 10) == first
-    assert len(driver.persisted(Accepted)) == 1
+def test_a_repeated_report_gets_the_same_receipt(learner):
+    sent = report(learner)
+    first = learner.receive(sent, keys(1).peer_id, NOW)
+    learner.run(DEADLINES.report + 10)
+    assert learner.machine.state is CollectorState.ENDED
+    assert learner.receive(sent, keys(1).peer_id, DEADLINES.report + 10) == first
+    assert len(learner.persisted(Accepted)) == 1
 
 
-def test_a_different_second_report_is_refused():
-    driver = accepting()
-    driver.receive(report(driver, label=0), keys(1).peer_id, NOW)
-    assert driver.receive(report(driver, label=1), keys(1).peer_id, NOW) == Refusal("second_report")
-    assert driver.machine.reports[keys(1).peer_id].label == 0
-    assert len(driver.persisted(Accepted)) == 1
-    assert isinstance(driver.receive(report(driver, 2), keys(2).peer_id, NOW), Receipt)
+def test_a_different_second_report_is_refused(learner):
+    learner.receive(report(learner, label=0), keys(1).peer_id, NOW)
+    assert learner.receive(report(learner, label=1), keys(1).peer_id, NOW) == Refusal("second_report")
+    assert learner.machine.reports[keys(1).peer_id].label == 0
+    assert len(learner.persisted(Accepted)) == 1
+    assert isinstance(learner.receive(report(learner, 2), keys(2).peer_id, NOW), Receipt)
 
 
-def test_after_an_invalid_report_a_valid_one_is_accepted():
-    driver = accepting()
+def test_after_an_invalid_report_a_valid_one_is_accepted(learner):
     others_sealed_label = keys(2).seal(
         ROUND.sealing_public,
         b"\1",
-        info=answer_info(OPENED.round_id, driver.machine.rosters[0].digest, keys(3).peer_id),
+        info=answer_info(OPENED.round_id, learner.machine.rosters[0].digest, keys(3).peer_id),
     )
     for bad in (
-        report(driver, box=b"garbage"),
-        report(driver, box=others_sealed_label),
-        report(driver, label=len(CLASSES)),
-        report(driver, features=(1.0,)),
-        report(driver, features=(1.0, float("nan"))),
-        report(driver, features=(1.0, 1e300)),
-        report(driver, 3),
-        msgspec.structs.replace(report(driver), sealed=b""),
+        report(learner, box=b"garbage"),
+        report(learner, box=others_sealed_label),
+        report(learner, label=len(CLASSES)),
+        report(learner, features=(1.0,)),
+        report(learner, features=(1.0, float("nan"))),
+        report(learner, features=(1.0, 1e300)),
+        report(learner, 3),
     ):
-        assert driver.receive(bad, keys(1).peer_id, NOW) == Refusal("bad_box")
-    assert driver.machine.reports == {}
-    assert driver.persisted(Accepted) == []
-    assert isinstance(driver.receive(report(driver), keys(1).peer_id, NOW), Receipt)
+        assert learner.receive(bad, keys(1).peer_id, NOW) == Refusal("bad_box")
+    assert learner.machine.reports == {}
+    assert learner.persisted(Accepted) == []
+    assert isinstance(learner.receive(report(learner), keys(1).peer_id, NOW), Receipt)
 
 
-def test_a_report_before_the_closing_deadline_is_refused_with_retry():
-    driver = learner_with_roster()
-    sent = report(driver)
-    assert driver.receive(sent, keys(1).peer_id, DEADLINES.closing - 0.1) == Refusal("not_yet", retry=True)
-    assert isinstance(driver.receive(sent, keys(1).peer_id, DEADLINES.closing), Receipt)
+@pytest.mark.parametrize(
+    ("adversary", "reply"), [("malicious", Done()), ("curious", Done()), (RULE_OF_0_2_0, Refusal("bad_box"))]
+)
+def test_an_empty_report_is_an_abstention_where_the_rule_has_those(learner, reply):
+    empty = msgspec.structs.replace(report(learner), sealed=b"")
+    assert learner.receive(empty, keys(1).peer_id, NOW) == reply
+    assert learner.machine.reports == {}
+    assert learner.persisted(Accepted) == []
+    assert isinstance(learner.receive(report(learner), keys(1).peer_id, NOW), Receipt)
 
 
-def test_a_report_after_the_round_is_too_late():
-    driver = accepting()
-    sent = report(driver)
-    driver.run(DEADLINES.report + 10)
-    assert driver.receive(sent, keys(1).peer_id, DEADLINES.report + 10) == Refusal("too_late")
-    assert driver.persisted(Accepted) == []
+def test_a_report_that_comes_too_early_is_refused_with_retry(adversary):
+    """Reports are due when the pool is agreed, or under the rule of 0.2.0 at the closing deadline."""
+    learner = learner_with_roster(adversary=adversary)
+    sent = report(learner)
+    assert learner.receive(sent, keys(1).peer_id, DEADLINES.closing - 0.1) == Refusal("not_yet", retry=True)
+    if adversary is not RULE_OF_0_2_0:
+        agree_on_pool(learner)
+    assert isinstance(learner.receive(sent, keys(1).peer_id, DEADLINES.closing), Receipt)
 
 
-def test_a_report_of_a_peer_without_a_roster_is_refused():
-    driver = accepting()
-    assert driver.receive(report(driver, 9), keys(9).peer_id, NOW) == Refusal("not_in_roster")
+def test_a_report_after_the_round_is_too_late(learner):
+    sent = report(learner)
+    learner.run(DEADLINES.report + 10)
+    assert learner.receive(sent, keys(1).peer_id, DEADLINES.report + 10) == Refusal("too_late")
+    assert learner.persisted(Accepted) == []
 
 
-def test_a_report_with_another_roster_or_round_is_refused():
-    driver = accepting()
-    sent = report(driver)
+def test_a_report_of_a_peer_without_a_roster_is_refused(learner):
+    assert learner.receive(report(learner, 9), keys(9).peer_id, NOW) == Refusal("not_in_roster")
+
+
+def test_a_report_with_another_roster_or_round_is_refused(learner):
+    sent = report(learner)
     for change, reason in (({"roster": bytes(32)}, "roster_mismatch"), ({"round_id": bytes(32)}, "another_round")):
-        assert driver.receive(msgspec.structs.replace(sent, **change), keys(1).peer_id, NOW) == Refusal(reason)
-    assert isinstance(driver.receive(sent, keys(1).peer_id, NOW), Receipt)
+        assert learner.receive(msgspec.structs.replace(sent, **change), keys(1).peer_id, NOW) == Refusal(reason)
+    assert isinstance(learner.receive(sent, keys(1).peer_id, NOW), Receipt)
 
 
-def test_a_report_under_another_clusters_roster_is_refused():
-    driver = accepting()
-    feed_second = learner_with_roster(*(record(i, cluster=1) for i in (10, 11, 12)))
-    feed_second.run(DEADLINES.closing)
-    signed = feed_second.machine.rosters
-    wrong = msgspec.structs.replace(report(feed_second), roster=signed[1].digest)
-    assert feed_second.receive(wrong, keys(1).peer_id, NOW) == Refusal("roster_mismatch")
-    assert isinstance(driver.receive(report(driver), keys(1).peer_id, NOW), Receipt)
+def test_a_report_under_another_clusters_roster_is_refused(adversary):
+    learner = accepting_learner(*peer_records((10, 11, 12), cluster=1), adversary=adversary)
+    misdirected = msgspec.structs.replace(report(learner), roster=learner.machine.rosters[1].digest)
+    assert learner.receive(misdirected, keys(1).peer_id, NOW) == Refusal("roster_mismatch")
+    assert isinstance(learner.receive(report(learner), keys(1).peer_id, NOW), Receipt)
 
 
-def test_refused_reports_are_logged():
-    driver = accepting()
-    driver.receive(report(driver, 9), keys(9).peer_id, NOW)
-    (event,) = driver.facts(Rejected)
+def test_refused_reports_are_logged(learner):
+    learner.receive(report(learner, 9), keys(9).peer_id, NOW)
+    (event,) = learner.facts(Rejected)
     assert "not_in_roster" in event.about
     assert keys(9).peer_id.hex()[:16] in event.about
 
@@ -256,47 +264,44 @@ def test_refused_reports_are_logged():
         (Report(OPENED.round_id, bytes(32), b"sealed"), DEADLINES.report + GRACE_SECONDS, "too_late"),
     ],
 )
-def test_a_final_refusal_is_logged_with_its_reason(message, now, reason):
-    driver = accepting()
-    before = len(driver.facts(Rejected))
-    assert driver.receive(message, keys(1).peer_id, now) == Refusal(reason)
-    (event,) = driver.facts(Rejected)[before:]
+def test_a_final_refusal_is_logged_with_its_reason(learner, message, now, reason):
+    before = len(learner.facts(Rejected))
+    assert learner.receive(message, keys(1).peer_id, now) == Refusal(reason)
+    (event,) = learner.facts(Rejected)[before:]
     assert event.about == f"{type(message).__name__} of {keys(1).peer_id.hex()[:16]}: {reason}"
 
 
 def test_a_refusal_with_retry_is_not_logged():
-    driver = Driver(collector())
-    driver.start()
-    assert driver.receive(GetRoster(OPENED.round_id, 0), keys(1).peer_id, 1.0) == Refusal("not_yet", retry=True)
-    assert not driver.facts(Rejected)
+    learner = Driver(collector())
+    learner.start()
+    assert learner.receive(GetRoster(OPENED.round_id, 0), keys(1).peer_id, 1.0) == Refusal("not_yet", retry=True)
+    assert not learner.facts(Rejected)
 
 
-def test_it_is_complete_when_every_member_has_reported():
-    driver = accepting()
+def test_it_is_complete_when_every_member_has_reported(learner):
     for i in MEMBERS:
-        assert not driver.machine.complete
-        driver.receive(report(driver, i), keys(i).peer_id, NOW)
-    assert driver.machine.complete
+        assert not learner.machine.complete
+        learner.receive(report(learner, i), keys(i).peer_id, NOW)
+    assert learner.machine.complete
 
 
-def test_closing_the_learner_keeps_accepted_reports():
-    driver = accepting()
-    sent = report(driver)
-    first = driver.receive(sent, keys(1).peer_id, NOW)
-    driver.machine.close(NOW)
-    assert driver.machine.over
-    assert driver.machine.wake_at() is None
-    assert len(driver.machine.reports) == 1
-    assert driver.receive(sent, keys(1).peer_id, NOW) == first
-    assert driver.receive(report(driver, 2), keys(2).peer_id, NOW) == Refusal("too_late")
+def test_closing_the_learner_keeps_accepted_reports(learner):
+    sent = report(learner)
+    first = learner.receive(sent, keys(1).peer_id, NOW)
+    learner.machine.close(NOW)
+    assert learner.machine.over
+    assert learner.machine.wake_at() is None
+    assert len(learner.machine.reports) == 1
+    assert learner.receive(sent, keys(1).peer_id, NOW) == first
+    assert learner.receive(report(learner, 2), keys(2).peer_id, NOW) == Refusal("too_late")
 
 
 def test_a_learner_that_restarts_after_the_closing_deadline_without_rosters_ends_its_round():
-    driver = Driver(collector())
-    driver.start()
-    driver.receive(GetManifest("h", 1), keys(1).peer_id, 3.0)
+    learner = Driver(collector())
+    learner.start()
+    learner.receive(GetManifest("h", 1), keys(1).peer_id, 3.0)
     brought = {"envelope": b"manifest", "opened": OPENED, "keys": LEARNER, "round_keys": ROUND, "rng": random.Random(1)}
-    again = Driver(Collector.restore(driver.persisted(object), **brought))
+    again = Driver(Collector.restore(learner.persisted(object), **brought))
     again.start(NOW)
     again.run(NOW + 10.0)
     assert again.machine.state is CollectorState.ROSTERED
@@ -304,11 +309,11 @@ def test_a_learner_that_restarts_after_the_closing_deadline_without_rosters_ends
     assert again.machine.over
 
 
-def test_a_deployed_peer_is_named_by_its_id():
+def test_a_deployed_peer_is_named_by_its_id(adversary):
     opened = open_round(study=False)
-    driver = accepting(opened=opened)
-    driver.receive(report(driver), keys(1).peer_id, NOW)
-    assert driver.persisted(Accepted)[0].peer == keys(1).peer_id.hex()
+    learner = accepting_learner(opened=opened, adversary=adversary)
+    learner.receive(report(learner), keys(1).peer_id, NOW)
+    assert learner.persisted(Accepted)[0].peer == keys(1).peer_id.hex()
 
 
 def keys_within(machine):
@@ -317,16 +322,15 @@ def keys_within(machine):
 
 
 @pytest.mark.parametrize("how", ["at its end", "early"])
-def test_the_learner_erases_the_round_key_at_the_end_of_the_round(how):
-    driver = accepting()
-    kept = report(driver)
-    assert isinstance(driver.receive(kept, keys(1).peer_id, DEADLINES.closing), Receipt)
-    assert keys_within(driver.machine)
+def test_the_learner_erases_the_round_key_at_the_end_of_the_round(learner, how):
+    kept = report(learner)
+    assert isinstance(learner.receive(kept, keys(1).peer_id, DEADLINES.closing), Receipt)
+    assert keys_within(learner.machine)
     if how == "early":
-        driver.machine.close(DEADLINES.closing)
+        learner.machine.close(DEADLINES.closing)
     else:
-        driver.run(DEADLINES.report + 100)
-    assert driver.machine.over
-    assert not keys_within(driver.machine)
-    assert isinstance(driver.receive(kept, keys(1).peer_id, DEADLINES.report), Receipt)  # repeats take no key
-    assert driver.receive(report(driver, 2), keys(2).peer_id, DEADLINES.report) == Refusal("too_late")
+        learner.run(DEADLINES.report + 100)
+    assert learner.machine.over
+    assert not keys_within(learner.machine)
+    assert isinstance(learner.receive(kept, keys(1).peer_id, DEADLINES.report), Receipt)  # repeats take no key
+    assert learner.receive(report(learner, 2), keys(2).peer_id, DEADLINES.report) == Refusal("too_late")

@@ -2,7 +2,7 @@
 
 import msgspec
 import pytest
-from support.rounds.hand_driven_exchange import ask
+from support.rounds.hand_driven_legacy import label_request, legacy_roster
 from support.rounds.hand_driven_round import (
     DEADLINES,
     LEARNER,
@@ -65,7 +65,7 @@ def signed(ends=ENDS, *, opened=OPENED, signer=LEARNER):
 
 def with_roster(**changes):
     driver = joined(**changes)
-    assert say(driver, RosterReply(roster(opened=OPENED))) == Done()
+    assert say(driver, RosterReply(legacy_roster(opened=OPENED))) == Done()
     assert driver.machine.state is PeerState.EXCHANGING
     return driver
 
@@ -164,7 +164,7 @@ def test_a_second_timetable_is_a_proof_against_the_learner():
 
 def test_a_peer_without_a_timetable_asks_members_for_it_whether_or_not_it_was_asked_for_its_label():
     quiet, asked = with_roster(), with_roster()
-    say(asked, ask(2, asked.machine.my.roster), sender=keys(2))
+    say(asked, label_request(2, asked.machine.my.roster), sender=keys(2))
     for driver in quiet, asked:
         driver.run(NOW + 7.5)
     assert [send.to for send in quiet.sent(GetRoster)] == [send.to for send in asked.sent(GetRoster)]

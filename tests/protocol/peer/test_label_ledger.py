@@ -1,184 +1,197 @@
-"""Each label is released once, for any learner. A peer that lost its state repeats its random choices."""
+"""Each label is released once, for any learner. A peer that has lost its state repeats its flip."""
 
 import hashlib
+from functools import partial
+from typing import NamedTuple
 
-import msgspec
 import pytest
-from hypothesis import given as hypothesis_given
+from hypothesis import given
 from hypothesis import strategies as st
-from support.inputs.earlier_releases import FLIP, OTHER, OTHER_ROSTER, ROSTER, SIX_FLIP, release, six
+from support.inputs.earlier_releases import SIX_MEMBERS, release, release_at_the_flip_of_six
+from support.rounds.hand_driven_exchange import fetch_label
 from support.rounds.hand_driven_round import (
-    DEADLINES,
     LEARNER,
+    MEMBERS,
+    NEXT_ROUND,
     OPENED,
-    ROUND,
+    ROSTER_TIME,
     Driver,
+    committed_peer,
     keys,
     manifest,
-    open_roster,
-    peer,
+    peer_arguments,
     peer_awaiting_roster,
     peer_given_roster,
+    planned_flip,
     roster,
+    started_peer,
 )
+from support.rounds.rules import ADVERSARIES, RULE_OF_0_2_0, RULES
 
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import LabelAlreadyReleased
-from p2p_labeldp.events import Answered, Asked, Flipped, Outcome, Reason, Rejected
+from p2p_labeldp.events import Asked, Flipped, Outcome, Reason
 from p2p_labeldp.protocol import manifest as manifests
-from p2p_labeldp.protocol.messages import Answer, Ask, Digest, Refusal, Topic
+from p2p_labeldp.protocol.messages import Call, Digest, Refusal, Topic
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
-from p2p_labeldp.protocol.peer.peer import PeerState
+from p2p_labeldp.protocol.peer.peer import Peer, PeerState
 from p2p_labeldp.protocol.peer.policy import Policy
-from p2p_labeldp.protocol.report import answer_info
-from p2p_labeldp.protocol.stored_events import AnsweredWith
 from p2p_labeldp.randomness import Secret
+from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.effects import Persist
 
-NOW = DEADLINES.join + 3.5
 SPENT = (Outcome.REFUSED, Reason.LABEL_SPENT)
+LABEL_ID = "1"
+
+under_each_rule = pytest.mark.parametrize("adversary", RULES)
 
 
-def asked(driver, asker=2, *, opened=OPENED, envelope=None):
-    """Sends a member's label request, and returns the flipped label in the answer."""
-    digest = open_roster(envelope or roster(opened=opened), opened=opened).digest
-    reply = driver.receive(Ask(opened.round_id, digest, bytes(16)), keys(asker).peer_id, NOW)
-    assert isinstance(reply, Answer)
-    (label,) = ROUND.open(reply.box, info=answer_info(opened.round_id, digest, keys(asker).peer_id))
-    return label
+def assert_refused_with_either_label(make_peer, rejection):
+    """Checks that a peer refuses because its label is spent, and that its effects do not depend on that label."""
+    driver = make_peer(label=0)
+    assert driver.end == SPENT
+    assert driver.rejections == [rejection]
+    assert driver.label_is_untouched
+    assert driver.effects == make_peer(label=1).effects
 
 
-def start(**changes):
-    driver = Driver(peer(**changes))
-    driver.start()
-    return driver
+# -- the first release ------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("adversary", ADVERSARIES)
+def test_the_label_is_spent_once_when_the_roster_is_accepted(adversary):
+    ledger = Ledger()
+    driver = peer_awaiting_roster(ledger=ledger)
+    assert ledger.flipped(LABEL_ID) is None
+
+    peer_given_roster(roster(adversary=adversary), driver=driver)
+    (stored,) = driver.persisted(Flipped)
+    assert ledger.flipped(LABEL_ID) == stored.flipped_label
+
+    assert fetch_label(driver, caller=2) == stored.flipped_label
+    assert fetch_label(driver, caller=3) == stored.flipped_label
+    assert driver.persisted(Flipped) == [stored]
+
+
+def test_the_release_is_stored_before_the_first_call_is_sent():
+    driver = committed_peer()
+    (stored,) = driver.persisted(Flipped)
+    first_call = driver.await_request(Call)
+    assert driver.effects.index(Persist(stored)) < driver.effects.index(first_call)
 
 
 # -- a peer with an earlier release -----------------------------------------------------------------------------------
 
 
+@pytest.mark.parametrize("adversary", ADVERSARIES)
 @pytest.mark.parametrize("label", [0, 1])
-@pytest.mark.parametrize("flipped", [0, 1])
-def test_after_a_restart_the_same_round_gets_the_same_flipped_value(label, flipped):
-    driver = peer_given_roster(
-        roster(), driver=peer_awaiting_roster(label=label, ledger=Ledger([release(flipped=flipped)]))
-    )
-    assert {asked(driver, asker) for asker in (1, 2, 3, 4, 5)} == {flipped}  # the stored value, whatever the randomness
-    assert not driver.facts(Flipped)
-    assert len(driver.persisted(Answered)) == 5
+@pytest.mark.parametrize("flipped_label", [0, 1])
+def test_after_a_restart_the_members_get_the_flipped_label_of_the_ledger(label, flipped_label, adversary):
+    log = committed_peer(label=label, adversary=adversary).persisted(object)
+    ledger = Ledger([release(flipped_label=flipped_label, adversary=adversary)])
+    restarted = Driver(Peer.restore(log, **peer_arguments(label=label, ledger=ledger)))
+    restarted.start(ROSTER_TIME + 0.5)
+    assert {fetch_label(restarted, caller) for caller in (2, 3, 4, 5)} == {flipped_label}
+    assert not restarted.facts(Flipped)
 
 
-def test_the_label_is_spent_once_and_before_the_first_answer():
-    ledger = Ledger()
-    driver = peer_given_roster(roster(), driver=peer_awaiting_roster(ledger=ledger))
-    assert ledger.flipped("1") is None
-    told = {asked(driver, asker) for asker in (2, 3)}
-    assert {ledger.flipped("1")} == told
-    persisted = [effect.fact for effect in driver.effects if isinstance(effect, Persist)]
-    kinds = [type(event) for event in persisted if isinstance(event, Flipped | Answered)]
-    assert kinds == [Flipped, AnsweredWith, AnsweredWith]
-
-
-def test_a_label_without_requests_is_spent_when_the_exchange_ends():
-    ledger = Ledger()
-    driver = peer_given_roster(roster(), driver=peer_awaiting_roster(ledger=ledger))
-    driver.run(DEADLINES.exchange - 0.1)
-    assert ledger.flipped("1") is None
-    driver.run(DEADLINES.exchange)
-    assert len(driver.persisted(Flipped)) == 1
-    assert ledger.flipped("1") is not None
-
-
-def test_a_refused_label_request_does_not_spend_the_label():
-    ledger = Ledger()
-    driver = peer_given_roster(roster(), driver=peer_awaiting_roster(ledger=ledger))
-    for asker, digest in ((2, bytes(32)), (9, ROSTER.digest)):
-        reply = driver.receive(Ask(OPENED.round_id, digest, bytes(16)), keys(asker).peer_id, NOW)
-        assert isinstance(reply, Refusal)
-    assert ledger.flipped("1") is None
-    asked(driver)
-    assert ledger.flipped("1") is not None
+@pytest.mark.parametrize("adversary", ADVERSARIES)
+@pytest.mark.parametrize("label_id", [LABEL_ID, "another"])
+def test_a_peer_that_has_lost_its_log_refuses_the_same_roster_with_any_label(label_id, adversary):
+    """It no longer knows which pool it has accepted, and must not accept a second one."""
+    ledger = Ledger([release(label_id=label_id, adversary=adversary)])
+    make_peer = partial(committed_peer, ledger=ledger, adversary=adversary)
+    assert_refused_with_either_label(make_peer, "label spent: this peer has been in the same roster before")
 
 
 def test_a_peer_with_a_spent_label_refuses_another_round():
-    zero, one = (start(label=label, opened=OTHER, ledger=Ledger([release()])) for label in (0, 1))
-    assert zero.end == SPENT
-    assert zero.effects == one.effects
-    assert [event.about for event in zero.facts(Rejected)] == ["label spent: '1' was released in another round"]
-    digest = Digest(OTHER.round_id, Topic.DIRECTORY, 0, b"", ())
-    assert zero.receive(digest, keys(2).peer_id, 1.0) == Refusal("takes_no_part")
-    assert zero.label_is_untouched
-    for control in (None, Ledger(), Ledger([release(label_id="another")]), Ledger([release()], another_roster=True)):
-        assert start(opened=OTHER, ledger=control).machine.state is PeerState.JOINING
+    make_peer = partial(started_peer, opened=NEXT_ROUND, ledger=Ledger([release()]))
+    assert_refused_with_either_label(make_peer, "label spent: '1' was released in another round")
+
+    driver = make_peer()
+    gossip = Digest(NEXT_ROUND.round_id, Topic.DIRECTORY, 0, b"", ())
+    assert driver.receive(gossip, keys(2).peer_id, 1.0) == Refusal("takes_no_part")
+    assert driver.label_is_untouched
+
+
+@pytest.mark.parametrize(
+    "ledger", [None, Ledger(), Ledger([release(label_id="another")]), Ledger([release()], another_roster=True)]
+)
+def test_a_peer_joins_another_round_if_its_label_is_unspent_or_may_be_released_again(ledger):
+    assert started_peer(opened=NEXT_ROUND, ledger=ledger).machine.state is PeerState.JOINING
 
 
 @pytest.mark.parametrize("classes", [("yes", "no"), ("no", "yes", "perhaps"), ("noyes", "")])
 @pytest.mark.parametrize("another_roster", [False, True])
 def test_a_label_that_was_released_in_another_label_space_is_refused(classes, another_roster):
-    released = release(label_space=LabelSpace(classes=classes).digest)
-    ledger = Ledger([released], another_roster=another_roster)
-    driver = start(ledger=ledger)
+    other_space = LabelSpace(classes=classes).digest
+    ledger = Ledger([release(label_space=other_space)], another_roster=another_roster)
+    driver = started_peer(ledger=ledger)
     assert driver.end == SPENT
-    assert [event.about for event in driver.facts(Rejected)] == ["label spent: '1' was released in another label space"]
+    assert driver.rejections == ["label spent: '1' was released in another label space"]
     with pytest.raises(LabelAlreadyReleased, match="label space"):
         ledger.enter(release())
-    for control in (Ledger([release()]), Ledger([release(label_space=released.label_space, label_id="another")])):
-        assert start(ledger=control).machine.state is PeerState.JOINING
+
+    for harmless in release(), release(label_space=other_space, label_id="another"):
+        assert started_peer(ledger=Ledger([harmless])).machine.state is PeerState.JOINING
 
 
-def test_without_the_check_of_the_label_space_the_same_label_is_released_again(monkeypatch):
-    """Control."""
+@under_each_rule
+def test_without_the_check_of_the_label_space_the_same_label_is_released_again(monkeypatch, adversary):
     monkeypatch.setattr(Ledger, "_label_space_objection", lambda *_: None)
-    ledger = Ledger([release(label_space=LabelSpace(classes=("yes", "no")).digest)])
-    driver = peer_given_roster(roster(), driver=peer_awaiting_roster(ledger=ledger))
-    assert asked(driver) == 1  # the index of "no" there, and of "yes" here
+    earlier = release_at_the_flip_of_six(label_space=LabelSpace(classes=("yes", "no")).digest, adversary=adversary)
+    driver = committed_peer(members=SIX_MEMBERS, ledger=Ledger([earlier], another_roster=True), adversary=adversary)
+    assert fetch_label(driver) == 1  # the index of "no" there, and of "yes" here
 
 
-def test_another_learner_is_another_round():
-    envelope = manifests.sign(manifest(), keys(8))
-    opened = manifests.open_manifest(envelope, keys=LEARNER, learner=keys(8).peer_id)
-    learner = peer().learner
-    theirs = type(learner)(keys(8).peer_id, "elsewhere", 1)
-    assert start(opened=opened, learner=theirs, ledger=Ledger([release()])).end == SPENT
-    assert start(opened=opened, learner=theirs).machine.state is PeerState.JOINING
+def test_the_same_manifest_of_another_learner_is_another_round():
+    other_learner = keys(8)
+    envelope = manifests.sign(manifest(), other_learner)
+    opened = manifests.open_manifest(envelope, keys=LEARNER, learner=other_learner.peer_id)
+    make_peer = partial(started_peer, opened=opened, learner=Address(other_learner.peer_id, "elsewhere", 1))
+    assert make_peer(ledger=Ledger([release()])).end == SPENT
+    assert make_peer().machine.state is PeerState.JOINING
 
 
-def test_a_spent_label_is_refused_in_another_roster_of_the_same_round():
-    zero, one = (six(label=label, ledger=Ledger([release(flip_probability=SIX_FLIP)])) for label in (0, 1))
-    assert zero.end == SPENT
-    assert zero.effects == one.effects
-    assert [event.about for event in zero.facts(Rejected)] == ["label spent: '1' was released in another roster"]
-    assert zero.label_is_untouched
-    assert six(ledger=Ledger()).machine.state is PeerState.EXCHANGING
+@under_each_rule
+def test_a_spent_label_is_refused_in_another_roster_of_the_same_round(adversary):
+    ledger = Ledger([release_at_the_flip_of_six(adversary=adversary)])
+    make_peer = partial(committed_peer, members=SIX_MEMBERS, ledger=ledger, adversary=adversary)
+    assert_refused_with_either_label(make_peer, "label spent: '1' was released in another roster")
+    assert make_peer(ledger=Ledger()).machine.state is PeerState.EXCHANGING
 
 
+@under_each_rule
 @pytest.mark.parametrize("another_roster", [False, True])
-def test_another_flip_probability_is_always_refused(another_roster):
-    ledger = Ledger([release()], another_roster=another_roster)
-    zero, one = (six(label=label, ledger=ledger) for label in (0, 1))
-    assert FLIP != SIX_FLIP
-    assert zero.end == SPENT
-    assert zero.effects == one.effects
-    text = f"label spent: '1' was released at flip probability {FLIP!r}, not {SIX_FLIP!r}"
-    assert [event.about for event in zero.facts(Rejected)] == [text]
-    assert zero.label_is_untouched
+def test_another_flip_probability_is_always_refused(another_roster, adversary):
+    earlier_flip = planned_flip(adversary=adversary)
+    new_flip = planned_flip(SIX_MEMBERS, adversary=adversary)
+    assert earlier_flip != new_flip
+
+    ledger = Ledger([release(adversary=adversary)], another_roster=another_roster)
+    make_peer = partial(committed_peer, members=SIX_MEMBERS, ledger=ledger, adversary=adversary)
+    rejection = f"label spent: '1' was released at flip probability {earlier_flip!r}, not {new_flip!r}"
+    assert_refused_with_either_label(make_peer, rejection)
 
 
-def test_another_allowed_roster_gets_the_same_flipped_label_and_is_recorded():
-    for flipped in (0, 1):
-        ledger = Ledger([release(flipped=flipped, flip_probability=SIX_FLIP)], another_roster=True)
-        driver = six(ledger=ledger)
-        assert asked(driver, envelope=OTHER_ROSTER) == flipped
-        assert [event.flipped_label for event in driver.persisted(Flipped)] == [flipped]
-        assert ledger.holds("1", round_id=OPENED.round_id, roster=open_roster(OTHER_ROSTER).digest)
+@under_each_rule
+@pytest.mark.parametrize("flipped_label", [0, 1])
+def test_another_allowed_roster_gets_the_same_flipped_label_and_is_recorded(flipped_label, adversary):
+    earlier = release_at_the_flip_of_six(flipped_label=flipped_label, adversary=adversary)
+    ledger = Ledger([earlier], another_roster=True)
+    driver = committed_peer(members=SIX_MEMBERS, ledger=ledger, adversary=adversary)
+    assert fetch_label(driver) == flipped_label
+    assert [event.flipped_label for event in driver.persisted(Flipped)] == [flipped_label]
+    assert ledger.holds(LABEL_ID, round_id=OPENED.round_id, roster=driver.machine.my.roster.digest)
 
 
-def test_after_another_roster_limits_are_compared_with_the_local_epsilon():
-    ledger = Ledger([release(flip_probability=SIX_FLIP)], another_roster=True)
-    driver = six(ledger=ledger, policy=Policy(epsilon=1.0))
+@under_each_rule
+def test_after_another_roster_limits_are_compared_with_the_local_epsilon(adversary):
+    make_peer = partial(committed_peer, members=SIX_MEMBERS, policy=Policy(epsilon=1.0), adversary=adversary)
+    driver = make_peer(ledger=Ledger([release_at_the_flip_of_six(adversary=adversary)], another_roster=True))
     assert driver.end == (Outcome.REFUSED, Reason.POLICY)
-    assert "because the label was released in another roster" in driver.facts(Rejected)[-1].about
-    assert six(ledger=Ledger(), policy=Policy(epsilon=1.0)).machine.state is PeerState.EXCHANGING
+    assert "because the label was released in another roster" in driver.rejections[-1]
+    assert make_peer(ledger=Ledger()).machine.state is PeerState.EXCHANGING
 
 
 # -- the randomness of a deployed peer --------------------------------------------------------------------------------
@@ -188,43 +201,71 @@ def secret(number):
     return Secret(hashlib.sha256(b"secret %d" % number).digest())
 
 
-def life(number, *, envelope=None, opened=OPENED, label=0):
-    """Runs a round of a deployed peer with an empty ledger. Returns its flipped label and its selected member."""
-    driver = peer_given_roster(
-        envelope or roster(opened=opened),
-        driver=peer_awaiting_roster(opened=opened, randomness=secret(number), label=label),
-    )
-    told = asked(driver, opened=opened, envelope=envelope)
-    driver.run(DEADLINES.exchange - 0.5)
-    (drawn,) = driver.persisted(Asked)
-    return told, drawn.mate
+class Choices(NamedTuple):
+    flipped_labels: list[int]
+    selected_members: list[int]
 
 
-def test_a_peer_without_its_ledger_repeats_its_flip_and_its_selected_member():
-    lives = [life(number, label=label) for number in range(30) for label in (0, 1)]
-    again = [life(number, label=label) for number in range(30) for label in (0, 1)]
-    assert lives == again
-    assert {told for told, _ in lives[::2]} == {0, 1}  # some of the thirty flip
-    assert len({member for _, member in lives}) == 5
+def choices_of_thirty_peers(**changes):
+    """Lets thirty peers with fixed secrets and empty ledgers make their two random choices."""
+    choices = Choices([], [])
+    for number in range(30):
+        driver = committed_peer(randomness=secret(number), **changes)
+        choices.flipped_labels.append(fetch_label(driver))
+        while not driver.persisted(Asked):  # under the rule of 0.2.0, a peer selects later
+            driver.run(driver.machine.wake_at())
+        (selection,) = driver.persisted(Asked)
+        choices.selected_members.append(selection.mate)
+    return choices
 
 
-def test_in_another_round_a_peer_repeats_its_flip_but_not_its_selected_member():
-    here, there = ([life(number, opened=opened) for number in range(30)] for opened in (OPENED, OTHER))
-    assert [told for told, _ in here] == [told for told, _ in there]
-    assert [member for _, member in here] != [member for _, member in there]
+@pytest.mark.parametrize("adversary", ["curious", RULE_OF_0_2_0])
+@pytest.mark.parametrize("label", [0, 1])
+def test_a_peer_without_its_ledger_repeats_its_flip_and_its_selection(label, adversary):
+    choices = choices_of_thirty_peers(label=label, adversary=adversary)
+    assert choices_of_thirty_peers(label=label, adversary=adversary) == choices
+    assert set(choices.flipped_labels) == {0, 1}
+    assert set(choices.selected_members) == set(MEMBERS)
+
+
+def test_against_a_malicious_learner_the_secret_decides_the_flip_but_not_the_selection():
+    """Nobody may foresee the selection, so it has no seed. All thirty are equal with probability 5^-30."""
+    first = choices_of_thirty_peers()
+    second = choices_of_thirty_peers()
+    assert first.flipped_labels == second.flipped_labels
+    assert set(first.flipped_labels) == {0, 1}
+    assert first.selected_members != second.selected_members
+
+
+@under_each_rule
+def test_in_another_round_a_peer_repeats_its_flip_but_not_its_selection(adversary):
+    """All thirty selections are equal with probability 5^-30."""
+    first = choices_of_thirty_peers(adversary=adversary)
+    second = choices_of_thirty_peers(adversary=adversary, opened=NEXT_ROUND)
+    assert first.flipped_labels == second.flipped_labels
+    assert first.selected_members != second.selected_members
 
 
 def test_at_another_flip_probability_the_random_word_differs():
     """With the same word, two releases at 0.3 and 0.4 that differ would reveal the label."""
-    words = [[secret(n).flip_word(label_id="1", flip_probability=f) for n in range(400)] for f in (0.3, 0.4)]
-    assert not set(words[0]) & set(words[1])
-    flips = [[word < f * 2**64 for word in row] for row, f in zip(words, (0.3, 0.4), strict=True)]
-    assert any(a and not b for a, b in zip(*flips, strict=True))  # impossible with one word and a growing threshold
-    same = [[word < f * 2**64 for word in words[0]] for f in (0.3, 0.4)]  # the control
-    assert not any(a and not b for a, b in zip(*same, strict=True))
+
+    def words_at(probability):
+        return [secret(number).flip_word(label_id=LABEL_ID, flip_probability=probability) for number in range(400)]
+
+    def peers_that_flip(words, probability):
+        return {number for number, word in enumerate(words) if word < probability * 2**64}
+
+    first_words = words_at(0.3)
+    second_words = words_at(0.4)
+    assert set(first_words).isdisjoint(second_words)
+
+    # If the word were the same, every peer that flips at 0.3 would also flip at 0.4.
+    flipping_first = peers_that_flip(first_words, 0.3)
+    assert flipping_first.issubset(peers_that_flip(first_words, 0.4))
+    assert not flipping_first.issubset(peers_that_flip(second_words, 0.4))
 
 
-# -- the ledger itself ----------------------------------------------------------------------------------------------
+# -- the ledger itself ------------------------------------------------------------------------------------------------
 
 
 def test_the_same_release_is_recorded_once():
@@ -235,52 +276,52 @@ def test_the_same_release_is_recorded_once():
 
 
 @pytest.mark.parametrize(
-    "second",
+    ("change", "error"),
     [
-        {"roster": bytes(32).hex()},
-        {"round_id": bytes(32).hex()},
-        {"flip_probability": 0.25},
-        {"flipped_label": 0},
+        ({"roster": bytes(32).hex()}, "in another roster"),
+        ({"round_id": bytes(32).hex()}, "in another roster"),
+        ({"flip_probability": 0.25}, "at flip probability"),
+        ({"flipped_label": 0}, "as another value"),
     ],
 )
-def test_a_second_release_is_refused_and_leaves_the_ledger_as_it_was(second):
+def test_a_second_release_is_refused_and_leaves_the_ledger_as_it_was(change, error):
     ledger = Ledger([release()])
-    changed = msgspec.structs.replace(release(), **second)
-    with pytest.raises(LabelAlreadyReleased):
-        ledger.enter(changed)
+    with pytest.raises(LabelAlreadyReleased, match=error):
+        ledger.enter(release(**change))
     assert not ledger.enter(release())
-    assert ledger.enter(msgspec.structs.replace(changed, label_id="another"))
+    assert ledger.enter(release(label_id="another", **change))
 
 
-RELEASES = st.builds(
-    lambda label, flip, value, round_id, digest: Flipped(
+@st.composite
+def releases(draw):
+    return Flipped(
         peer=1,
-        label_id=label,
-        flip_probability=flip,
-        flipped_label=value,
-        round_id=bytes([round_id]).hex(),
-        roster=bytes([digest]).hex(),
-    ),
-    st.sampled_from("ab"),
-    st.sampled_from([0.1, 0.2]),
-    st.integers(0, 1),
-    st.integers(0, 1),
-    st.integers(0, 1),
-)
+        label_id=draw(st.sampled_from("ab")),
+        flip_probability=draw(st.sampled_from([0.1, 0.2])),
+        flipped_label=draw(st.integers(0, 1)),
+        round_id=draw(st.sampled_from(["00", "01"])),
+        roster=draw(st.sampled_from(["00", "01"])),
+    )
 
 
-@hypothesis_given(st.lists(RELEASES, max_size=12), st.booleans())
+@given(st.lists(releases(), max_size=12), st.booleans())
 def test_a_label_always_has_one_value_and_flip_probability_and_one_roster_unless_more_are_allowed(
     attempts, another_roster
 ):
-    ledger, entered = Ledger(another_roster=another_roster), []
+    ledger = Ledger(another_roster=another_roster)
+    entries_by_label = {"a": [], "b": []}
     for attempt in attempts:
+        entries = entries_by_label[attempt.label_id]
         try:
-            entered += [attempt] if ledger.enter(attempt) else []
+            if ledger.enter(attempt):
+                entries.append(attempt)
         except LabelAlreadyReleased:
-            assert any(one.label_id == attempt.label_id for one in entered)
-    for label in "ab":
-        mine = [one for one in entered if one.label_id == label]
-        assert len({(one.flip_probability, one.flipped_label) for one in mine}) <= 1
-        assert len(mine) == len({(one.round_id, one.roster) for one in mine})
-        assert another_roster or len(mine) <= 1
+            assert entries, "the first release of a label was refused"
+
+    for entries in entries_by_label.values():
+        flips = {(entry.flip_probability, entry.flipped_label) for entry in entries}
+        rosters = {(entry.round_id, entry.roster) for entry in entries}
+        assert len(flips) <= 1
+        assert len(rosters) == len(entries)
+        if not another_roster:
+            assert len(entries) <= 1

@@ -9,6 +9,7 @@ import math
 
 import pytest
 from support.rounds.faulty_peers import Scene
+from support.rounds.hand_driven_exchange import RUNNING_STATES, peer_in_state
 from support.rounds.hand_driven_round import (
     DEADLINES,
     MEMBERS,
@@ -19,9 +20,10 @@ from support.rounds.hand_driven_round import (
     peer_given_roster,
     record,
     roster,
+    started_peer,
 )
-from support.rounds.peer_stages import NOT_IN_POOL, REPORTED, STAGES, askers_of, joining, popular
-from support.rounds.rules import ADVERSARIES, RULES
+from support.rounds.peer_stages import NOT_IN_POOL, REPORTED, askers_of, popular
+from support.rounds.rules import ADVERSARIES, RULE_OF_0_2_0, RULES
 
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.events import Accepted, Committed, Ended, Flipped, Gathered, Outcome, Reason, Rejected
@@ -176,25 +178,25 @@ def test_messages_do_not_depend_on_a_peers_label(round_of, victim_and_its_member
 # -- every round ends ------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("state", STAGES)
-def test_closing_a_peer_ends_its_round_once(state):
-    make, now = STAGES[state]
-    driver = make()
-    assert driver.machine.state is state
-    for _ in range(2):
-        driver.machine.close(now)
-        driver.settle()
-    sent = state is PeerState.REPORTING
-    assert driver.end == ((Outcome.FAILED, Reason.NO_RECEIPT) if sent else (Outcome.ABSTAINED, Reason.NOT_READY))
+@pytest.mark.parametrize("adversary", ["malicious", RULE_OF_0_2_0])
+@pytest.mark.parametrize("state", RUNNING_STATES)
+def test_closing_a_peer_ends_its_round_once(state, adversary):
+    driver = peer_in_state(state, adversary=adversary)
+    driver.close(driver.now)
+    driver.close(driver.now)
+    if state is PeerState.REPORTING:
+        assert driver.end == (Outcome.FAILED, Reason.NO_RECEIPT)
+    else:
+        assert driver.end == (Outcome.ABSTAINED, Reason.NOT_READY)
     assert driver.machine.wake_at() is None
     driver.machine.wake(1000.0)
     assert driver.settle() == []
 
 
-@pytest.mark.parametrize("state", STAGES)
-def test_a_peer_without_any_further_message_ends_by_itself(state):
-    make, _ = STAGES[state]
-    driver = make()
+@pytest.mark.parametrize("adversary", ["malicious", RULE_OF_0_2_0])
+@pytest.mark.parametrize("state", RUNNING_STATES)
+def test_a_peer_without_any_further_message_ends_by_itself(state, adversary):
+    driver = peer_in_state(state, adversary=adversary)
     driver.run(DEADLINES.report + GRACE_SECONDS)
     assert len(driver.persisted(Ended)) == 1
     assert driver.machine.over
@@ -210,7 +212,7 @@ def test_a_peer_that_gets_no_pool_ends_by_itself(adversary):
 
 @pytest.mark.parametrize("now", [DEADLINES.join, DEADLINES.exchange, DEADLINES.closing, DEADLINES.report + 100])
 def test_after_a_delay_all_due_timers_are_handled_in_order(now):
-    driver = joining()
+    driver = started_peer()
     driver.push_records(*(record(i) for i in MEMBERS[1:]))
     driver.machine.wake(now)
     driver.settle()
@@ -229,7 +231,7 @@ def test_an_ended_peer_still_gossips_but_answers_no_label_request():
 
 @pytest.mark.parametrize("message", [GetManifest("h", 1), RosterReply(b""), Done(), Refusal("why")])
 def test_messages_for_a_learner_are_refused_and_logged(message):
-    driver = joining()
+    driver = started_peer()
     assert driver.receive(message, keys(2).peer_id, 1.0) == Refusal("not_for_a_peer")
     assert len(driver.facts(Rejected)) == 1
 

@@ -5,17 +5,25 @@ import math
 from functools import partial
 
 import pytest
-from support.inputs.peer_limits import FLIP, LIMITS, LOCAL, wanting
-from support.rounds.hand_driven_round import DEADLINES, open_round, peer_awaiting_roster, peer_given_roster, roster
+from support.inputs.peer_limits import limits
+from support.rounds.hand_driven_round import (
+    DEADLINES,
+    committed_peer,
+    open_round,
+    peer_given_roster,
+    planned_flip,
+    roster,
+)
 from support.rounds.rules import RULES
 
 from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Answered, Asked, Committed, Ended, Flipped, Outcome, Reason, Rejected, Reported
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
-from p2p_labeldp.protocol.messages import Ask
+from p2p_labeldp.protocol.messages import Ask, Call
 from p2p_labeldp.protocol.peer import policy as policies
 from p2p_labeldp.protocol.peer.peer import PeerState
 from p2p_labeldp.protocol.peer.policy import Policy
@@ -23,49 +31,58 @@ from p2p_labeldp.protocol.peer.policy import Policy
 REFUSED = (Outcome.REFUSED, Reason.POLICY)
 
 
-@pytest.mark.parametrize("view", LIMITS)
-def test_a_peer_refuses_a_roster_that_exceeds_a_limit_and_says_why(view):
-    strict, lax, text = LIMITS[view]
-    driver = wanting(strict)
+@pytest.mark.parametrize("adversary", RULES)
+@pytest.mark.parametrize("view", limits())
+def test_a_peer_refuses_a_roster_that_exceeds_a_limit_and_says_why(view, adversary):
+    limit = limits(adversary)[view]
+    driver = committed_peer(policy=limit.exceeded, adversary=adversary)
     assert driver.end == REFUSED
-    assert [event.about for event in driver.facts(Rejected)] == [text]
+    assert driver.rejections == [limit.rejection]
     driver.run(DEADLINES.report + 10)
     assert driver.label_is_untouched
     assert not driver.facts(Committed)
-    for control in (lax, {}):
-        driver = wanting(control)
+
+    for policy in limit.met, Policy():
+        driver = committed_peer(policy=policy, adversary=adversary)
         assert driver.machine.state is PeerState.EXCHANGING
         driver.run(DEADLINES.exchange - 1)
-        assert len({send.to for send in driver.sent(Ask)}) == 1
-        assert not driver.facts(Rejected)
+        called = {send.to for send in driver.sent(Call | Ask)}
+        assert len(called) == (4 if adversary == "malicious" else 1)
+        assert not driver.rejections
 
 
-def test_without_the_check_the_same_roster_is_accepted(monkeypatch):
+@pytest.mark.parametrize("adversary", RULES)
+def test_without_the_check_the_same_roster_is_accepted(monkeypatch, adversary):
     monkeypatch.setattr(policies, "_roster_objection", lambda *_: None)
-    for strict, _, _ in LIMITS.values():
-        assert wanting(strict).machine.state is PeerState.EXCHANGING
+    for limit in limits(adversary).values():
+        assert committed_peer(policy=limit.exceeded, adversary=adversary).machine.state is PeerState.EXCHANGING
 
 
-def test_a_larger_flip_probability_than_planned_can_satisfy_a_stricter_limit():
-    for flip, expected in ((FLIP, None), (0.3, PeerState.EXCHANGING)):
-        driver = peer_given_roster(
-            roster(flip_probability=flip), driver=peer_awaiting_roster(policy=Policy(local_epsilon=1.0))
-        )
-        if expected is None:
-            assert driver.end == REFUSED
-        else:
-            assert driver.machine.state is expected
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_larger_flip_probability_than_planned_can_satisfy_a_stricter_limit(adversary):
+    policy = Policy(local_epsilon=1.0)
+    as_planned = roster(adversary=adversary)
+    with_more_noise = roster(adversary=adversary, flip_probability=0.3)
+    assert peer_given_roster(as_planned, policy=policy).end == REFUSED
+    assert peer_given_roster(with_more_noise, policy=policy).machine.state is PeerState.EXCHANGING
 
 
-def test_a_limit_takes_the_tolerated_losses_into_account():
-    """At the same flip probability, three of five answers hide a label less than five of five."""
-    parameters = {"target_epsilon": None, "flip_probability": FLIP, "tolerated_loss": 0.4}
-    all_hold, three_hold = (planning.roster_epsilon(5, h, FLIP, 1 / 25, rule="0.2.0") for h in (5, 3))
-    limit = (all_hold + three_hold) / 2
-    assert all_hold < limit < three_hold
-    assert wanting({"epsilon": limit}, **parameters).end == REFUSED
-    assert wanting({"epsilon": 1.01 * three_hold}, **parameters).machine.state is PeerState.EXCHANGING
-    assert wanting({"epsilon": limit}, **{**parameters, "tolerated_loss": 0.05}).machine.state is PeerState.EXCHANGING
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_limit_takes_the_tolerated_losses_into_account(adversary):
+    """At the same flip probability, three of five members hide a label less well than all five."""
+    flip = planned_flip(adversary=adversary)
+
+    def peer_with_limit(epsilon, *, tolerated_loss):
+        opened = open_round(target_epsilon=None, flip_probability=flip, tolerated_loss=tolerated_loss)
+        return committed_peer(opened=opened, policy=Policy(epsilon=epsilon), adversary=adversary)
+
+    epsilon_of_five = planning.roster_epsilon(5, 5, flip, 1 / 25, rule=Rule.of(adversary))
+    epsilon_of_three = planning.roster_epsilon(5, 3, flip, 1 / 25, rule=Rule.of(adversary))
+    between = (epsilon_of_five + epsilon_of_three) / 2
+    assert epsilon_of_five < between < epsilon_of_three
+    assert peer_with_limit(between, tolerated_loss=0.4).end == REFUSED
+    assert peer_with_limit(1.01 * epsilon_of_three, tolerated_loss=0.4).machine.state is PeerState.EXCHANGING
+    assert peer_with_limit(between, tolerated_loss=0.05).machine.state is PeerState.EXCHANGING
 
 
 def test_a_roster_below_the_peers_own_minimum_is_refused():
@@ -75,12 +92,14 @@ def test_a_roster_below_the_peers_own_minimum_is_refused():
     assert policy.against_roster(size=6, **judged) is None
 
 
-def test_for_a_label_that_was_released_before_limits_apply_to_the_local_epsilon():
-    judged = {"size": 5, "holding_minimum": 5, "flip_probability": FLIP, "num_classes": 2}
+@pytest.mark.parametrize("adversary", RULES)
+def test_for_a_label_that_was_released_before_limits_apply_to_the_local_epsilon(adversary):
+    flip = planned_flip(adversary=adversary)
+    fields = {"size": 5, "holding_minimum": 5, "flip_probability": flip, "num_classes": 2, "adversary": adversary}
     policy = Policy(epsilon=1.0, trust_learner=True)
-    assert policy.against_roster(**judged) is None
-    assert "because the label was released in another roster" in policy.against_roster(**judged, again=True)
-    assert Policy(epsilon=LOCAL).against_roster(**judged, again=True) is None
+    assert policy.against_roster(**fields) is None
+    assert "because the label was released in another roster" in policy.against_roster(**fields, again=True)
+    assert Policy(epsilon=local_epsilon(flip)).against_roster(**fields, again=True) is None
 
 
 @pytest.mark.parametrize("adversary", RULES)
@@ -124,7 +143,7 @@ def test_explicit_limits_are_not_replaced_by_defaults():
 
 
 @pytest.mark.parametrize(
-    ("field", "limits"),
+    ("field", "options"),
     [
         ("epsilon", {"epsilon": -0.1}),
         ("epsilon", {"epsilon": math.nan}),
@@ -140,10 +159,10 @@ def test_explicit_limits_are_not_replaced_by_defaults():
         ("minimum_size", {"minimum_size": 1}),
     ],
 )
-def test_an_impossible_limit_is_rejected_with_its_field(field, limits):
+def test_an_impossible_limit_is_rejected_with_its_field(field, options):
     Policy(epsilon=0.0, local_epsilon=0.0, colluders=0, colluder_epsilon=0.0, minimum_size=2)
     with pytest.raises(ConfigurationError, match=rf"^{field}: "):
-        Policy(**limits)
+        Policy(**options)
 
 
 # -- on an engine ---------------------------------------------------------------------------------------------------

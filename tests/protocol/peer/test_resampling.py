@@ -1,185 +1,116 @@
 """Label resampling at one peer: one flip for all members, one selected member, answers that only the learner can
 open."""
 
-import msgspec
+import itertools
+
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
-from support.rounds.hand_driven_exchange import ROSTER, ask, exchange, expected_flip, opened_box
+from support.rounds.hand_driven_exchange import ROSTER, exchange, expected_flipped_label, open_label
 from support.rounds.hand_driven_round import MEMBERS, OPENED, ROUND, keys, open_roster, roster
+from support.rounds.rules import RULES
 
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto import sealing
 from p2p_labeldp.errors import AuthenticationFailed, LocalProtocolError
 from p2p_labeldp.mechanisms import resampling
-from p2p_labeldp.protocol.messages import Answer, Ask, Refusal
-from p2p_labeldp.protocol.peer.resampling import TRANSITIONS, Asking
+from p2p_labeldp.protocol.messages import Refusal
 from p2p_labeldp.protocol.report import answer_info
 
-# -- answering ------------------------------------------------------------------------------------------------------
+# -- answering --------------------------------------------------------------------------------------------------------
+
+
+def seal_for(caller, part, *, wanted=True):
+    return part.seal(keys(caller).peer_id, wanted=wanted)
 
 
 @pytest.mark.parametrize("label", [0, 1])
 def test_all_members_get_the_same_flipped_label(label):
-    seen = set()
+    labels_of_all_seeds = set()
     for seed in range(60):
-        one = exchange(label=label, seed=seed)
-        told = {opened_box(one.answer(keys(i).peer_id, ask(i)).box, i) for i in MEMBERS}
-        assert told == {bytes([expected_flip(1, label, seed)])}
-        seen |= told
-    assert seen == {b"\0", b"\1"}  # over sixty seeds some flip and some do not
+        part = exchange(label=label, seed=seed)
+        labels = {open_label(seal_for(caller, part), caller) for caller in MEMBERS}
+        assert labels == {expected_flipped_label(label=label, seed=seed)}
+        labels_of_all_seeds |= labels
+    assert labels_of_all_seeds == {0, 1}  # some of these seeds flip the label, and some do not
 
 
-def test_a_repeated_request_gets_the_same_bytes():
-    one = exchange()
-    first = one.answer(keys(2).peer_id, ask(2))
-    one.answer(keys(3).peer_id, ask(3))
-    assert one.answer(keys(2).peer_id, ask(2)) == first
-    assert isinstance(first, Answer)
+@pytest.mark.parametrize("label", [0, 1])
+def test_a_dummy_request_gets_a_sealed_zero(label):
+    assert open_label(seal_for(2, exchange(label=label), wanted=False), 2) == 0
 
 
-def test_a_second_request_of_the_same_member_is_refused():
-    one = exchange()
-    assert isinstance(one.answer(keys(2).peer_id, ask(2)), Answer)
-    other = msgspec.structs.replace(ask(2), ask_id=bytes(16))
-    assert one.answer(keys(2).peer_id, other) == Refusal("second_ask")
-    assert isinstance(one.answer(keys(3).peer_id, other), Answer)
+def test_only_a_member_that_names_the_same_roster_gets_an_answer():
+    part = exchange()
+    other_roster = open_roster(roster(flip_probability=0.4))
+    assert part.refusal(keys(2).peer_id, ROSTER.digest) is None
+    assert part.refusal(keys(2).peer_id, other_roster.digest) == Refusal("roster_mismatch")
+    assert part.refusal(keys(9).peer_id, ROSTER.digest) == Refusal("not_in_roster")
 
 
-def test_a_label_request_for_another_roster_is_refused():
-    one = exchange()
-    wrong = ask(2, open_roster(roster(flip_probability=0.4)))
-    assert one.answer(keys(2).peer_id, wrong) == Refusal("roster_mismatch")
-    assert not one.spent
-
-
-def test_a_label_request_of_a_peer_outside_the_roster_is_refused():
-    one = exchange()
-    assert one.answer(keys(9).peer_id, ask(9)) == Refusal("not_in_roster")
-    assert not one.spent
-    one.answer(keys(2).peer_id, ask(2))
-    assert one.spent
-
-
-def test_a_sealed_label_is_valid_only_for_the_member_that_requested_it():
-    one = exchange()
-    sealed_label = one.answer(keys(2).peer_id, ask(2)).box
-    assert len(opened_box(sealed_label, 2)) == 1
+def test_a_sealed_label_is_valid_only_for_its_caller_round_and_roster():
+    sealed = seal_for(2, exchange())
+    assert open_label(sealed, 2) == expected_flipped_label()
     for thief in (1, 3, 4, 5):
         with pytest.raises(AuthenticationFailed):
-            opened_box(sealed_label, thief)
-    for wrong in (
-        answer_info(bytes(32), ROSTER.digest, keys(2).peer_id),
-        answer_info(OPENED.round_id, bytes(32), keys(2).peer_id),
-    ):
+            open_label(sealed, thief)
+
+    in_another_round = answer_info(bytes(32), ROSTER.digest, keys(2).peer_id)
+    in_another_roster = answer_info(OPENED.round_id, bytes(32), keys(2).peer_id)
+    for info in in_another_round, in_another_roster:
         with pytest.raises(AuthenticationFailed):
-            ROUND.open(sealed_label, info=wrong)
+            ROUND.open(sealed, info=info)
 
 
 def test_only_the_round_key_opens_a_sealed_label():
-    sealed_label = exchange().answer(keys(2).peer_id, ask(2)).box
+    sealed = seal_for(2, exchange())
     info = answer_info(OPENED.round_id, ROSTER.digest, keys(2).peer_id)
-    for nosy in (keys(1), keys(2), keys(3)):
+    assert ROUND.open(sealed, info=info) == bytes([expected_flipped_label()])
+    for member in MEMBERS:
         with pytest.raises(AuthenticationFailed):
-            nosy.open(sealed_label, info=info)
-    assert ROUND.open(sealed_label, info=info) in (b"\0", b"\1")
+            keys(member).open(sealed, info=info)
 
 
-def test_sealed_labels_have_the_same_length_and_look_unrelated():
-    sealed_labels = [exchange(label=label).answer(keys(i).peer_id, ask(i)).box for label in (0, 1) for i in MEMBERS]
-    assert {len(sealed_label) for sealed_label in sealed_labels} == {1 + sealing.OVERHEAD_BYTES}
-    assert len({one[:32] for one in sealed_labels}) == len(sealed_labels)  # a fresh ephemeral key each
+def test_sealed_labels_have_the_same_length_and_each_has_a_new_ephemeral_key():
+    parts = [exchange(label=0), exchange(label=1)]
+    cases = itertools.product(MEMBERS, parts, [False, True])
+    sealed_labels = [seal_for(caller, part, wanted=wanted) for caller, part, wanted in cases]
+    assert {len(sealed) for sealed in sealed_labels} == {1 + sealing.OVERHEAD_BYTES}
+    ephemeral_keys = {sealed[:32] for sealed in sealed_labels}
+    assert len(ephemeral_keys) == len(sealed_labels)
 
 
-# -- asking ---------------------------------------------------------------------------------------------------------
+# -- selecting --------------------------------------------------------------------------------------------------------
 
 
-def test_the_selected_member_is_determined_by_the_random_word():
+@pytest.mark.parametrize("adversary", RULES)
+def test_the_selected_member_is_determined_by_the_random_word(adversary):
+    accepted = open_roster(roster(adversary=adversary))
     for seed in range(30):
-        one = exchange(seed=seed)
-        word = randomness.replay(seed, 1).mate_word(label_id="1", round_id=OPENED.round_id, roster=ROSTER.digest)
-        assert one.draw() == ROSTER.members[resampling.mate_index(word, 5)]
-
-
-def test_a_repeated_label_request_is_equal_but_other_peers_and_rosters_have_other_ids():
-    other = open_roster(roster(flip_probability=0.4))
-    assert exchange().ask() == exchange(seed=9).ask()
-    assert len({exchange(i, opened_roster=r).ask().ask_id for i in (1, 2) for r in (ROSTER, other)}) == 4
+        word = randomness.replay(seed, 1).mate_word(label_id="1", round_id=OPENED.round_id, roster=accepted.digest)
+        place = resampling.mate_index(word, len(MEMBERS))
+        assert exchange(seed=seed, roster=accepted).draw() == accepted.members[place]
 
 
 def test_a_second_member_is_never_selected():
-    one = exchange()
-    first = one.draw()
-    with pytest.raises(LocalProtocolError):
-        one.draw()
-    assert one.mate == first
-    one.deadline()
-    with pytest.raises(LocalProtocolError):
-        one.draw()
-    assert one.mate == first
+    part = exchange()
+    selected = part.draw()
+    with pytest.raises(LocalProtocolError, match="only one member"):
+        part.draw()
+    assert part.selected == selected
+    part.erase()
+    with pytest.raises(LocalProtocolError, match="only one member"):
+        part.draw()
 
 
-def test_all_labels_are_erased_after_the_round():
-    one = exchange()
-    one.draw()
-    one.take(one.answer(keys(2).peer_id, ask(2)))
-    assert (one.box, one.mate, one.requests._given, one._flipped) != (None, None, {}, None)
-    one.erase()
-    assert (one.box, one.mate, one.requests._given, one._flipped) == (None, None, {}, None)
+def test_the_selection_and_the_flipped_label_are_erased_after_the_round():
+    part = exchange()
+    selected = part.draw()
+    seal_for(2, part)
+    assert part.selection_byte_for(selected) == b"\1"
+    assert part._flipped is not None
+    assert part._flipped_byte is not None
 
-
-STEPS = {
-    "drawn": lambda one: one.draw(),
-    "box": lambda one: one.take(Answer(b"box")),
-    "deadline": lambda one: one.deadline(),
-}
-
-
-def test_every_state_and_event_is_legal_or_raises_and_changes_nothing():
-    paths = {
-        Asking.IDLE: [],
-        Asking.ASKING: ["drawn"],
-        Asking.HOLDING: ["drawn", "box"],
-        Asking.EMPTY: ["deadline"],
-    }
-    for state, path in paths.items():
-        for event, step in STEPS.items():
-            one = exchange()
-            for before in path:
-                STEPS[before](one)
-            assert one.state is state
-            kept = (one.box, one.mate)
-            if (state, event) in TRANSITIONS:
-                step(one)
-                assert one.state is TRANSITIONS[state, event]
-            else:
-                with pytest.raises(LocalProtocolError):
-                    step(one)
-                assert (one.state, (one.box, one.mate)) == (state, kept)
-
-
-@given(st.lists(st.sampled_from([*STEPS, "answer"]), max_size=12))
-def test_any_sequence_of_events_is_legal_or_raises_and_changes_nothing(events):
-    one = exchange()
-    members = set()
-    for event in events:
-        before = (one.state, one.box, one.mate)
-        try:
-            if event == "answer":
-                assert isinstance(one.answer(keys(3).peer_id, Ask(OPENED.round_id, ROSTER.digest, bytes(16))), Answer)
-                assert (one.state, one.box, one.mate) == before
-            else:
-                STEPS[event](one)
-        except LocalProtocolError:
-            assert (one.state, one.box, one.mate) == before
-            assert (before[0], event) not in TRANSITIONS
-        members |= {one.mate} - {None}
-        assert len(members) <= 1
-        assert one.holding == (one.box is not None)
-
-
-@pytest.mark.parametrize("state", Asking)
-def test_a_program_can_still_assign_the_state(state):
-    own = exchange(MEMBERS[0])
-    own.state = state
-    assert own.state is state
+    part.erase()
+    assert part.selected is None
+    assert part.selection_byte_for(selected) == b"\0"
+    assert part._flipped is None
+    assert part._flipped_byte is None

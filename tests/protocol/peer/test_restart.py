@@ -9,19 +9,31 @@ import collections
 import functools
 
 import pytest
+from support.rounds.hand_driven_exchange import (
+    answer_poll,
+    fetch_label,
+    give_receipt,
+    peer_in_state,
+    pool_bitmap,
+    reporting_peer,
+    signed_votes,
+)
 from support.rounds.hand_driven_round import (
     DEADLINES,
-    Driver,
+    NEXT_ROUND,
+    OPENED,
+    ROSTER_TIME,
     committed_peer,
     example,
-    keys,
-    open_round,
-    peer,
+    peer_awaiting_roster,
+    peer_given_roster,
+    peer_records,
     restarted_peer,
     roster,
+    started_peer,
 )
 from support.rounds.restarting_peers import LEARNER, RestartingRound
-from support.rounds.rules import RULES
+from support.rounds.rules import ADVERSARIES, RULES
 from support.suites.any_input import snapshot
 
 from p2p_labeldp.errors import ConfigurationError
@@ -39,7 +51,8 @@ from p2p_labeldp.events import (
     Signed,
 )
 from p2p_labeldp.protocol.manifest import Deadlines
-from p2p_labeldp.protocol.messages import Ask, Refusal
+from p2p_labeldp.protocol.messages import Call, GetPool, Report
+from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.protocol.stored_events import (
     Abandoned,
     AcceptedFrom,
@@ -61,6 +74,7 @@ from p2p_labeldp.protocol.stored_events import (
     SealedFor,
     TookPool,
 )
+from p2p_labeldp.runtime.effects import Persist
 
 REPORTED, CRASHED = (Outcome.REPORTED, None), (Outcome.ABSTAINED, Reason.CRASHED)
 PEERS = 8
@@ -214,103 +228,6 @@ def test_a_peer_that_restarts_at_another_address_with_its_clock_set_back_still_g
         assert lives.violations() == []
 
 
-# -- one peer by hand -----------------------------------------------------------------------------------------------
-
-
-def ask_of(driver, asker):
-    part = driver.machine.my
-    digest = part.roster.digest
-    return Ask(driver.machine.opened.round_id, digest, bytes([asker]) * 16)
-
-
-def test_a_request_that_is_repeated_after_a_restart_gets_the_same_bytes():
-    driver = committed_peer()
-    question, now = ask_of(driver, 2), DEADLINES.join + 4.0
-    given = driver.receive(question, keys(2).peer_id, now)
-    again = restarted_peer(driver, now + 0.5)
-    assert again.receive(question, keys(2).peer_id, now + 1.0) == given
-    other = Ask(question.round_id, question.roster, bytes(16))
-    assert again.receive(other, keys(2).peer_id, now + 1.0) == Refusal("second_ask")
-
-
-def test_after_the_round_a_restarted_peer_has_erased_all_labels():
-    """Everywhere in its state machine: selected member, sealed labels and answers."""
-    driver = committed_peer()
-    now = DEADLINES.join + 4.0
-    given = driver.receive(ask_of(driver, 2), keys(2).peer_id, now)
-    again = restarted_peer(driver, now + 0.5)
-
-    def held():
-        everything = repr(snapshot(again.machine))
-        return repr(given.box) in everything or AnsweredWith.__name__ in everything
-
-    assert held()  # the control
-    again.machine.close(now + 1.0)
-    assert again.machine.over
-    assert not held()
-
-
-def test_the_label_of_a_peer_that_missed_the_end_of_the_exchange_is_spent():
-    driver = committed_peer()
-    assert not driver.persisted(Flipped)
-    again = restarted_peer(driver, DEADLINES.closing - 1.0)
-    assert again.end == CRASHED
-    assert len(again.persisted(Flipped)) == 1
-
-
-def test_a_peer_in_a_new_round_ends_its_unfinished_one_and_its_label_is_spent():
-    driver = committed_peer()
-    again = restarted_peer(driver, 0.0, opened=open_round(nonce=b"\1" * 16))
-    (release,), (left,) = again.persisted(Flipped), again.persisted(Abandoned)
-    assert left.round_id == driver.machine.opened.round_id
-    assert (release.round_id, release.roster) == (left.round_id.hex(), driver.machine.my.roster.digest.hex())
-    assert again.end == (Outcome.REFUSED, Reason.LABEL_SPENT)
-
-
-def test_a_crash_before_the_roster_does_not_spend_the_label():
-    driver = Driver(peer())
-    driver.start()
-    again = restarted_peer(driver, 0.0, opened=open_round(nonce=b"\1" * 16))
-    assert not again.persisted(Flipped)
-    assert again.persisted(Abandoned)
-    assert not again.machine.over
-
-
-def test_a_finished_round_is_not_repeated_after_a_restart():
-    driver = committed_peer()
-    driver.machine.close(19.0)
-    driver.settle()
-    again = restarted_peer(driver, 20.0)
-    assert again.machine.over
-    assert again.effects
-    assert [again.machine.outcome] == again.facts(Ended)
-    assert not again.persisted(Ended)  # the stored outcome is published again
-
-
-def test_a_peer_cannot_restart_with_another_example_in_the_same_round():
-    driver = committed_peer()
-    with pytest.raises(ConfigurationError, match="label id: '9' given; the peer is in a round with '1'"):
-        restarted_peer(driver, 20.0, example=example(9))
-
-
-def test_a_peer_that_restarts_in_the_last_two_periods_without_stored_members_abstains():
-    driver = Driver(peer())
-    driver.start()
-    assert restarted_peer(driver, DEADLINES.join - 1.9).end == CRASHED
-    assert not restarted_peer(driver, DEADLINES.join - 2.1).machine.over
-
-
-def test_a_roster_without_a_member_that_was_known_before_the_restart_is_refused():
-    from support.rounds.hand_driven_round import MEMBERS, peer_awaiting_roster, peer_given_roster, record
-
-    driver = peer_awaiting_roster()
-    again = restarted_peer(driver, DEADLINES.join + 3.3)
-    again.push_records(*(record(i) for i in MEMBERS if i not in (1, 5)), now=DEADLINES.join + 3.4)
-    again.run(DEADLINES.join + 3.5)
-    short = peer_given_roster(roster((1, 2, 3, 4)), driver=again, now=DEADLINES.join + 3.5)
-    assert short.end == (Outcome.REFUSED, Reason.ROSTER_MISMATCH)
-
-
 @pytest.mark.slow
 def test_a_restarted_learner_can_publish_its_earlier_events_again(deaths, undisturbed):
     """Together with its later events, these are all events of the round."""
@@ -328,3 +245,125 @@ def test_a_restarted_learner_can_publish_its_earlier_events_again(deaths, undist
         assert len(told(retold)) == 1 + 2 * PEERS
         assert [event.id for event in retold if isinstance(event, Opened)] == [one.keys.peer_id.hex()[:SHORT_ID]]
     assert list(undisturbed.machines[LEARNER].retell([])) == []
+
+
+# -- one peer by hand -------------------------------------------------------------------------------------------------
+
+RESTART_TIME = DEADLINES.join + 4.0
+OTHER_SEEDS = range(2, 8)  # with new randomness, only the stored events can make a peer repeat its choices
+
+
+def crash_after(kind, driver):
+    """Undoes all effects that followed the stored event of this kind."""
+    (event,) = driver.persisted(kind)
+    del driver.effects[driver.effects.index(Persist(event)) + 1 :]
+
+
+@pytest.mark.parametrize("adversary", ADVERSARIES)
+def test_a_restarted_peer_keeps_its_flipped_label_and_its_selection(adversary):
+    driver = committed_peer(adversary=adversary)
+    flipped_label = fetch_label(driver)
+    for seed in OTHER_SEEDS:
+        restarted = restarted_peer(driver, RESTART_TIME, seed=seed, label=1 - flipped_label)
+        assert fetch_label(restarted) == flipped_label
+        assert restarted.machine.my.exchange.selected == driver.machine.my.exchange.selected
+        assert not restarted.persisted(Flipped | AskedFor)
+
+
+def test_a_restarted_peer_repeats_its_vote_and_ignores_another_pool():
+    driver = peer_in_state(PeerState.CLOSING)
+    vote = driver.await_request(GetPool).message.endorsement
+    assert vote
+
+    restarted = restarted_peer(driver, RESTART_TIME)
+    other_pool = pool_bitmap((1, 2, 3, 4))
+    answer_poll(restarted, other_pool, signed_votes(other_pool))
+    restarted.await_request(GetPool)
+    assert {poll.message.endorsement for poll in restarted.sent(GetPool)} == {vote}
+    assert not restarted.persisted(TookPool)
+    assert not restarted.sent(Call)
+    assert not restarted.sent(Report)
+
+
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_restarted_peer_repeats_the_same_report(adversary):
+    driver = reporting_peer(adversary=adversary)
+    restarted = restarted_peer(driver, driver.now + 0.5)
+    assert restarted.await_request(Report).message == driver.sent(Report)[-1].message
+    assert not restarted.persisted(ReportedAs)
+    give_receipt(restarted)
+    assert restarted.end == REPORTED
+
+
+def test_after_the_round_a_restarted_peer_has_erased_what_it_had_restored():
+    restarted = restarted_peer(peer_in_state(PeerState.CLOSING), RESTART_TIME)
+    assert TookPool.__name__ in repr(snapshot(restarted.machine))  # this event has the sealed label
+
+    restarted.close(RESTART_TIME + 1.0)
+    assert restarted.machine.over
+    memory = repr(snapshot(restarted.machine))
+    assert TookPool.__name__ not in memory
+    assert AskedFor.__name__ not in memory
+    assert restarted.machine.my.exchange.selected is None
+
+
+@pytest.mark.parametrize("adversary", ADVERSARIES)
+def test_a_peer_that_crashed_between_its_roster_and_its_flip_spends_its_label_at_the_restart(adversary):
+    driver = committed_peer(adversary=adversary)
+    crash_after(CommittedTo, driver)
+    assert not driver.persisted(Flipped)
+    restarted = restarted_peer(driver, DEADLINES.closing - 1.0)
+    assert len(restarted.persisted(Flipped)) == 1
+
+
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_peer_in_a_new_round_ends_its_unfinished_one_and_its_label_is_spent(adversary):
+    driver = committed_peer(adversary=adversary)
+    crash_after(CommittedTo, driver)
+    restarted = restarted_peer(driver, 0.0, opened=NEXT_ROUND)
+    (abandoned,) = restarted.persisted(Abandoned)
+    assert abandoned.round_id == OPENED.round_id
+    (release,) = restarted.persisted(Flipped)
+    assert release.round_id == OPENED.round_id.hex()
+    assert release.roster == driver.machine.my.roster.digest.hex()
+    assert restarted.end == (Outcome.REFUSED, Reason.LABEL_SPENT)
+
+
+def test_a_crash_before_the_roster_does_not_spend_the_label():
+    restarted = restarted_peer(started_peer(), 0.0, opened=NEXT_ROUND)
+    assert not restarted.persisted(Flipped)
+    assert restarted.persisted(Abandoned)
+    assert not restarted.machine.over
+
+
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_finished_round_is_not_repeated_after_a_restart(adversary):
+    driver = committed_peer(adversary=adversary)
+    driver.close(driver.now)
+    restarted = restarted_peer(driver, RESTART_TIME)
+    assert restarted.machine.over
+    assert restarted.facts(Ended) == [restarted.machine.outcome]
+    assert not restarted.persisted(Ended)  # the stored outcome is only published again
+
+
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_peer_cannot_restart_with_another_example_in_the_same_round(adversary):
+    driver = committed_peer(adversary=adversary)
+    with pytest.raises(ConfigurationError, match="label id: '9' given; the peer is in a round with '1'"):
+        restarted_peer(driver, RESTART_TIME, example=example(9))
+
+
+def test_a_peer_that_restarts_in_the_last_two_periods_without_stored_members_abstains():
+    driver = started_peer()
+    assert restarted_peer(driver, DEADLINES.join - 1.9).end == CRASHED
+    assert not restarted_peer(driver, DEADLINES.join - 2.1).machine.over
+
+
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_roster_without_a_member_that_was_known_before_the_restart_is_refused(adversary):
+    restarted = restarted_peer(peer_awaiting_roster(), ROSTER_TIME + 0.1)
+    restarted.push_records(*peer_records((2, 3, 4)), now=ROSTER_TIME + 0.2)
+    restarted.run(ROSTER_TIME + 0.3)
+    peer_given_roster(roster((1, 2, 3, 4), adversary=adversary), driver=restarted, now=restarted.now)
+    assert restarted.end == (Outcome.REFUSED, Reason.ROSTER_MISMATCH)
+    assert restarted.rejections == ["roster: a member that this peer knew in time is not in it"]

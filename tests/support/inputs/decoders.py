@@ -34,6 +34,7 @@ from support.rounds.hand_driven_round import manifest as manifest_of
 from support.rounds.hand_driven_round import roster as signed_roster
 from support.rounds.hand_driven_round import unsigned_record as record_of
 from support.rounds.hand_driven_updates import MANIFEST as FEDERATION
+from support.rounds.rules import RULE_OF_0_2_0
 
 ROUND_ID, ROSTER = OPENED.round_id, open_roster()
 ME = keys(1)
@@ -227,7 +228,7 @@ ENVELOPES = {
 
 def payload_of(kind):
     _, value, _ = ENVELOPES[kind]
-    return signed_roster(signer=ME)[97:] if value is None else msgspec.msgpack.encode(value)
+    return signed_roster(signer=ME, adversary=RULE_OF_0_2_0)[97:] if value is None else msgspec.msgpack.encode(value)
 
 
 def signed_by_somebody(kind):

@@ -1,39 +1,25 @@
 """Releases of a label, as a peer's ledger records them."""
 
 from p2p_labeldp.events import Flipped
-from support.rounds.hand_driven_round import (
-    OPENED,
-    open_roster,
-    open_round,
-    peer_awaiting_roster,
-    peer_given_roster,
-    roster,
-)
+from support.rounds.hand_driven_round import OPENED, open_roster, planned_flip, roster
 
-ROSTER = open_roster()
-FLIP = ROSTER.roster.flip_probability
-OTHER = open_round(nonce=b"\1" * 16)  # the same learner's next round, with the same parameters
-OTHER_ROSTER = roster((1, 2, 3, 4, 5, 6))
+SIX_MEMBERS = (1, 2, 3, 4, 5, 6)
 
 
-def release(*, opened=OPENED, envelope=None, flipped=1, label_id="1", **changes):
-    """A release before a restart."""
-    accepted = ROSTER if envelope is None else open_roster(envelope, opened=opened)
-    values = {
+def release(*, adversary="malicious", **changes):
+    """Returns the event by which peer 1 of the hand-driven round has released its label in the roster of five."""
+    fields = {
         "peer": 1,
-        "label_id": label_id,
-        "flip_probability": FLIP,
-        "flipped_label": flipped,
-        "round_id": opened.round_id.hex(),
-        "roster": accepted.digest.hex(),
-        "label_space": opened.label_space.digest,
+        "label_id": "1",
+        "flip_probability": planned_flip(adversary=adversary),
+        "flipped_label": 1,
+        "round_id": OPENED.round_id.hex(),
+        "roster": open_roster(roster(adversary=adversary)).digest.hex(),
+        "label_space": OPENED.label_space.digest,
     }
-    return Flipped(**{**values, **changes})
+    return Flipped(**(fields | changes))
 
 
-def six(**changes):
-    """Returns a peer that got the roster of six members instead of that of five."""
-    return peer_given_roster(OTHER_ROSTER, driver=peer_awaiting_roster(members=(1, 2, 3, 4, 5, 6), **changes))
-
-
-SIX_FLIP = open_roster(OTHER_ROSTER).roster.flip_probability
+def release_at_the_flip_of_six(*, adversary="malicious", **changes):
+    """Returns a release that differs from one among ``SIX_MEMBERS`` only by its roster."""
+    return release(adversary=adversary, flip_probability=planned_flip(SIX_MEMBERS, adversary=adversary), **changes)

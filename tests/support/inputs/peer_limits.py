@@ -1,36 +1,46 @@
-"""Limits that a peer can set, with rosters that break them."""
+"""Limits that a peer can set, on both sides of what the honest roster of the hand-driven round guarantees."""
+
+from functools import cache
+from typing import NamedTuple
 
 from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.peer.policy import Policy
-from support.rounds.hand_driven_round import open_round, peer_awaiting_roster, peer_given_roster, roster
-
-FLIP = planning.plan_roster(5, target_epsilon=1.0, tolerated_loss=0.05, rule="0.2.0").flip_probability
-LOCAL = local_epsilon(FLIP)
-COALITION = planning.roster_epsilon(5, 5, FLIP, 1 / 25, 1, rule="0.2.0")  # with one colluding member
-LIMITS = {
-    "the local view": (
-        {"local_epsilon": 2.0},
-        {"local_epsilon": LOCAL},
-        f"policy: local epsilon {LOCAL:.6g} above 2",
-    ),
-    "the learner's view": ({"epsilon": 0.99}, {"epsilon": 1.0}, "policy: epsilon above 0.99 at delta 0.04"),
-    "a coalition": (
-        {"colluders": 1, "colluder_epsilon": 0.99 * COALITION},
-        {"colluders": 1, "colluder_epsilon": 1.01 * COALITION},
-        f"policy: epsilon with 1 colluding member above {0.99 * COALITION:g} at delta 0.04",
-    ),
-    "a coalition of all": (
-        {"colluders": 5, "colluder_epsilon": 1.0},
-        {"colluders": 5, "colluder_epsilon": 1.001 * LOCAL},  # the local epsilon is within the limit
-        "policy: epsilon with 5 colluding members above 1, because the roster has only 5 members",
-    ),
-}
+from support.rounds.hand_driven_round import planned_flip
 
 
-def wanting(limits, *, label=0, **parameters):
-    """Returns a peer with these limits that got the roster of an honest learner."""
-    opened = open_round(**parameters)
-    return peer_given_roster(
-        roster(opened=opened), driver=peer_awaiting_roster(opened=opened, label=label, policy=Policy(**limits))
-    )
+class Limit(NamedTuple):
+    exceeded: Policy
+    met: Policy
+    rejection: str  # what a peer with the exceeded limit logs
+
+
+@cache
+def limits(adversary="malicious"):
+    """Returns one ``Limit`` for each view of the round that a peer can restrict."""
+    flip = planned_flip(adversary=adversary)
+    local = local_epsilon(flip)
+    with_one_colluder = planning.roster_epsilon(5, 5, flip, 1 / 25, 1, rule=Rule.of(adversary))
+    return {
+        "the local view": Limit(
+            exceeded=Policy(local_epsilon=0.99 * local),
+            met=Policy(local_epsilon=local),
+            rejection=f"policy: local epsilon {local:.6g} above {0.99 * local:g}",
+        ),
+        "the learner's view": Limit(
+            exceeded=Policy(epsilon=0.99),
+            met=Policy(epsilon=1.0),
+            rejection="policy: epsilon above 0.99 at delta 0.04",
+        ),
+        "a coalition": Limit(
+            exceeded=Policy(colluders=1, colluder_epsilon=0.99 * with_one_colluder),
+            met=Policy(colluders=1, colluder_epsilon=1.01 * with_one_colluder),
+            rejection=f"policy: epsilon with 1 colluding member above {0.99 * with_one_colluder:g} at delta 0.04",
+        ),
+        "a coalition of all": Limit(
+            exceeded=Policy(colluders=5, colluder_epsilon=1.0),
+            met=Policy(colluders=5, colluder_epsilon=1.001 * local),  # the local epsilon holds against anyone
+            rejection="policy: epsilon with 5 colluding members above 1, because the roster has only 5 members",
+        ),
+    }

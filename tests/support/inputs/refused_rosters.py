@@ -1,48 +1,67 @@
-"""Rosters that a peer must refuse, each with its reason."""
+"""Rosters that peer 1 of the hand-driven round must refuse, each with its reason."""
 
 import math
+from functools import cache, partial
+from typing import NamedTuple
 
-from p2p_labeldp.accounting import planning
+import msgspec
+
 from p2p_labeldp.events import Outcome, Reason
 from support.inputs.damaged_bytes import altered
-from support.rounds.hand_driven_round import (
-    LEARNER,
-    keys,
-    roster,
-    state_id,
-)
+from support.rounds.hand_driven_round import LEARNER, keys, open_roster, planned_flip, roster, state_id
+from support.rounds.round_setup import Ending
 
-FLIP = planning.plan_roster(5, target_epsilon=1.0, tolerated_loss=0.05, rule="0.2.0").flip_probability
-MISMATCH = (Outcome.REFUSED, Reason.ROSTER_MISMATCH)
-POLICY = (Outcome.REFUSED, Reason.POLICY)
-POOL_FLIP = planning.plan_roster(5, 1.0, 0.05, pool=True).flip_probability
-REFUSED = {
-    "signed by another key": (lambda: roster(signer=keys(7)), MISMATCH),
-    "changed after signing": (lambda: altered(roster()), MISMATCH),
-    "no roster at all": (lambda: LEARNER.sign("roster", b"\xc0"), MISMATCH),
-    "of another round": (lambda: roster(round_id=bytes(32)), MISMATCH),
-    "of another cluster": (lambda: roster(cluster=1), MISMATCH),
-    "empty": (lambda: roster(members=()), MISMATCH),
-    "with a member twice": (lambda: roster((1, 2, 3, 3, 4, 5)), MISMATCH),
-    "without the peer itself": (lambda: roster((2, 3, 4, 5)), MISMATCH),
-    "without a mate that the peer must find": (lambda: roster((1, 2, 3, 4)), MISMATCH),
-    "unsorted": (lambda: roster((1, 3, 2, 4, 5)), MISMATCH),
-    "with a flip too small for the target": (lambda: roster(flip_probability=0.99 * FLIP), POLICY),
-    "with no flip": (lambda: roster(flip_probability=0.0), POLICY),
-    "with a flip above a half": (lambda: roster(flip_probability=0.6), MISMATCH),
-    "with a flip that is not a number": (lambda: roster(flip_probability=math.nan), MISMATCH),
-    "with another delta": (lambda: roster(delta=1 / 16), POLICY),
-    "with a smaller delta": (lambda: roster(delta=1e-9), POLICY),
-    "with a delta that is not a number": (lambda: roster(delta=math.nan), POLICY),
-    "with a smaller holding minimum": (lambda: roster(holding_minimum=4), POLICY),
-    "with a larger holding minimum": (lambda: roster(holding_minimum=6), POLICY),
-    "with no holding minimum": (lambda: roster(holding_minimum=0), MISMATCH),
-    "with an unknown adversary": (lambda: roster(adversary="friendly"), MISMATCH),
-    "with state ids and no adversary": (lambda: roster(states=bytes(40)), MISMATCH),
-    "with too few state ids": (lambda: roster(adversary="malicious", states=state_id(1) * 4), MISMATCH),
-    "with another state id": (lambda: roster(adversary="malicious", states=bytes(40)), MISMATCH),
-    "with a flip too small for a pool": (
-        lambda: roster(adversary="curious", flip_probability=0.98 * POOL_FLIP),
-        POLICY,
-    ),
-}
+MISMATCH = Ending(Outcome.REFUSED, Reason.ROSTER_MISMATCH)
+POLICY = Ending(Outcome.REFUSED, Reason.POLICY)
+
+
+class BadRoster(NamedTuple):
+    envelope: bytes
+    end: Ending
+    rejection: str  # a part of what the peer logs
+
+
+@cache
+def bad_rosters(adversary="malicious"):
+    """Returns rosters against this adversary, each under the name of its only fault."""
+    signed = partial(roster, adversary=adversary)
+    flip = planned_flip(adversary=adversary)
+    friendly = msgspec.structs.replace(open_roster(signed()).roster, adversary="friendly")
+    not_listed = "roster: this peer is not in it"
+    small_flip = "policy: the roster's flip probability is too small"
+    wrong_delta = "policy: the roster's delta"
+    wrong_minimum = "policy: the roster's minimum pool size"
+    wrong_states = "the state ids do not fit"
+    return {
+        "signed by another key": BadRoster(signed(signer=keys(7)), MISMATCH, "not signed by the learner"),
+        "changed after signing": BadRoster(altered(signed()), MISMATCH, "signature does not verify"),
+        "no roster at all": BadRoster(LEARNER.sign("roster", b"\xc0"), MISMATCH, "record is invalid"),
+        "of another round": BadRoster(signed(round_id=bytes(32)), MISMATCH, "another round or cluster"),
+        "of another cluster": BadRoster(signed(cluster=1), MISMATCH, "another round or cluster"),
+        "empty": BadRoster(signed(members=()), MISMATCH, not_listed),
+        "with a member twice": BadRoster(signed((1, 2, 3, 3, 4, 5)), MISMATCH, "listed twice"),
+        "without the peer itself": BadRoster(signed((2, 3, 4, 5)), MISMATCH, not_listed),
+        "without a known member": BadRoster(
+            signed((1, 2, 3, 4)), MISMATCH, "roster: a member that this peer knew in time is not in it"
+        ),
+        "unsorted": BadRoster(signed((1, 3, 2, 4, 5)), MISMATCH, "roster: its members are out of order"),
+        "with a flip too small for the target": BadRoster(signed(flip_probability=0.99 * flip), POLICY, small_flip),
+        "with no flip": BadRoster(signed(flip_probability=0.0), POLICY, small_flip),
+        "with a flip above a half": BadRoster(signed(flip_probability=0.6), MISMATCH, "above (K - 1)/K"),
+        "with a flip that is not a number": BadRoster(signed(flip_probability=math.nan), MISMATCH, "flip_probability"),
+        "with another delta": BadRoster(signed(delta=1 / 16), POLICY, wrong_delta),
+        "with a smaller delta": BadRoster(signed(delta=1e-9), POLICY, wrong_delta),
+        "with a delta that is not a number": BadRoster(signed(delta=math.nan), POLICY, wrong_delta),
+        "with a smaller minimum pool size": BadRoster(signed(holding_minimum=4), POLICY, wrong_minimum),
+        "with a larger minimum pool size": BadRoster(signed(holding_minimum=6), POLICY, wrong_minimum),
+        "with no minimum pool size": BadRoster(signed(holding_minimum=0), MISMATCH, "holding_minimum"),
+        "with an unknown adversary": BadRoster(
+            LEARNER.sign("roster", msgspec.msgpack.encode(friendly)), MISMATCH, "adversary"
+        ),
+        "with four state ids": BadRoster(signed(states=state_id(1) * 4), MISMATCH, wrong_states),
+        "with five unknown state ids": BadRoster(
+            signed(states=bytes(40)),
+            MISMATCH,
+            "roster: it was signed for another state file" if adversary == "malicious" else wrong_states,
+        ),
+    }

@@ -1,6 +1,20 @@
-"""A round that is small enough to drive by hand: real keys, three clusters on a line, one tested peer."""
+"""A round that is small enough to drive by hand: one state machine is real, and the test acts as all other parties.
 
+Peers are known by their numbers. Unless a test says otherwise, the tested peer has the number 1, its cluster consists
+of ``MEMBERS``, and the roster protects against a malicious learner. All keys and signatures are real.
+
+A function that builds a message returns what an honest party would send. Its keyword arguments replace single fields,
+so that a test names only what is wrong:
+
+    driver = peer_given_roster(roster(flip_probability=0.0))
+    assert driver.end == (Outcome.REFUSED, Reason.POLICY)
+
+This module leads a peer or the learner up to the roster. ``hand_driven_exchange`` continues from there.
+"""
+
+from collections.abc import Collection, Iterable, Sequence
 from functools import lru_cache
+from typing import Any, TypeVar
 
 import msgspec
 
@@ -9,19 +23,24 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.events import Answered, Ended, Flipped
+from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.events import Adversary, Answered, Ended, Flipped, Rejected
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster as rosters
+from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.learner.collector import Collector, CollectorState
-from p2p_labeldp.protocol.manifest import Deadlines, Manifest
+from p2p_labeldp.protocol.manifest import Deadlines, Manifest, OpenedManifest
 from p2p_labeldp.protocol.messages import (
+    MAX_RECORD_BYTES,
     STATE_BYTES,
     Ask,
+    Call,
     Digest,
     Done,
     GetManifest,
     GetRoster,
+    Message,
     Offer,
     Probe,
     Push,
@@ -30,31 +49,53 @@ from p2p_labeldp.protocol.messages import (
 )
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.peer import Peer
+from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.runtime.address import Address
-from p2p_labeldp.runtime.effects import Persist, Send
+from p2p_labeldp.runtime.effects import Effect, Persist, Send
+from support.rounds.round_setup import Ending
 
-LEARNER, ROUND = Keys(b"L" * 32), Keys(b"R" * 32)
+EventT = TypeVar("EventT")
+
+LEARNER = Keys(b"L" * 32)
+ROUND = Keys(b"R" * 32)  # the learner's keys for this round, which open reports and sealed labels
 LEARNER_ADDRESS = Address(LEARNER.peer_id, "learner", 1)
 DEADLINES = Deadlines(join=16.0, exchange=24.0, closing=32.0, report=40.0)
+ROSTER_TIME = DEADLINES.join + 3.2  # every peer has requested its roster by then
 CLASSES = ("no", "yes")
-MEMBERS = (1, 2, 3, 4, 5)  # the cluster of most tests; h = 5
+FEATURES = (0.1, 0.2)  # they belong to cluster 0
+MEMBERS = (1, 2, 3, 4, 5)  # their minimum pool size is 5
+
+
+# -- identities -------------------------------------------------------------------------------------------------------
 
 
 @lru_cache
-def keys(number):
-    """Returns the keys of one party. All parties have different ones."""
+def keys(number: int) -> Keys:
     return Keys(number.to_bytes(32, "big"))
 
 
-def address(number):
+def address(number: int) -> Address:
     return Address(keys(number).peer_id, f"peer-{number}", 7000)
 
 
-def manifest(**changes):
+def peer_ids(numbers: Iterable[int]) -> tuple[bytes, ...]:
+    return tuple(keys(number).peer_id for number in numbers)
+
+
+def state_id(number: int) -> bytes:
+    """Returns the id of a peer's state file."""
+    return keys(number).peer_id[:STATE_BYTES]
+
+
+# -- manifests, peer records and rosters ------------------------------------------------------------------------------
+
+
+def manifest(**changes: Any) -> Manifest:
+    """Returns the unsigned manifest of a local round with three clusters on a line."""
     clustering = Clustering(
         mean=[0.0, 0.0], scale=[1.0, 1.0], centroids=[[0, 0], [10, 0], [20, 0]], cluster_of_centroid=[0, 1, 2]
     )
-    values = {
+    fields = {
         "classes": CLASSES,
         "clustering": clustering.to_payload(),
         "target_epsilon": 1.0,
@@ -68,20 +109,21 @@ def manifest(**changes):
         "opened": 0.0,
         "nonce": bytes(16),
     }
-    return Manifest(**{**values, **changes})
+    return Manifest(**(fields | changes))
 
 
-def open_round(**changes):
-    """Returns a verified manifest."""
+def open_round(**changes: Any) -> OpenedManifest:
+    """Returns a signed and verified manifest. Any change gives the round another id."""
     envelope = manifests.sign(manifest(**changes), LEARNER)
     return manifests.open_manifest(envelope, keys=LEARNER, learner=LEARNER.peer_id)
 
 
 OPENED = open_round()
+NEXT_ROUND = open_round(nonce=b"\1" * 16)  # of the same learner, with the same parameters
 
 
-def unsigned_record(number, *, opened=OPENED, **changes):
-    values = {
+def unsigned_record(number: int, *, opened: OpenedManifest = OPENED, **changes: Any) -> PeerRecord:
+    fields = {
         "round_id": opened.round_id,
         "cluster": 0,
         "host": f"peer-{number}",
@@ -91,30 +133,30 @@ def unsigned_record(number, *, opened=OPENED, **changes):
         "expires": DEADLINES.report,
         "ordinal": number,
     }
-    return PeerRecord(**{**values, **changes})
+    return PeerRecord(**(fields | changes))
 
 
-def record(number, *, opened=OPENED, **changes):
+def record(number: int, *, opened: OpenedManifest = OPENED, **changes: Any) -> bytes:
     """Returns the signed record of a peer."""
     return sign_record(unsigned_record(number, opened=opened, **changes), keys(number))
 
 
-def peer_ids(numbers):
-    return tuple(keys(number).peer_id for number in numbers)
+def peer_records(numbers: Iterable[int], **changes: Any) -> tuple[bytes, ...]:
+    return tuple(record(number, **changes) for number in numbers)
 
 
-def state_id(number):
-    return keys(number).peer_id[:STATE_BYTES]
-
-
-def roster(members=MEMBERS, *, opened=OPENED, signer=LEARNER, adversary=None, **changes):
-    """Returns a signed roster, as an honest learner creates it except for ``changes``.
-
-    Without ``adversary``, it follows the rule of 0.2.0.
-    """
-    parameters = opened.manifest
-    plan = rosters.plan_for(max(len(members), 2), parameters, rule=Rule.CURIOUS if adversary else Rule.VERSION_0_2)
-    values = {
+def roster(
+    members: Sequence[int] = MEMBERS,
+    *,
+    opened: OpenedManifest = OPENED,
+    signer: Keys = LEARNER,
+    adversary: Adversary | None = "malicious",
+    **changes: Any,
+) -> bytes:
+    """Returns a signed roster, whose privacy parameters are planned for its ``adversary``."""
+    planned_size = max(len(members), 2)  # the planner refuses smaller clusters, but tests need their rosters too
+    plan = rosters.plan_for(planned_size, opened.manifest, rule=Rule.of(adversary))
+    fields = {
         "round_id": opened.round_id,
         "cluster": 0,
         "members": b"".join(peer_ids(members)),
@@ -124,20 +166,159 @@ def roster(members=MEMBERS, *, opened=OPENED, signer=LEARNER, adversary=None, **
         "adversary": adversary,
         "states": b"".join(map(state_id, members)) if adversary == "malicious" else b"",
     }
-    return signer.sign(rosters.KIND, msgspec.msgpack.encode(rosters.Roster(**{**values, **changes})))
+    unsigned = rosters.Roster(**(fields | changes))
+    return signer.sign(rosters.KIND, msgspec.msgpack.encode(unsigned))
 
 
-def open_roster(envelope=None, *, opened=OPENED):
-    return rosters.open_roster(envelope or roster(opened=opened), keys=LEARNER, opened=opened, cluster=0)
+def open_roster(envelope: bytes | None = None, *, opened: OpenedManifest = OPENED) -> OpenedRoster:
+    """Verifies a roster of cluster 0, by default that of ``MEMBERS``."""
+    if envelope is None:
+        envelope = roster(opened=opened)
+    return rosters.open_roster(envelope, keys=LEARNER, opened=opened, cluster=0)
 
 
-def example(number=1, label=0):
-    return Example(features=(0.1, 0.2), label=label, label_id=str(number))
+def planned_flip(members: Sequence[int] = MEMBERS, *, adversary: Adversary | None = "malicious") -> float:
+    """Returns the flip probability that an honest learner puts into the roster of these members."""
+    return rosters.plan_for(len(members), OPENED.manifest, rule=Rule.of(adversary)).flip_probability
 
 
-def peer_arguments(number=1, *, opened=OPENED, label=0, seed=1, **changes):
-    """Returns the arguments of a peer's constructor."""
-    values = {
+# -- the driver -------------------------------------------------------------------------------------------------------
+
+
+class Driver:
+    """Takes the place of a state machine's host: it passes inputs to the machine, and keeps all effects in order.
+
+    A request of the machine stays open until the test calls ``answer`` or ``fail``, with two exceptions. The gossip
+    that a peer sends during ``run`` fails at once. And members reply to the probes of the rule of 0.2.0, unless their
+    address is in ``silent``.
+    """
+
+    def __init__(self, machine: Any) -> None:
+        self.machine = machine
+        self.effects: list[Effect] = []
+        self.now = 0.0  # the time of the last input
+        self.silent: Collection[Address] = ()
+        self._closed_requests: set[int] = set()
+
+    def start(self, now: float = 0.0) -> list[Effect]:
+        self.now = now
+        self.machine.start(now)
+        return self.settle()
+
+    def close(self, now: float) -> list[Effect]:
+        self.now = now
+        self.machine.close(now)
+        return self.settle()
+
+    def run(self, until: float) -> None:
+        """Lets time pass, and fires each timer when it is due."""
+        due = self.machine.wake_at()
+        while due is not None and due <= until:
+            self.machine.wake(due)
+            new_effects = self.settle()
+            if isinstance(self.machine, Peer):
+                for gossip in _requests_among(new_effects, Digest):
+                    self.fail(gossip, "unreachable", due)
+            self._reply_to_probes(new_effects, due)
+            due = self.machine.wake_at()
+        self.now = max(self.now, until)
+
+    def await_request(self, kind: type[Message]) -> Send:
+        """Lets time pass until a request of this kind is open, and returns the newest one."""
+        while not self.open_requests(kind):
+            assert not self.machine.over, f"the round has ended without a {kind.__name__}"
+            self.run(self.machine.wake_at())
+        return self.open_requests(kind)[-1]
+
+    def receive(self, message: Message, sender: bytes, now: float) -> Message:
+        """Delivers a request to the machine, and returns its reply."""
+        self.now = now
+        reply = self.machine.receive(message, sender, now)
+        self._reply_to_probes(self.settle(), now)
+        return reply
+
+    def push_records(self, *records: bytes, now: float = 1.0) -> Message:
+        """Delivers peer records, as gossip of a peer outside the cluster."""
+        push = Push(self.machine.opened.round_id, Topic.DIRECTORY, records)
+        return self.receive(push, keys(99).peer_id, now)
+
+    def answer(self, send: Send, reply: Message, now: float) -> list[Effect]:
+        self.now = now
+        self._closed_requests.add(send.send_id)
+        self.machine.answered(send.send_id, reply, now)
+        return self.settle()
+
+    def fail(self, send: Send, reason: str, now: float) -> list[Effect]:
+        self.now = now
+        self._closed_requests.add(send.send_id)
+        self.machine.failed(send.send_id, reason, now)
+        return self.settle()
+
+    def settle(self) -> list[Effect]:
+        """Collects and returns the machine's new effects. A test needs it only after calling the machine directly."""
+        new_effects = self.machine.effects()
+        self.effects += new_effects
+        return new_effects
+
+    def _reply_to_probes(self, effects: list[Effect], now: float) -> None:
+        for probe in _requests_among(effects, Probe):
+            if probe.to not in self.silent:
+                self.answer(probe, Done(), now)
+
+    def sent(self, kind: type[Message]) -> list[Send]:
+        """Returns all requests of this kind that the machine has sent."""
+        return _requests_among(self.effects, kind)
+
+    def open_requests(self, kind: type[Message]) -> list[Send]:
+        """Returns the requests of this kind that have neither got a reply nor failed."""
+        return [send for send in self.sent(kind) if send.send_id not in self._closed_requests]
+
+    def facts(self, kind: type[EventT]) -> list[EventT]:
+        """Returns the events of this kind, whether they were stored or only published."""
+        events = [effect.fact for effect in self.effects if not isinstance(effect, Send)]
+        return [event for event in events if isinstance(event, kind)]
+
+    def persisted(self, kind: type[EventT]) -> list[EventT]:
+        """Returns the stored events of this kind."""
+        events = [effect.fact for effect in self.effects if isinstance(effect, Persist)]
+        return [event for event in events if isinstance(event, kind)]
+
+    @property
+    def rejections(self) -> list[str]:
+        """What the machine has logged about each input that it refused."""
+        return [event.about for event in self.facts(Rejected)]
+
+    @property
+    def end(self) -> Ending:
+        """How the peer has ended. The test fails unless it has ended exactly once."""
+        (ended,) = self.persisted(Ended)
+        assert self.machine.over
+        return Ending(ended.outcome, ended.reason)
+
+    @property
+    def label_is_untouched(self) -> bool:
+        """Whether the peer has neither released its own label nor requested that of a member."""
+        has_released = self.facts(Flipped) or self.facts(Answered)
+        has_requested = self.sent(Call) or self.sent(Ask)
+        return not (has_released or has_requested)
+
+
+def _requests_among(effects: list[Effect], kind: type[Message]) -> list[Send]:
+    return [effect for effect in effects if isinstance(effect, Send) and isinstance(effect.message, kind)]
+
+
+# -- a peer -----------------------------------------------------------------------------------------------------------
+
+
+def example(number: int = 1, label: int = 0) -> Example:
+    return Example(features=FEATURES, label=label, label_id=str(number))
+
+
+def peer_arguments(
+    number: int = 1, *, opened: OpenedManifest = OPENED, label: int = 0, seed: int = 1, **changes: Any
+) -> dict[str, Any]:
+    """Returns the arguments of a peer's constructor. The functions below pass their ``changes`` to this one."""
+    arguments = {
         "opened": opened,
         "example": example(number, label),
         "label_space": LabelSpace(classes=CLASSES),
@@ -150,14 +331,81 @@ def peer_arguments(number=1, *, opened=OPENED, label=0, seed=1, **changes):
         "study": True,
         "state_id": state_id(number),
     }
-    return {**values, **changes}
+    return arguments | changes
 
 
-def peer(number=1, **changes):
+def peer(number: int = 1, **changes: Any) -> Peer:
+    """Returns the state machine of a peer that has not started."""
     return Peer(**peer_arguments(number, **changes))
 
 
-def collector(*, opened=OPENED, envelope=b"manifest", adversary=None):
+def started_peer(number: int = 1, **changes: Any) -> Driver:
+    """Returns a peer that has just joined the round, or refused it."""
+    driver = Driver(peer(number, **changes))
+    driver.start()
+    return driver
+
+
+def peer_awaiting_roster(
+    number: int = 1,
+    *,
+    members: Sequence[int] = MEMBERS,
+    opened: OpenedManifest = OPENED,
+    records: Iterable[bytes] | None = None,
+    **changes: Any,
+) -> Driver:
+    """Returns a peer that has requested its roster. It knows ``records``, by default those of all ``members``."""
+    if records is None:
+        records = [record(member, opened=opened) for member in members if member != number]
+    driver = started_peer(number, opened=opened, **changes)
+    driver.push_records(*records)
+    driver.run(ROSTER_TIME)
+    assert len(driver.sent(GetRoster)) == 1
+    return driver
+
+
+def peer_given_roster(
+    envelope: bytes, *, driver: Driver | None = None, now: float = ROSTER_TIME, **changes: Any
+) -> Driver:
+    """Returns a peer that has just got this roster. It is that of ``driver``, or a new ``peer_awaiting_roster``."""
+    driver = driver or peer_awaiting_roster(**changes)
+    driver.answer(driver.sent(GetRoster)[0], RosterReply(envelope), now)
+    return driver
+
+
+def committed_peer(
+    number: int = 1,
+    *,
+    members: Sequence[int] = MEMBERS,
+    opened: OpenedManifest = OPENED,
+    adversary: Adversary | None = "malicious",
+    **changes: Any,
+) -> Driver:
+    """Returns a peer that has just got an honest roster. It has accepted it, unless its limits or ledger forbid it."""
+    envelope = roster(members, opened=opened, adversary=adversary)
+    return peer_given_roster(envelope, number=number, members=members, opened=opened, **changes)
+
+
+def restarted_peer(driver: Driver, now: float, *, number: int = 1, **changes: Any) -> Driver:
+    """Returns the peer of ``driver`` after a crash, which has left it only its stored events."""
+    ledger = Ledger(driver.persisted(Flipped))
+    arguments = peer_arguments(number, ledger=ledger, **changes)
+    restarted = Driver(Peer.restore(driver.persisted(object), **arguments))
+    restarted.start(now)
+    return restarted
+
+
+# -- the learner ------------------------------------------------------------------------------------------------------
+
+
+def collector(
+    *, opened: OpenedManifest = OPENED, envelope: bytes = b"manifest", adversary: Adversary | None = "malicious"
+) -> Collector:
+    """Returns the state machine of a learner that has not started.
+
+    It signs a roster against ``adversary`` only if each member has sent its ``manifest_request``. Otherwise it takes
+    them for peers of version 0.2.0, and falls back on the rule of that version.
+    """
     return Collector(
         envelope=envelope,
         opened=opened,
@@ -168,128 +416,47 @@ def collector(*, opened=OPENED, envelope=b"manifest", adversary=None):
     )
 
 
-class Driver:
-    """Drives one state machine by hand and keeps everything that it did, in order.
-
-    ``silent`` has the members that do not reply to a peer's probes.
-    """
-
-    def __init__(self, machine, silent=()):
-        self.machine = machine
-        self.silent = silent
-        self.effects = []
-
-    def settle(self):
-        new = self.machine.effects()
-        self.effects += new
-        return new
-
-    def start(self, now=0.0):
-        self.machine.start(now)
-        return self.settle()
-
-    def run(self, until):
-        """Lets time pass. Members reply only to probes, and gossip gets no replies."""
-        while (due := self.machine.wake_at()) is not None and due <= until:
-            self.machine.wake(due)
-            new = self.settle()
-            for effect in new:
-                if isinstance(self.machine, Peer) and isinstance(effect, Send) and isinstance(effect.message, Digest):
-                    self.fail(effect, "unreachable", due)
-            self._reply_to_probes(new, due)
-
-    def _reply_to_probes(self, effects, now):
-        for effect in effects:
-            if isinstance(effect, Send) and isinstance(effect.message, Probe) and effect.to not in self.silent:
-                self.answer(effect, Done(), now)
-
-    def receive(self, message, sender, now):
-        reply = self.machine.receive(message, sender, now)
-        self._reply_to_probes(self.settle(), now)
-        return reply
-
-    def push_records(self, *records, now=1.0):
-        """Sends peer records to the peer."""
-        return self.receive(Push(self.machine.opened.round_id, Topic.DIRECTORY, records), keys(99).peer_id, now)
-
-    def answer(self, send, reply, now):
-        self.machine.answered(send.send_id, reply, now)
-        return self.settle()
-
-    def fail(self, send, reason, now):
-        self.machine.failed(send.send_id, reason, now)
-        return self.settle()
-
-    def sent(self, kind):
-        return [e for e in self.effects if isinstance(e, Send) and isinstance(e.message, kind)]
-
-    def facts(self, kind):
-        return [e.fact for e in self.effects if not isinstance(e, Send) and isinstance(e.fact, kind)]
-
-    def persisted(self, kind):
-        return [e.fact for e in self.effects if isinstance(e, Persist) and isinstance(e.fact, kind)]
-
-    @property
-    def end(self):
-        """Returns outcome and reason, and checks that there is exactly one."""
-        (ended,) = self.persisted(Ended)
-        assert self.machine.over
-        return ended.outcome, ended.reason
-
-    @property
-    def label_is_untouched(self):
-        return not (self.sent(Ask) or self.facts(Flipped) or self.facts(Answered))
-
-
-def offer_records(driver, *records, now=2.0):
-    """Answers the learner's next request with these records."""
-    before = len(driver.sent(Digest))
-    driver.receive(GetManifest("peer-1", 7000), keys(1).peer_id, now)
-    while len(driver.sent(Digest)) == before:
-        driver.run(driver.machine.wake_at())
-    driver.answer(driver.sent(Digest)[before], Offer(records, b""), now + 2.0)
-
-
-def learner_with_roster(*more, opened=OPENED, members=MEMBERS):
-    """Returns a learner that has signed the roster of these peers."""
-    driver = Driver(collector(opened=opened))
+def started_learner(**changes: Any) -> Driver:
+    """Returns a ``collector`` that has just opened its round."""
+    driver = Driver(collector(**changes))
     driver.start()
-    offer_records(driver, *(record(i, opened=opened) for i in members), *more)
-    driver.run(DEADLINES.join)
-    assert driver.machine.state is CollectorState.ROSTERED
     return driver
 
 
-def peer_awaiting_roster(number=1, *, members=MEMBERS, opened=OPENED, records=None, **changes):
-    """Returns a peer that knows all members and has requested the roster."""
-    driver = Driver(peer(number, opened=opened, **changes))
-    driver.start()
-    if records is None:
-        records = [record(i, opened=opened) for i in members if i != number]
-    driver.push_records(*records)
-    driver.run(DEADLINES.join + 3.2)
-    assert len(driver.sent(GetRoster)) == 1
-    return driver
+def manifest_request(number: int) -> GetManifest:
+    """Returns the first message of a peer to the learner."""
+    return GetManifest(f"peer-{number}", 7000, state_id(number))
 
 
-def peer_given_roster(envelope, *, driver=None, now=DEADLINES.join + 3.2, **changes):
-    """Returns a peer that has got this roster from the learner, at the end of the exchange phase."""
-    driver = driver or peer_awaiting_roster(**changes)
-    driver.answer(driver.sent(GetRoster)[0], RosterReply(envelope), now)
-    return driver
+def offer_records(learner: Driver, *records: bytes, now: float = 2.0) -> None:
+    """Lets the learner get these records from peer 1. The signer of each also requests the manifest."""
+    learner.receive(manifest_request(1), keys(1).peer_id, now)
+    request = learner.await_request(Digest)
+    learner.answer(request, Offer(records, b""), now + 2.0)
+    for envelope in records:
+        _request_manifest_as_signer(learner, envelope)
 
 
-def committed_peer(number=1, *, adversary=None, **changes):
-    """Returns a peer in the exchange phase that has sent no label request yet."""
-    driver = peer_awaiting_roster(number, **changes)
-    opened = changes.get("opened", OPENED)
-    return peer_given_roster(roster(changes.get("members", MEMBERS), opened=opened, adversary=adversary), driver=driver)
+def _request_manifest_as_signer(learner: Driver, envelope: bytes) -> None:
+    try:
+        signed = LEARNER.verify(directory.KIND, envelope, max_bytes=MAX_RECORD_BYTES)
+    except ProtocolError:
+        return  # a damaged record has no signer
+    content = msgspec.msgpack.decode(signed.payload, type=PeerRecord)
+    request = GetManifest(content.host, content.port, signed.peer_id[:STATE_BYTES])
+    learner.receive(request, signed.peer_id, learner.now)
 
 
-def restarted_peer(driver, now, *, number=1, **changes):
-    """Restarts the peer from its stored events."""
-    events = driver.persisted(object)
-    ledger = Ledger(event for event in events if isinstance(event, Flipped))
-    again = Driver(Peer.restore(events, **peer_arguments(number, ledger=ledger, **changes)))
-    again.start(now)
-    return again
+def learner_with_roster(
+    *further_records: bytes,
+    opened: OpenedManifest = OPENED,
+    members: Sequence[int] = MEMBERS,
+    adversary: Adversary | None = "malicious",
+) -> Driver:
+    """Returns a learner that has just signed its rosters, from the records of ``members`` and any further ones."""
+    learner = started_learner(opened=opened, adversary=adversary)
+    offer_records(learner, *peer_records(members, opened=opened), *further_records)
+    learner.run(DEADLINES.join)
+    assert learner.machine.state is CollectorState.ROSTERED
+    assert all(signed.adversary == adversary for signed in learner.machine.rosters.values())
+    return learner
