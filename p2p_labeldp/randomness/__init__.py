@@ -10,6 +10,7 @@ A local run without a seed takes all random choices from the operating system an
     keyed_stream.py   a cryptographically secure generator for NumPy
 """
 
+from p2p_labeldp.errors import ConfigurationError, LocalProtocolError  # released under this path too
 from p2p_labeldp.randomness.interface import Randomness, RoundRandomness, probes
 from p2p_labeldp.randomness.secret import Secret, new_round_secret, secure, unforeseeable, within_round
 from p2p_labeldp.randomness.seeded import Replay, replay
@@ -43,6 +44,8 @@ __all__ = [
     "PEERS_A_BLOCK",
     "SAMPLING_WORD",
     "WORDS_PER_PEER",
+    "ConfigurationError",
+    "LocalProtocolError",
     "Randomness",
     "Replay",
     "RoundRandomness",

@@ -16,7 +16,7 @@ from support import public_names as names
 from support.features import needs
 
 import p2p_labeldp
-from p2p_labeldp import config
+from p2p_labeldp import config, randomness
 from p2p_labeldp.legacy import import_hook
 from p2p_labeldp.runtime.processes import round_processes
 
@@ -187,6 +187,11 @@ def test_the_engine_of_processes_keeps_the_names_with_which_it_refused_windows()
     assert ConfigurationError is p2p_labeldp.errors.ConfigurationError
     assert NOT_ON_WINDOWS.startswith("'processes' does not run on Windows")
     assert check_system() is None
+
+
+@pytest.mark.parametrize("name", ["ConfigurationError", "LocalProtocolError"])
+def test_randomness_keeps_the_errors_that_programs_import_from_it(name):
+    assert getattr(randomness, name) is getattr(p2p_labeldp.errors, name)
 
 
 def test_the_released_table_of_moved_definitions_keeps_the_paths_that_were_its_keys():
