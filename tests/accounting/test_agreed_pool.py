@@ -19,59 +19,130 @@ VECTORS = json.loads(Path(__file__).with_name("agreed_pool.json").read_text())
 MALICIOUS = {"pool": True, "calls_all": True}
 
 
-def name(vector):
+def vector_id(vector):
     return f"{vector['pool_minimum']} of {vector['size']} at {vector['epsilon']}"
 
 
-def summed(size, pool, flip, epsilon, known=0):
+def formula_delta(size, pool, flip, epsilon, known=0):
     """Returns the delta of one pool by the sum in the proof, for the worst labels of its unknown members."""
-    unknown, deltas = max(1, pool - known), []
-    keep, lose = 1 - flip - math.exp(epsilon) * flip, math.exp(epsilon) * (1 - flip) - flip
+    unknown = max(1, pool - known)  # members whose flipped labels the learner does not know, including the victim
+    weight_a = 1 - flip - math.exp(epsilon) * flip
+    weight_b = math.exp(epsilon) * (1 - flip) - flip
     counts = np.arange(pool + 1)
-    ones = stats.binom.pmf(counts, counts[:, None], (np.arange(unknown + 1) / unknown)[:, None, None])
-    for true in range(unknown):
-        flipped = np.convolve(
-            stats.binom.pmf(np.arange(true + 1), true, 1 - flip),
-            stats.binom.pmf(np.arange(unknown - true), unknown - 1 - true, flip),
-        )
-        excess = np.tensordot(flipped, keep * ones[:-1] - lose * ones[1:], axes=1)  # by reports and reported ones
-        deltas.append(stats.binom.pmf(counts, pool, unknown / size) @ np.maximum(excess, 0).sum(axis=1))
+    law_of_reports = stats.binom.pmf(counts, pool, unknown / size)
+    fractions_of_ones = np.arange(unknown + 1) / unknown
+    draws = stats.binom.pmf(counts, counts[:, None], fractions_of_ones[:, None, None])  # [j, r, u]
+    brackets = weight_a * draws[:-1] - weight_b * draws[1:]
+    deltas = []
+    for true_ones in range(unknown):
+        true_zeros = unknown - 1 - true_ones
+        kept_ones = stats.binom.pmf(np.arange(true_ones + 1), true_ones, 1 - flip)
+        flipped_zeros = stats.binom.pmf(np.arange(true_zeros + 1), true_zeros, flip)
+        law_of_j = np.convolve(kept_ones, flipped_zeros)
+        excess = np.tensordot(law_of_j, brackets, axes=1)  # [r, u]
+        delta_by_reports = np.maximum(excess, 0).sum(axis=1)
+        deltas.append(law_of_reports @ delta_by_reports)
     return max(deltas)
 
 
-def enumerated(size, minimum, flip, epsilon, colluders, classes, marked=0.0):
+def all_selections(size, honest, marked):
+    """Returns whom each member selects and whether it is exposed, in every case, and the probability of each case.
+
+    One of the first ``honest`` members that selects itself is *exposed* with probability ``marked``.
+    """
+    members = np.arange(size)
+    can_be_exposed = (members < honest) & (marked > 0)
+    options = [range(size + 1) if can else range(size) for can in can_be_exposed]
+    choices = np.array(list(product(*options)))
+    is_exposed = choices == size
+    weights = np.ones(choices.shape)
+    weights[is_exposed] = marked
+    weights[(choices == members) & can_be_exposed] = 1 - marked
+    selections = np.where(is_exposed, members, choices)
+    return selections, is_exposed, weights.prod(axis=1) / size**size
+
+
+def number_views(*parts):
+    """Returns a number from 0 for each outcome. Two outcomes get the same one if they agree in all parts.
+
+    A part holds small natural numbers, and can be broadcast to the axes [flipped labels, selections, item].
+    """
+    codes = 0
+    for part in parts:
+        base = int(part.max(initial=0)) + 1
+        for item in np.moveaxis(part, -1, 0):
+            codes = codes * base + item
+    shape = np.broadcast_shapes(*(part.shape[:-1] for part in parts))
+    _, numbers = np.unique(np.broadcast_to(codes, shape), return_inverse=True)
+    return numbers.reshape(shape)
+
+
+def enumerated_delta(size, minimum, flip, epsilon, colluders, classes, marked=0.0):
     """Returns the delta of the best learner, from all labels, flips, selections and pools. Member 0 is the victim.
 
     The last ``colluders`` members tell the learner their flipped label, their selection, its flipped label, and who
     selected them. The learner chooses the pool after it has seen all that. A member that selects itself calls a
     colluder as a stand-in with probability ``marked``, and the learner is told that too.
     """
-    labels = np.array(list(product(range(classes), repeat=size)))
-    flips = np.where(labels[:, None] == labels, 1 - flip, flip / (classes - 1)).prod(axis=2)  # [true, flipped]
-    honest, base, own = size - colluders, max(size + 1, classes) + 1, np.arange(size)
-    choices = np.array(list(product(*(range(size + (marked > 0 and i < honest)) for i in own))))  # ``size``: exposed
-    chances = np.where(choices == size, marked, np.where((choices == own) & (own < honest), 1 - marked, 1)).prod(axis=1)
-    selections = np.where(choices == size, own, choices)
-    selected = labels[:, selections]  # [flipped labels, selections, member]
-    told = [selected[:, :, honest:], labels[:, None, honest:], selections[:, honest:]]
-    told.append(np.where(choices < honest, size + 1, choices)[:, :honest])
-    digits = np.concatenate([np.broadcast_to(part, (*selected.shape[:2], part.shape[-1])) for part in told], axis=2)
-    _, before = np.unique(digits @ base ** np.arange(digits.shape[2]), return_inverse=True)
-    before = before.reshape(selected.shape[:2])
-    same_others = classes ** (size - 1)  # rows of ``labels`` with the same label of the victim
-    best = np.zeros((same_others, before.max() + 1))
-    for members in (chosen for m in range(minimum, size + 1) for chosen in combinations(range(size), m)):
-        inside = np.isin(np.arange(size), members)
-        reports = np.where(inside & inside[selections], selected, classes) @ base ** np.arange(size)
-        seen, view = np.unique(before * base**size + reports, return_inverse=True)
-        laws = flips @ [np.bincount(row, chances, len(seen)) for row in view.reshape(before.shape)] / size**size
-        excess = np.maximum(laws[:same_others] - math.exp(epsilon) * laws[same_others : 2 * same_others], 0)
-        best = np.maximum(best, [np.bincount(seen // base**size, weights=row) for row in excess])
-    return best.sum(axis=1).max()
+    honest = size - colluders
+    labels = np.array(list(product(range(classes), repeat=size)))  # sorted by the victim's label
+    is_kept = labels[:, None] == labels
+    law_of_flips = np.where(is_kept, 1 - flip, flip / (classes - 1)).prod(axis=2)  # [true labels, flipped labels]
+    selections, is_exposed, law_of_selections = all_selections(size, honest, marked)
+    selected_labels = labels[:, selections]  # [flipped labels, selections, member]
+
+    selected_colluder = np.where(selections >= honest, selections, 0)
+    early_views = number_views(
+        labels[:, None, honest:],
+        selections[:, honest:],
+        selected_labels[:, :, honest:],
+        selected_colluder[:, :honest],
+        is_exposed,
+    )
+
+    def delta_by_early_view(pool):
+        """Returns what each early view adds to delta if the learner then chooses this pool, by the others' labels."""
+        is_inside = np.isin(np.arange(size), pool)
+        abstention = classes
+        entries = np.where(is_inside & is_inside[selections], selected_labels, abstention)
+        whole_views = number_views(early_views[:, :, None], entries)
+        view_count = whole_views.max() + 1
+        by_flipped_labels = [np.bincount(row, law_of_selections, view_count) for row in whole_views]
+        by_victims_label = np.split(law_of_flips @ by_flipped_labels, classes)
+        excess = np.maximum(by_victims_label[0] - math.exp(epsilon) * by_victims_label[1], 0)
+        early_part = np.empty(view_count, dtype=int)
+        early_part[whole_views] = early_views
+        return [np.bincount(early_part, weights=row) for row in excess]
+
+    pools = [pool for members in range(minimum, size + 1) for pool in combinations(range(size), members)]
+    with_best_pools = np.max([delta_by_early_view(pool) for pool in pools], axis=0)
+    return with_best_pools.sum(axis=1).max()
+
+
+def assert_is_the_rosters_delta(delta, *roster, colluders=0):
+    """Checks both calculations of the accountant: the delta that it prints, and the faster check of a peer."""
+    assert planning.roster_profile(*roster, colluders, **MALICIOUS) == pytest.approx(delta, rel=1e-8)
+    assert planning.roster_fits(*roster, delta * (1 + 1e-4), colluders, **MALICIOUS)
+    assert not planning.roster_fits(*roster, delta * (1 - 1e-6), colluders, **MALICIOUS)
+
+
+def test_the_worked_example_of_the_proof_equals_enumeration_and_the_accountant():
+    size = 3
+    minimum = 2
+    roster = (size, minimum, 0.2, math.log(2))
+    by_hand = 4 / 9 * 0.10 + 4 / 9 * (0.09 + 0.02)
+    assert enumerated_delta(*roster, colluders=0, classes=2) == pytest.approx(by_hand)
+    assert_is_the_rosters_delta(by_hand, *roster)
+
+
+@pytest.mark.parametrize(("flip", "epsilon"), [(0.05, 1.0), (0.2, 0.5), (0.3, 0.1)])
+def test_delta_is_the_maximum_of_the_formula_over_all_pools_and_labels(flip, epsilon):
+    worst = max(formula_delta(10, pool, flip, epsilon) for pool in range(7, 11))
+    assert_is_the_rosters_delta(worst, 10, 7, flip, epsilon)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("vector", VECTORS["deltas"], ids=name)
+@pytest.mark.parametrize("vector", VECTORS["deltas"], ids=vector_id)
 def test_delta_equals_the_exact_values(vector):
     roster = vector["size"], vector["pool_minimum"], vector["flip_probability"], vector["epsilon"]
     exact = vector["delta"]
@@ -81,19 +152,23 @@ def test_delta_equals_the_exact_values(vector):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("vector", VECTORS["least_flips"], ids=name)
+@pytest.mark.parametrize("vector", VECTORS["least_flips"], ids=vector_id)
 def test_planned_flips_are_never_below_the_exact_ones_and_at_most_a_thousandth_above(vector):
-    size, minimum, epsilon = vector["size"], vector["pool_minimum"], vector["epsilon"]
+    size = vector["size"]
+    minimum = vector["pool_minimum"]
+    epsilon = vector["epsilon"]
     flips = [planning.least_roster_flip(size, minimum, epsilon, vector["target_delta"], pool=True)]
     if vector["target_delta"] == 1 / size**2:
         plan = planning.plan_roster(size, epsilon, (size - minimum + 0.5) / size, pool=True)
-        assert (plan.holding_minimum, plan.pool) == (minimum, True)
+        assert plan.holding_minimum == minimum
+        assert plan.pool is True
         flips.append(plan.flip_probability)
     assert vector["flip_probability"] <= min(flips) <= max(flips) <= 1.001 * vector["flip_probability"]
 
 
 def test_the_smallest_pool_is_not_always_the_worst():
-    smallest, worst = (summed(40, pool, 0.1976, 0.5) for pool in (24, 36))
+    smallest = formula_delta(40, 24, 0.1976, 0.5)
+    worst = formula_delta(40, 36, 0.1976, 0.5)
     assert 10 < worst / smallest < 12
     assert planning.roster_profile(40, 24, 0.1976, 0.5, pool=True) == pytest.approx(worst, rel=1e-8)
     assert not planning.roster_fits(40, 24, 0.1976, 0.5, 0.999 * worst, pool=True)
@@ -103,7 +178,7 @@ def test_the_smallest_pool_is_not_always_the_worst():
 @pytest.mark.parametrize(("flip", "epsilon"), [(0.2, 0.5), (0.02, 2.0), (0.3, 0.0)])
 @pytest.mark.parametrize(("size", "minimum"), [(2, 1), (4, 1), (4, 3), (5, 3)])
 def test_delta_against_the_learner_alone_equals_enumeration(size, minimum, flip, epsilon):
-    exact = enumerated(size, minimum, flip, epsilon, 0, 2)
+    exact = enumerated_delta(size, minimum, flip, epsilon, colluders=0, classes=2)
     assert planning.roster_profile(size, minimum, flip, epsilon, pool=True) == pytest.approx(exact, rel=1e-9)
 
 
@@ -120,8 +195,9 @@ def test_delta_against_the_learner_alone_equals_enumeration(size, minimum, flip,
     ],
 )
 def test_the_bound_covers_enumeration_with_colluders_and_classes(size, minimum, colluders, classes, flip, epsilon):
-    exact = enumerated(size, minimum, flip, epsilon, colluders, classes)
-    roster, rule = (size, minimum, flip, epsilon), {"num_classes": classes, **MALICIOUS}
+    exact = enumerated_delta(size, minimum, flip, epsilon, colluders, classes)
+    roster = (size, minimum, flip, epsilon)
+    rule = {"num_classes": classes, **MALICIOUS}
     bound = planning.roster_profile(*roster, colluders, **rule)
     assert exact * (1 - 1e-12) <= bound < 2 * exact
     assert not planning.roster_fits(*roster, exact * (1 - 1e-6), colluders, **rule)
@@ -134,7 +210,7 @@ def test_the_bound_covers_enumeration_with_colluders_and_classes(size, minimum, 
 def test_the_default_bound_covers_enumeration_with_stand_ins(size, minimum, colluders, classes):
     calls = math.ceil(math.log2(size))
     marked = 1 - math.comb(size - 1 - colluders, calls) / math.comb(size - 1, calls)
-    exact = enumerated(size, minimum, 0.02, 2.0, colluders, classes, marked)
+    exact = enumerated_delta(size, minimum, 0.02, 2.0, colluders, classes, marked)
     bound = planning.roster_profile(size, minimum, 0.02, 2.0, colluders, num_classes=classes, pool=True)
     assert exact * (1 - 1e-12) <= bound < 2 * exact
 
@@ -142,10 +218,14 @@ def test_the_default_bound_covers_enumeration_with_stand_ins(size, minimum, coll
 def test_a_colluder_that_is_called_as_a_stand_in_exposes_the_victim():
     """These two ways to learn the victim's flipped label alone exceed the delta against a malicious learner."""
     plan = planning.plan_roster(50, 2.0, 0.05, pool=True)
-    exposed, flip = 1 / 50 + 49 / 50 * 1 / 50 * 6 / 49, plan.flip_probability
+    flip = plan.flip_probability
+    colluder_selects_victim = 1 / 50
+    victim_calls_colluder = 1 / 50 * 6 / 49  # it selects itself, and has 6 stand-ins
+    exposed = colluder_selects_victim + (1 - colluder_selects_victim) * victim_calls_colluder
     for calls_all in (False, True):
-        stated = views.roster_views(plan=replace(plan, calls_all=calls_all))[1]
-        assert (exposed * (1 - flip - math.exp(stated.epsilon) * flip) > stated.delta) == calls_all
+        _learner, with_colluder, *_ = views.roster_views(plan=replace(plan, calls_all=calls_all))
+        delta_of_exposure = exposed * (1 - flip - math.exp(with_colluder.epsilon) * flip)
+        assert (delta_of_exposure > with_colluder.delta) == calls_all
 
 
 @pytest.mark.slow
@@ -153,26 +233,33 @@ def test_rosters_with_different_numbers_of_known_members_are_checked_together():
     plans = planning.plan_rosters([20, 50, 200], 1.0, 0.25, pool=True)
     plans += [replace(plan, calls_all=True) for plan in plans]
     deltas = [
-        planning.roster_profile(p.size, p.holding_minimum, p.flip_probability, 1, 1, pool=True, calls_all=p.calls_all)
-        for p in plans
+        planning.roster_profile(
+            plan.size, plan.holding_minimum, plan.flip_probability, 1, 1, pool=True, calls_all=plan.calls_all
+        )
+        for plan in plans
     ]
     for factor in (0.9999, 1.001):
         assert planning.rosters_fit(plans, 1.0, [factor * delta for delta in deltas], 1) == [factor > 1] * 6
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("size", "minimum", "colluders"), [(30, 23, 1), (30, 18, 4), (12, 3, 5)])
+@pytest.mark.parametrize(
+    ("size", "minimum", "colluders"),
+    [
+        (10, 8, 2),
+        (12, 3, 5),
+        pytest.param(30, 23, 1, marks=pytest.mark.slow),
+        pytest.param(30, 18, 4, marks=pytest.mark.slow),
+    ],
+)
 @pytest.mark.parametrize(("flip", "epsilon"), [(0.2, 0.5), (0.05, 1.0)])
 def test_colluders_are_taken_out_of_the_roster(size, minimum, colluders, flip, epsilon):
-    rest = size - colluders
-    pools = range(max(1, minimum - colluders), rest + 1)
-    unseen = max(summed(rest, pool, flip, epsilon, colluders) for pool in pools)
-    hit = 1 - (1 - 1 / size) ** colluders
-    expected = hit * (1 - flip - math.exp(epsilon) * flip) + (1 - hit) * unseen
-    roster = size, minimum, flip, epsilon
-    assert planning.roster_profile(*roster, colluders, **MALICIOUS) == pytest.approx(expected, rel=1e-8)
-    assert planning.roster_fits(*roster, expected * (1 + 1e-4), colluders, **MALICIOUS)
-    assert not planning.roster_fits(*roster, expected * (1 - 1e-6), colluders, **MALICIOUS)
+    honest = size - colluders
+    pools = range(max(1, minimum - colluders), honest + 1)
+    delta_if_missed = max(formula_delta(honest, pool, flip, epsilon, known=colluders) for pool in pools)
+    delta_if_hit = 1 - flip - math.exp(epsilon) * flip
+    hit = 1 - (1 - 1 / size) ** colluders  # probability that a colluder selects the victim
+    expected = hit * delta_if_hit + (1 - hit) * delta_if_missed
+    assert_is_the_rosters_delta(expected, size, minimum, flip, epsilon, colluders=colluders)
 
 
 @pytest.mark.slow
@@ -180,7 +267,8 @@ def test_the_fast_check_agrees_with_the_exact_sum_in_drawn_rosters():
     rng = np.random.default_rng(0)
     for _ in range(40):
         size = int(rng.integers(6, 90))
-        minimum, colluders = int(rng.integers(1, size + 1)), int(rng.integers(3))
+        minimum = int(rng.integers(1, size + 1))
+        colluders = int(rng.integers(3))
         roster = size, minimum, rng.uniform(0.01, 0.2), rng.choice([0.2, 0.5, 0.8, 1.0, 1.3])
         exact = planning.roster_profile(*roster, colluders, **MALICIOUS)
         assert exact < 1e-10 or not planning.roster_fits(*roster, exact * 0.999, colluders, **MALICIOUS), roster
@@ -214,20 +302,19 @@ def test_each_plan_is_checked_and_remembered_under_its_own_rule(classes):
     planning._plans.clear()
     planning.remember(agreed, 1.0)
     assert planning.rosters_fit([agreed, replace(agreed, pool=False)], 1.0, [agreed.delta] * 2) == [True, False]
-    assert (
-        planning.plan_roster(50, 1.0, 0.25, num_classes=classes, rule="0.2.0").flip_probability
-        > agreed.flip_probability
-    )
+    earlier = planning.plan_roster(50, 1.0, 0.25, num_classes=classes, rule="0.2.0")
+    assert earlier.flip_probability > agreed.flip_probability
 
 
 def test_a_roster_that_clearly_fails_is_refused_without_halving_all_blocks(monkeypatch):
-    evaluated, ratios = [], roster_blocks._delta_ratios
+    evaluated = []
+    ratios = roster_blocks._delta_ratios
 
-    def counted(rosters, blocks, **options):
+    def count_blocks(rosters, blocks, **options):
         evaluated.append(blocks.shape[1])
         return ratios(rosters, blocks, **options)
 
-    monkeypatch.setattr(roster_blocks, "_delta_ratios", counted)
+    monkeypatch.setattr(roster_blocks, "_delta_ratios", count_blocks)
     assert not planning.roster_fits(1000, 750, 0.2, 0.07, 1e-6, pool=True)
     assert sum(evaluated) < 100
 

@@ -30,14 +30,15 @@ def test_exact_values_are_met(size, reports, flip_probability, deltas, at_one_ov
     losses = profile(cluster_size=size, flip_probability=flip_probability, epsilons=list(deltas), reports=reports)
     assert [loss.delta for loss in losses] == pytest.approx(list(deltas.values()), abs=1e-10)
     assert all(loss.delta >= exact - 1e-15 for loss, exact in zip(losses, deltas.values(), strict=True))
-    found = epsilon(cluster_size=size, flip_probability=flip_probability, delta=1 / size**2, reports=reports)
-    assert found == pytest.approx(at_one_over_s2, abs=1e-9)
+    computed_epsilon = epsilon(cluster_size=size, flip_probability=flip_probability, delta=1 / size**2, reports=reports)
+    assert computed_epsilon == pytest.approx(at_one_over_s2, abs=1e-9)
 
 
 @pytest.mark.parametrize(("size", "reports", "flip_probability", "point", "ones", "direction"), WORST)
 def test_the_worst_count_and_direction_are_named(size, reports, flip_probability, point, ones, direction):
     (loss,) = profile(cluster_size=size, flip_probability=flip_probability, epsilons=[point], reports=reports)
-    assert (loss.worst_ones, loss.direction) == (ones, direction)
+    assert loss.worst_ones == ones
+    assert loss.direction == direction
 
 
 @pytest.mark.parametrize(
@@ -45,8 +46,8 @@ def test_the_worst_count_and_direction_are_named(size, reports, flip_probability
     [(100, 0.25, 0.2385), (100, 0.1, 0.7299), (100, 0.01, 1.4015), (1000, 0.25, 0.0965), (1000, 0.01, 0.9801)],
 )
 def test_epsilon_at_one_over_s2_is_the_tabulated_one(size, flip_probability, expected):
-    found = epsilon(cluster_size=size, flip_probability=flip_probability, delta=1 / size**2)
-    assert found == pytest.approx(expected, abs=5e-5)
+    computed_epsilon = epsilon(cluster_size=size, flip_probability=flip_probability, delta=1 / size**2)
+    assert computed_epsilon == pytest.approx(expected, abs=5e-5)
 
 
 def test_the_worst_count_need_not_be_at_the_end():
@@ -72,15 +73,17 @@ def test_enumerating_every_flip_and_draw_gives_the_same(size, reports):
 
 def test_epsilon_inverts_the_profile():
     for flip_probability, delta in ((0.25, 1e-3), (0.1, 1e-6), (0.02, 1e-2), (0.1, 1e-40), (1e-6, 1e-100)):
-        found = epsilon(cluster_size=30, flip_probability=flip_probability, delta=delta)
-        assert delta_at(30, flip_probability, found) <= delta
-        assert delta_at(30, flip_probability, found * (1 - 1e-9)) >= delta * (1 - 1e-6)
+        computed_epsilon = epsilon(cluster_size=30, flip_probability=flip_probability, delta=delta)
+        assert delta_at(30, flip_probability, computed_epsilon) <= delta
+        assert delta_at(30, flip_probability, computed_epsilon * (1 - 1e-9)) >= delta * (1 - 1e-6)
 
 
 def test_a_flip_probability_of_one_half_reveals_nothing():
     assert epsilon(cluster_size=10, flip_probability=0.5, delta=0.0) == 0.0
     (loss,) = profile(cluster_size=10, flip_probability=0.5, epsilons=[0.0])
-    assert (loss.delta, loss.worst_ones, loss.direction) == (0.0, 0, "add")
+    assert loss.delta == 0.0
+    assert loss.worst_ones == 0
+    assert loss.direction == "add"
 
 
 def test_without_flips_there_is_no_privacy():
@@ -137,8 +140,8 @@ def test_delta_falls_in_epsilon_and_in_the_flip_and_grows_with_the_reports(size,
 @given(size=st.integers(2, 60), flip_probability=st.floats(1e-3, 0.45), delta=st.floats(1e-9, 0.5))
 @settings(max_examples=40, deadline=None)
 def test_epsilon_never_exceeds_the_local_one(size, flip_probability, delta):
-    found = epsilon(cluster_size=size, flip_probability=flip_probability, delta=delta)
-    assert 0 <= found <= local_epsilon(flip_probability)
+    computed_epsilon = epsilon(cluster_size=size, flip_probability=flip_probability, delta=delta)
+    assert 0 <= computed_epsilon <= local_epsilon(flip_probability)
 
 
 @pytest.mark.parametrize(("size", "flip_probability", "reports", "point"), [

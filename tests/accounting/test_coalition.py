@@ -3,6 +3,7 @@
 import math
 from fractions import Fraction
 from itertools import product
+from unittest.mock import Mock
 
 import pytest
 from hypothesis import given, settings
@@ -36,7 +37,8 @@ def test_delta_is_at_most_three_percent_above_that_of_all_zero_labels(
 @pytest.mark.parametrize("logs", [True, False])
 @pytest.mark.parametrize("colluders", [1, 2])
 def test_enumerating_every_flip_and_draw_gives_the_same(colluders, logs):
-    size, flip = 4, Fraction(1, 8)
+    size = 4
+    flip = Fraction(1, 8)
     worst = {point: Fraction(0) for point in (Fraction(1), Fraction(3, 2), Fraction(4))}
     for honest_ones, colluding_ones in product(range(size - colluders), range(colluders + 1)):
         honest = (1,) * honest_ones + (0,) * (size - 1 - colluders - honest_ones)
@@ -115,14 +117,13 @@ def test_epsilon_is_nearly_local_if_all_other_members_collude():
 def test_the_bound_is_inverted_from_few_evaluations(monkeypatch, colluders, flip_probability):
     monkeypatch.setattr(coalition, "EXACT_WORK", 0)
     group = Coalition(cluster_size=60, colluders=colluders, flip_probability=flip_probability)
-    calls = []
-    inverted = coalition.exact_loss.loss_at_delta
-    monkeypatch.setattr(coalition.exact_loss, "loss_at_delta", lambda *given: calls.append(given) or inverted(*given))
+    inversion = Mock(wraps=coalition.exact_loss.loss_at_delta)
+    monkeypatch.setattr(coalition.exact_loss, "loss_at_delta", inversion)
     for delta in (0.5 * group.hit, group.hit * (1 - flip_probability) + 1 / 3600):
-        found = coalition.epsilon(group, delta)
-        assert coalition.delta(group, found) <= delta * (1 + 1e-9)
-        assert found == 0 or coalition.delta(group, found * (1 - 1e-5)) > delta
-    assert len(calls) < 60
+        epsilon = coalition.epsilon(group, delta)
+        assert coalition.delta(group, epsilon) <= delta * (1 + 1e-9)
+        assert epsilon == 0 or coalition.delta(group, epsilon * (1 - 1e-5)) > delta
+    assert inversion.call_count < 60
 
 
 def test_many_colluders_are_bounded_without_their_distribution(monkeypatch):

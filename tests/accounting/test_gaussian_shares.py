@@ -36,5 +36,5 @@ def test_bound_and_its_inverses(squared_norm, numbers, variance, honest, epsilon
     ],
 )
 def test_bound_is_not_below_the_enumerated_delta(shift, variance, honest, epsilon, exact):
-    terms = {"squared_norm": sum(one * one for one in shift), "honest": honest, "numbers": len(shift)}
+    terms = {"squared_norm": sum(entry * entry for entry in shift), "honest": honest, "numbers": len(shift)}
     assert exact <= gaussian_shares.delta(epsilon, share_variance=variance, **terms) < 3 * exact

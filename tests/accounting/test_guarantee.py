@@ -10,7 +10,10 @@ from p2p_labeldp.errors import ConfigurationError
 
 def test_a_guarantee_keeps_what_it_was_given():
     guarantee = Guarantee(view="learner", epsilon=1.0, delta=0.01, method="exact")
-    assert (guarantee.view, guarantee.epsilon, guarantee.delta, guarantee.method) == ("learner", 1.0, 0.01, "exact")
+    assert guarantee.view == "learner"
+    assert guarantee.epsilon == 1.0
+    assert guarantee.delta == 0.01
+    assert guarantee.method == "exact"
     assert guarantee.private
 
 

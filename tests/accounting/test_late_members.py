@@ -31,24 +31,26 @@ def test_a_plan_covers_late_members_and_that_of_the_earlier_formula_does_not(siz
 @pytest.mark.slow
 @pytest.mark.parametrize(("num_classes", "colluders"), [(2, 0), (2, 1), (3, 0)])
 def test_every_flip_and_selection_with_a_late_member_stays_within_the_late_case(num_classes, colluders):
-    size, ready, flip, ratio = 4, 3, Fraction(1, 8), Fraction(3, 2)
-    lost = 0
+    size = 4
+    ready = 3
+    flip = Fraction(1, 8)
+    ratio = Fraction(3, 2)
+    exact = 0
     for others in product(range(num_classes), repeat=ready - 1):
         first, second = (
             brute_force.roster_view((victim, *others), flip, num_classes, size=size, holding=0, colluders=colluders)
             for victim in (0, 1)
         )
-        lost = max(lost, brute_force.divergence(first, second, ratio), brute_force.divergence(second, first, ratio))
-    question = (size, ready, float(flip), math.log(ratio))
+        exact = max(exact, brute_force.divergence(first, second, ratio), brute_force.divergence(second, first, ratio))
+    epsilon = math.log(ratio)
     late = planning._make_calculators(size, ready, colluders, num_classes, Rule.VERSION_0_2)[-1]
     assert late.case is Case.LATE
-    assert (
-        lost
-        <= late.delta(*question[2:])
-        <= planning.roster_profile(*question, colluders, num_classes=num_classes, rule="0.2.0")
+    of_the_roster = planning.roster_profile(
+        size, ready, float(flip), epsilon, colluders, num_classes=num_classes, rule="0.2.0"
     )
+    assert exact <= late.delta(float(flip), epsilon) <= of_the_roster
     if (num_classes, colluders) == (2, 0):
-        assert late.worst_pool(*question[2:]) == pytest.approx(float(lost), rel=1e-9)
+        assert late.worst_pool(float(flip), epsilon) == pytest.approx(float(exact), rel=1e-9)
 
 
 @pytest.mark.slow
@@ -77,23 +79,21 @@ def test_the_earlier_formula_gives_the_plans_of_the_earlier_release(size, epsilo
     planning._plans.clear()  # otherwise the plan is not checked again
     assert planning.rosters_fit([plan], epsilon, [plan.delta], late_members=False) == [True]
     assert planning.rosters_fit([plan], epsilon, [plan.delta]) == [False]
-    assert (
-        epsilon
-        < planning.roster_epsilon(*roster, flip, plan.delta, num_classes=num_classes, rule="0.2.0")
-        < 1.05 * epsilon
-    )
+    real_epsilon = planning.roster_epsilon(*roster, flip, plan.delta, num_classes=num_classes, rule="0.2.0")
+    assert epsilon < real_epsilon < 1.05 * epsilon
 
 
 @pytest.mark.slow
 def test_a_flip_probability_grows_only_if_it_was_too_small_and_earlier_peers_accept_it():
     sizes = range(2, 70, 3)
-    plans, before = (planning.plan_rosters(sizes, 1.0, 0.05, rule=rule) for rule in ("0.2.0", "0.1.0"))
+    plans, earlier_plans = (planning.plan_rosters(sizes, 1.0, 0.05, rule=rule) for rule in ("0.2.0", "0.1.0"))
     deltas = [plan.delta for plan in plans]
     planning._plans.clear()  # otherwise the plans are not checked again
-    assert [new == old for new, old in zip(plans, before, strict=True)] == planning.rosters_fit(before, 1.0, deltas)
-    assert all(new.flip_probability >= old.flip_probability for new, old in zip(plans, before, strict=True))
+    is_unchanged = [new == old for new, old in zip(plans, earlier_plans, strict=True)]
+    assert is_unchanged == planning.rosters_fit(earlier_plans, 1.0, deltas)
+    assert all(new.flip_probability >= old.flip_probability for new, old in zip(plans, earlier_plans, strict=True))
     assert all(planning.rosters_fit(plans, 1.0, deltas, late_members=False))
-    assert plans != before
+    assert plans != earlier_plans
 
 
 @pytest.mark.slow
@@ -105,12 +105,14 @@ def test_late_and_missing_members_together_stay_within_delta(size, loss, epsilon
     At worst the round goes on exactly when there are the most reports, and the late members report too.
     """
     plan = planning.plan_roster(size, epsilon, loss, rule="0.2.0")
-    holding, number = plan.holding_minimum, min(probes.number_of_probes(size, plan.holding_minimum), size - 2)
+    holding = plan.holding_minimum
+    probe_count = min(probes.number_of_probes(size, plan.holding_minimum), size - 2)
     for pool in range(1, holding):
         deltas = deltas_by_reports(pool, size, plan.flip_probability, epsilon)
         for late in range(1, size - holding + 1):
             silent = size - pool - late
-            passes = math.comb(size - 2 - min(silent, size - 2), number) / math.comb(size - 2, number)
+            passes = math.comb(size - 2 - min(silent, size - 2), probe_count) / math.comb(size - 2, probe_count)
             goes_on = binom.sf(holding - 1, size - late, (pool + late) / size)
             at_least = binom.sf(np.arange(-1, size + 1), size, passes * pool / size)
-            assert (-np.diff(np.minimum(at_least, goes_on)) @ deltas).max() <= plan.delta / 2
+            law_of_reports = -np.diff(np.minimum(at_least, goes_on))
+            assert (law_of_reports @ deltas).max() <= plan.delta / 2

@@ -12,14 +12,15 @@ ROUNDS = 4000
 
 def drawn_share(size, tolerated_loss, probability):
     """Draws who leaves and whom each member calls. Returns the share of rounds in which enough members hold."""
-    rng, least = np.random.default_rng(0), planning.holding_minimum(size, tolerated_loss)
+    rng = np.random.default_rng(0)
+    minimum = planning.holding_minimum(size, tolerated_loss)
     gone = rng.random((ROUNDS, size)) < probability
     order = (rng.random((ROUNDS, size, size)) + np.eye(size)).argsort(axis=2)  # the member itself comes last
     called = np.take_along_axis(gone[:, None, :], order, axis=2)
     answered = ~called[:, :, 0] | (rng.random((ROUNDS, size)) < 1 / size)  # or it selects itself
-    silent = called[:, :, 1 : 1 + probes.number_of_probes(size, least)].sum(axis=2)
-    holding = ~gone & answered & (silent <= probes.tolerated_silence(size, least))
-    return np.mean(holding.sum(axis=1) >= least)
+    silent = called[:, :, 1 : 1 + probes.number_of_probes(size, minimum)].sum(axis=2)
+    holding = ~gone & answered & (silent <= probes.tolerated_silence(size, minimum))
+    return np.mean(holding.sum(axis=1) >= minimum)
 
 
 @pytest.mark.parametrize(("tolerated_loss", "probability"), [(0.05, 0.02), (0.25, 0.1), (0.5, 0.25)])

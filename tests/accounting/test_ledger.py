@@ -20,7 +20,8 @@ from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 @cache
 def law_of_reports(labels, flip, classes):
     """Probability of each histogram of reports, given the true labels of a cluster."""
-    size, law = len(labels), {}
+    size = len(labels)
+    law = {}
     for flipped in itertools.product(range(classes), repeat=size):
         kept = sum(a == b for a, b in zip(labels, flipped, strict=True))
         probability = (1 - flip) ** kept * (flip / (classes - 1)) ** (size - kept)
@@ -34,12 +35,14 @@ def exact_delta(epsilon, rounds, size, flip, classes):
     """Largest hockey-stick divergence of independent rounds, over all labels and both directions."""
     worst = 0.0
     for others in itertools.combinations_with_replacement(range(classes), size - 1):
-        for one, two in itertools.permutations(range(classes), 2):
-            first, second = (law_of_reports((mine, *others), flip, classes) for mine in (one, two))
+        for label, other_label in itertools.permutations(range(classes), 2):
+            law = law_of_reports((label, *others), flip, classes)
+            other_law = law_of_reports((other_label, *others), flip, classes)
             total = 0.0
-            for seen in itertools.product(first, repeat=rounds):
-                p, q = (math.prod(law.get(one, 0.0) for one in seen) for law in (first, second))
-                total += max(0.0, p - math.exp(epsilon) * q)
+            for view in itertools.product(law, repeat=rounds):
+                probability = math.prod(law[reports] for reports in view)
+                other_probability = math.prod(other_law.get(reports, 0.0) for reports in view)
+                total += max(0.0, probability - math.exp(epsilon) * other_probability)
             worst = max(worst, total)
     return worst
 
@@ -68,7 +71,9 @@ def test_gaussian_releases_add_up_to_one():
 
 
 def test_randomized_responses_add_up_as_binomials_do():
-    level, times, epsilon = 0.4, 6, 1.0
+    level = 0.4
+    times = 6
+    epsilon = 1.0
     right = 1 / (1 + math.exp(-level))
     counts = np.arange(times + 1)
     p, q = (stats.binom.pmf(counts, times, share) for share in (right, 1 - right))
@@ -112,16 +117,16 @@ def test_a_roster_has_a_loss_distribution_between_that_of_a_full_round_and_its_b
     release = LabelRounds(clusters=(Members(size=30, flip_probability=0.05, holding_minimum=28),))
     losses = release.losses(LEARNER)
     for epsilon in (0.3, 0.9):
-        found = losses.get_delta_for_epsilon(epsilon)
-        assert all_answer.delta(LEARNER, epsilon) <= found <= 1.1 * release.delta(LEARNER, epsilon)
+        from_losses = losses.get_delta_for_epsilon(epsilon)
+        assert all_answer.delta(LEARNER, epsilon) <= from_losses <= 1.1 * release.delta(LEARNER, epsilon)
 
 
 def test_disjoint_clusters_cost_the_largest():
     sizes = [Members(size=size, flip_probability=0.05) for size in (30, 60)]
-    alone = [LabelRounds(clusters=(one,)) for one in sizes]
+    alone = [LabelRounds(clusters=(members,)) for members in sizes]
     both = LabelRounds(clusters=tuple(sizes))
-    assert both.epsilon(LEARNER, 1e-3) == max(one.epsilon(LEARNER, 1e-3) for one in alone)
-    assert both.delta(LEARNER, 0.5) == max(one.delta(LEARNER, 0.5) for one in alone)
+    assert both.epsilon(LEARNER, 1e-3) == max(release.epsilon(LEARNER, 1e-3) for release in alone)
+    assert both.delta(LEARNER, 0.5) == max(release.delta(LEARNER, 0.5) for release in alone)
 
 
 def test_noise_too_small_for_the_grid_counts_as_infinite_loss():
@@ -160,5 +165,6 @@ def test_extra_reports_are_refused_against_a_coalition():
 
 def test_fewer_reports_keep_the_bound_against_a_coalition():
     clusters = (Members(size=20, flip_probability=0.05),)
-    fewer, usual = LabelRounds(clusters=clusters, reports=10), LabelRounds(clusters=clusters)
+    fewer = LabelRounds(clusters=clusters, reports=10)
+    usual = LabelRounds(clusters=clusters)
     assert fewer.delta(LEARNER, 0.3) < fewer.delta("learner+1", 0.3) == usual.delta("learner+1", 0.3)

@@ -28,27 +28,30 @@ EXACT = [  # classes, noise scale, shares, honest members, epsilon: computed ind
 
 @pytest.mark.parametrize(("classes", "scale", "shares", "honest", "epsilon"), EXACT)
 def test_epsilon_is_exact_and_never_rounded_down(classes, scale, shares, honest, epsilon):
-    found = masked_sums.epsilon(honest=honest, shares=shares, noise_scale=Fraction(scale), num_classes=classes)
-    assert epsilon * (1 - 1e-15) <= found <= epsilon + 3e-9
+    computed_epsilon = masked_sums.epsilon(
+        honest=honest, shares=shares, noise_scale=Fraction(scale), num_classes=classes
+    )
+    assert epsilon * (1 - 1e-15) <= computed_epsilon <= epsilon + 3e-9
 
 
 @pytest.mark.parametrize(("scale", "shares", "honest"), [*itertools.product((1, 3), (2, 5, 40), (1, 2, 4, 7))])
 def test_no_outcome_exceeds_epsilon(scale, shares, honest):
-    shape, stop = honest / shares, -np.expm1(-1 / scale)
-    one = stats.nbinom.pmf(np.arange(60 * scale + 80), shape, stop)
-    noise = np.array([(one[k:] * one[: len(one) - k]).sum() for k in range(25)])
+    shape = honest / shares
+    stop = -np.expm1(-1 / scale)
+    polya_law = stats.nbinom.pmf(np.arange(60 * scale + 80), shape, stop)
+    noise = np.array([(polya_law[k:] * polya_law[: len(polya_law) - k]).sum() for k in range(25)])
     losses = np.abs(np.diff(np.log(noise)))
-    found = masked_sums.epsilon(honest=honest, shares=shares, noise_scale=Fraction(scale), num_classes=2)
-    assert losses.max() <= found + 1e-9
-    assert honest >= shares or losses[0] == pytest.approx(found, abs=1e-8)
+    epsilon = masked_sums.epsilon(honest=honest, shares=shares, noise_scale=Fraction(scale), num_classes=2)
+    assert losses.max() <= epsilon + 1e-9
+    assert honest >= shares or losses[0] == pytest.approx(epsilon, abs=1e-8)
 
 
 def test_fewer_honest_members_protect_less():
-    found = [
+    epsilons = [
         masked_sums.epsilon(honest=honest, shares=45, noise_scale=Fraction(1), num_classes=2) for honest in range(1, 47)
     ]
-    assert found == sorted(found, reverse=True)
-    assert found[44] == found[45] == 1.0
+    assert epsilons == sorted(epsilons, reverse=True)
+    assert epsilons[44] == epsilons[45] == 1.0
 
 
 def test_zero_honest_members_are_refused():

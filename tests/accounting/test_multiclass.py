@@ -20,11 +20,11 @@ def test_exact_values_are_met(num_classes, size, flip_probability, point, worst,
     classes = Classes(cluster_size=size, num_classes=num_classes, flip_probability=flip_probability)
     assert multiclass.resampled_bound(classes).delta(point) == pytest.approx(bound, abs=1e-10)
     law = bounds.three_categories(classes)
-    found = max(law.delta(point), law.reversed().delta(point))
+    attack_delta = max(law.delta(point), law.reversed().delta(point))
     if num_classes == 3:
-        assert found == pytest.approx(third, abs=1e-10)
+        assert attack_delta == pytest.approx(third, abs=1e-10)
     else:  # labels other than the victim's two are taken together, which may lose a little
-        assert 0.99 * third - 1e-10 <= found <= third + 1e-10
+        assert 0.99 * third - 1e-10 <= attack_delta <= third + 1e-10
     assert multiclass.delta(classes, point) >= worst - 1e-12
 
 

@@ -28,106 +28,180 @@ from p2p_labeldp.legacy import earlier_rosters
 VECTORS = json.loads(Path(__file__).with_name("many_classes.json").read_text())
 
 
-def bound(size, pool, classes, flip, epsilon, *, known=0):
+def pool_bound(size, pool, classes, flip, epsilon, *, known=0):
     """Returns the bound for a pool, ``known`` of whose members have flipped labels that the learner knows."""
     unknown = pool - known
     return PoolBound(classes, flip, epsilon, pools=(unknown, unknown), selectable=size).delta(unknown, pool)
 
 
-def enumerated(size, pool, classes, flip, epsilon, *, known=0):
+def enumerated_delta(size, pool, classes, flip, epsilon, *, known=0):
     """Returns the exact delta for the worst labels of the others, from all flipped labels and counts of reports.
 
     The learner sees how many reports have each class, and how many are missing or come from a known member.
     """
     unknown = pool - known
-    channel = np.where(np.eye(classes), 1 - flip, flip / (classes - 1))
-    flipped = np.array(list(product(range(classes), repeat=unknown)))
-    held, which = np.unique(np.eye(classes)[flipped].sum(axis=1), axis=0, return_inverse=True)
-    seen = np.eye(classes + 1)[list(combinations_with_replacement(range(classes + 1), pool))].sum(axis=1)
-    ways = math.factorial(pool) / np.vectorize(math.factorial)(seen.astype(int)).prod(axis=1)
-    shares = np.column_stack((held, np.full(len(held), size - unknown))) / size
-    views = ways[:, None] * (shares ** seen[:, None]).prod(axis=2)
+    flip_matrix = np.where(np.eye(classes), 1 - flip, flip / (classes - 1))  # [true label, flipped label]
+    flipped_labels = np.array(list(product(range(classes), repeat=unknown)))
+    class_counts = np.eye(classes)[flipped_labels].sum(axis=1)
+    histograms, histogram_index = np.unique(class_counts, axis=0, return_inverse=True)
+
+    # Given the histogram of the flipped labels, the view is multinomial. Its last category is "missing or known".
+    sorted_entries = list(combinations_with_replacement(range(classes + 1), pool))
+    views = np.eye(classes + 1)[sorted_entries].sum(axis=1)
+    orderings = math.factorial(pool) / np.vectorize(math.factorial)(views.astype(int)).prod(axis=1)
+    other_members = np.full(len(histograms), size - unknown)
+    law_of_an_entry = np.column_stack((histograms, other_members)) / size
+    views_by_histogram = orderings[:, None] * (law_of_an_entry ** views[:, None]).prod(axis=2)
+
+    def law_of_views(true_labels):
+        law_of_flips = flip_matrix[true_labels, flipped_labels].prod(axis=1)
+        law_of_histograms = np.bincount(histogram_index.ravel(), law_of_flips)
+        return views_by_histogram @ law_of_histograms
+
     deltas = []
     for others in combinations_with_replacement(range(classes), unknown - 1):
-        chances = (np.bincount(which.ravel(), channel[(own, *others), flipped].prod(axis=1)) for own in (0, 1))
-        first, second = (views @ chance for chance in chances)
-        deltas.append(np.maximum(first - math.exp(epsilon) * second, 0).sum())
+        excess = law_of_views((0, *others)) - math.exp(epsilon) * law_of_views((1, *others))
+        deltas.append(np.maximum(excess, 0).sum())
     return max(deltas)
 
 
-def summed(size, pool, classes, flip, epsilon, *, selections):
-    """Returns the formula of the proof term by term, without cells or tables."""
-    q, factor, total = flip / (classes - 1), math.exp(epsilon), 0.0
-    for n, weight in enumerate(stats.binom.pmf(np.arange(pool), pool - 1, 2 * q)):
-        if weight < 1e-16:
+def binomial_law(trials, probability):
+    return stats.binom.pmf(np.arange(trials + 1), trials, probability)
+
+
+def formula_delta(size, pool, classes, flip, epsilon, *, selections):
+    """Returns the formula of the proof term by term and with its letters, without cells or tables."""
+    q = flip / (classes - 1)
+    factor = math.exp(epsilon)
+    total = 0.0
+    for n, probability_of_n in enumerate(binomial_law(pool - 1, 2 * q)):
+        if probability_of_n < 1e-16:
             continue
-        j = np.arange(pool - n)
-        third = stats.binom.pmf(j, pool - 1 - n, (classes - 2) * q / (1 - 2 * q))
-        bits = stats.binom.pmf(np.arange(n + 1), n, 0.5)
-        for draws, chance in enumerate(stats.binom.pmf(np.arange(selections + 1), selections, (n + 1) / size)):
-            if chance * weight > 1e-18:
-                reported = stats.binom.pmf(np.arange(draws + 1), draws, np.arange(n + 2)[:, None] / (n + 1))
-                a, b = bits @ reported[1:], bits @ reported[:-1]
-                terms = (1 - flip - factor * q) * a - (factor * (1 - flip) - q) * b
-                left = np.maximum(terms - (factor - 1) * q * j[:, None] / (n + 1) * (a + b), 0)
-                total += weight * chance * third @ left.sum(axis=1)
+        j = np.arange(pool - n)[:, None]
+        law_of_j = binomial_law(pool - 1 - n, (classes - 2) * q / (1 - 2 * q))
+        law_of_coins = binomial_law(n, 0.5)
+        fractions_of_a = np.arange(n + 2)[:, None] / (n + 1)
+        for draws, probability_of_draws in enumerate(binomial_law(selections, (n + 1) / size)):
+            weight = probability_of_n * probability_of_draws
+            if weight <= 1e-18:
+                continue
+            drawn_a = binomial_law(draws, fractions_of_a)
+            law_u = law_of_coins @ drawn_a[1:]
+            law_v = law_of_coins @ drawn_a[:-1]
+            excess = (1 - flip - factor * q) * law_u - (factor * (1 - flip) - q) * law_v
+            gain_of_third_classes = (factor - 1) * q * j / (n + 1) * (law_u + law_v)
+            delta_by_j = np.maximum(excess - gain_of_third_classes, 0).sum(axis=1)
+            total += weight * law_of_j @ delta_by_j
     return total
 
 
 SMALL = [
-    (pool + missing, pool, classes, flip, epsilon, known)
+    {"size": pool + missing, "pool": pool, "classes": classes, "flip": flip, "epsilon": epsilon, "known": known}
     for classes, pool in ((3, 2), (3, 6), (4, 4), (6, 3))
     for missing, known, flip, epsilon in product((0, 2), (0, 1), (0.05, 0.45), (0.2, 0.8))
 ]
 
 
-def shares_of_the_bound():
+def tightness_ratios():
     """Returns the exact delta divided by the bound, for each of the ``SMALL`` pools."""
-    return [enumerated(*case, known=known) / max(bound(*case, known=known), 1e-300) for *case, known in SMALL]
+    return [enumerated_delta(**case) / max(pool_bound(**case), 1e-300) for case in SMALL]
+
+
+@pytest.mark.parametrize("known", [0, 1])
+def test_the_bound_is_the_formula_of_the_proof_and_covers_enumeration(known):
+    setting = {"size": 6, "classes": 4, "flip": 0.45, "epsilon": 0.2}
+    bound = pool_bound(pool=4, known=known, **setting)
+    assert bound == pytest.approx(formula_delta(pool=4 - known, selections=4, **setting), rel=1e-8)
+    assert enumerated_delta(pool=4, known=known, **setting) <= bound
+
+
+@pytest.mark.parametrize("colluders", [0, 2])
+@pytest.mark.parametrize("minimum", [3, 8])
+def test_a_roster_has_the_bound_of_its_worst_pool_without_the_colluders(minimum, colluders):
+    size = 10
+    flip = 0.4
+    epsilon = 0.4
+    honest = size - colluders
+    pools = range(minimum - colluders, honest + 1)
+    delta_if_missed = max(pool_bound(honest, pool, 3, flip, epsilon, known=min(colluders, pool - 1)) for pool in pools)
+    delta_if_hit = 1 - flip - math.exp(epsilon) * flip / 2
+    hit = 1 - (1 - 1 / size) ** colluders  # probability that a colluder selects the victim
+    expected = hit * delta_if_hit + (1 - hit) * delta_if_missed
+    roster = (size, minimum, flip, epsilon)
+    rule = {"num_classes": 3, "rule": "malicious"}
+    assert planning.roster_profile(*roster, colluders, **rule) == pytest.approx(expected, rel=1e-8)
+    assert planning.roster_fits(*roster, 1.001 * expected, colluders, **rule)
+    assert not planning.roster_fits(*roster, 0.999 * expected, colluders, **rule)
+
+
+def test_a_range_of_n_rounds_each_quantity_in_the_direction_that_raises_delta(monkeypatch):
+    """The range 0..3 takes U and V from n = 0, where any draw shows the victim's flipped label, and w and N from 3."""
+    monkeypatch.setattr(multiclass_pool, "_group_into_cells", lambda *_: (np.array([0]), np.array([3])))
+    flip = 0.4
+    q = flip / 2
+    factor = math.exp(0.4)
+    others = 5
+    n = 3
+    probability_of_range = stats.binom.cdf(n, others, 2 * q)
+    probability_of_a_draw = 1 - (1 - (n + 1) / 8) ** 6
+    mean_j = (others - n) * q / (1 - 2 * q)
+    mean_term = 1 - flip - factor * q - (factor - 1) * q * mean_j / (n + 1)  # positive for every j
+    bound = pool_bound(size=8, pool=6, classes=3, flip=flip, epsilon=0.4)
+    assert bound == pytest.approx(probability_of_range * probability_of_a_draw * mean_term, rel=1e-8)
+
+
+def test_a_number_of_draws_without_a_table_is_rounded_up(monkeypatch):
+    setting = {"size": 6, "pool": 4, "classes": 3, "flip": 0.4, "epsilon": 0.4}
+    with_all_tables = pool_bound(**setting)
+    even_numbers = np.arange(0, 200, 2)
+    monkeypatch.setattr(bit_draws, "grid", lambda: even_numbers)  # only for N; the ranges of n keep their grid
+    monkeypatch.setattr(multiclass_pool, "bit_sums", bit_draws.bit_sums.__wrapped__)  # without its cache
+    assert pool_bound(**setting) > 1.001 * with_all_tables
 
 
 @pytest.mark.slow
 def test_the_bound_covers_enumeration_with_missing_and_known_members_and_can_be_attained():
-    shares = shares_of_the_bound()
-    assert 0.999 < max(shares) <= 1
-    assert np.median(shares) > 0.9
+    ratios = tightness_ratios()
+    assert 0.999 < max(ratios) <= 1
+    assert np.median(ratios) > 0.9
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("weight", "factor"), [("_doubt", 1.1), ("_third", 1.1), ("_fair", 1.1), ("_lose", 1.01)])
 def test_enumeration_finds_a_planted_error(monkeypatch, weight, factor):
-    right = PoolBound.__init__
+    correct_init = PoolBound.__init__
 
-    def planted(self, *arguments, **keywords):
-        right(self, *arguments, **keywords)
+    def init_with_error(self, *arguments, **keywords):
+        correct_init(self, *arguments, **keywords)
         setattr(self, weight, getattr(self, weight) * factor)
 
-    monkeypatch.setattr(PoolBound, "__init__", planted)
-    assert max(shares_of_the_bound()) > 1.0001
+    monkeypatch.setattr(PoolBound, "__init__", init_with_error)
+    assert max(tightness_ratios()) > 1.0001
 
 
 @pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: f"{vector['pool']} with {vector['classes']} classes")
 def test_the_bound_has_the_values_of_a_second_program(vector):
-    found = bound(*(vector[key] for key in ("size", "pool", "classes", "flip", "epsilon")))
-    assert vector.get("attack", 0) <= found == pytest.approx(vector["bound"], rel=1e-6)
+    delta = pool_bound(*(vector[key] for key in ("size", "pool", "classes", "flip", "epsilon")))
+    assert vector.get("attack", 0) <= delta
+    assert delta == pytest.approx(vector["bound"], rel=1e-6)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("classes", "flip", "epsilon"), [(3, 0.4, 0.4), (10, 0.6, 0.7)])
 @pytest.mark.parametrize("selections", [8, 36, 120])
 def test_cells_and_short_tables_only_raise_the_bound(monkeypatch, classes, flip, epsilon, selections):
-    def calculated():
+    def bound_from_new_tables():
         bit_draws.grid.cache_clear()
         bit_draws.bit_sums.cache_clear()
         return PoolBound(classes, flip, epsilon, pools=(30, 40), selectable=40).delta(36, selections)
 
-    formula = summed(40, 36, classes, flip, epsilon, selections=selections)
+    formula = formula_delta(40, 36, classes, flip, epsilon, selections=selections)
     for name, value in (("FINE", 2), ("LARGEST_N", 5), ("BAND", 0.5)):
         with monkeypatch.context() as coarser:
             coarser.setattr(bit_draws, name, value)
-            coarse = calculated()
+            coarse = bound_from_new_tables()
         assert formula * 1.001 < coarse
-    assert formula <= calculated() < (1.001 if selections <= 40 else 3) * formula
+    assert formula <= bound_from_new_tables() < (1.001 if selections <= 40 else 3) * formula
 
 
 @pytest.mark.slow
@@ -147,28 +221,31 @@ def test_the_windows_of_binomials_are_rounded_up_by_very_little(trials, share):
     [start], [row] = multiclass_pool._binomials(np.array([trials]), np.array([share]))
     exact = stats.binom.pmf(start + np.arange(row.size), trials, share)
     assert exact.sum() == pytest.approx(1, abs=1e-12)
-    assert np.all((exact <= row + 1e-300) & (row <= exact * (1 + 1e-8) + 1e-300))
+    assert np.all(exact <= row + 1e-300)
+    assert np.all(row <= exact * (1 + 1e-8) + 1e-300)
 
 
 @pytest.mark.slow
 def test_a_roster_has_the_delta_of_its_worst_pool():
-    by_pool = [bound(40, pool, 3, 0.4, 0.4) for pool in range(16, 41)]
-    found = planning.roster_profile(40, 16, 0.4, 0.4, num_classes=3, rule="malicious")
-    assert found == pytest.approx(max(by_pool), rel=1e-9)
+    by_pool = [pool_bound(40, pool, 3, 0.4, 0.4) for pool in range(16, 41)]
+    delta = planning.roster_profile(40, 16, 0.4, 0.4, num_classes=3, rule="malicious")
+    assert delta == pytest.approx(max(by_pool), rel=1e-9)
 
 
 @pytest.mark.slow
 def test_every_roster_that_version_0_5_accepted_is_still_accepted():
     rng = random.Random(75)
     for _ in range(40):
-        size, classes = rng.choice([2, 3, 5, 12, 40, 130]), rng.choice([3, 4, 10, 256])
-        holding, epsilon = rng.randint(1, size), math.exp(rng.uniform(math.log(0.01), math.log(12)))
+        size = rng.choice([2, 3, 5, 12, 40, 130])
+        classes = rng.choice([3, 4, 10, 256])
+        holding = rng.randint(1, size)
+        epsilon = math.exp(rng.uniform(math.log(0.01), math.log(12)))
         flip = earlier_rosters.planned_flip(size, holding, epsilon, classes)
         assert planning.roster_fits(size, holding, flip, epsilon, size**-2, num_classes=classes, rule="malicious")
         for rule, colluders in product((Rule.MALICIOUS, Rule.CURIOUS), (0, 1)):
             earlier = earlier_rosters.roster(size, holding, classes, rule, colluders).delta(flip, epsilon)
-            found = planning.roster_profile(size, holding, flip, epsilon, colluders, num_classes=classes, rule=rule)
-            assert found <= earlier * (1 + planning.MARGIN) + 1e-15
+            delta = planning.roster_profile(size, holding, flip, epsilon, colluders, num_classes=classes, rule=rule)
+            assert delta <= earlier * (1 + planning.MARGIN) + 1e-15
 
 
 @pytest.mark.parametrize(("classes", "earlier", "today"), [(10, 0.5298, 0.3031), (100, 0.97253, 0.64286)])
@@ -203,7 +280,7 @@ def test_extreme_values_give_a_bound_between_zero_and_the_flip_alone(classes):
     for share, epsilon, (size, pool) in product((0, 1e-300, 1e-9, 1 - 1e-9, 1), (0, 1e-9, 3, 800), ((1, 1), (9, 5))):
         flip = share * (classes - 1) / classes
         local = Classes(cluster_size=size, num_classes=classes, flip_probability=flip).local_delta(epsilon)
-        assert 0 <= bound(size, pool, classes, flip, epsilon) <= local
+        assert 0 <= pool_bound(size, pool, classes, flip, epsilon) <= local
 
 
 def test_the_search_for_epsilon_returns_its_limit_if_nothing_smaller_holds():

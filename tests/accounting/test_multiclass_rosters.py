@@ -25,7 +25,7 @@ POINTS = (Fraction(1), Fraction(3, 2), Fraction(3))
 
 def worst_enumerated(num_classes, flip, *, size, pool, holding, colluders=0):
     """Returns the largest delta at each of ``POINTS``, over the other members' labels and both directions."""
-    found = [Fraction(0)] * len(POINTS)
+    worst = [Fraction(0)] * len(POINTS)
     for others in product(range(num_classes), repeat=pool - 1):
         first, second = (
             brute_force.roster_view(
@@ -34,9 +34,9 @@ def worst_enumerated(num_classes, flip, *, size, pool, holding, colluders=0):
             for victim in (0, 1)
         )
         for i, point in enumerate(POINTS):
-            apart = max(brute_force.divergence(first, second, point), brute_force.divergence(second, first, point))
-            found[i] = max(found[i], apart)
-    return found
+            delta = max(brute_force.divergence(first, second, point), brute_force.divergence(second, first, point))
+            worst[i] = max(worst[i], delta)
+    return worst
 
 
 @pytest.mark.parametrize(
@@ -46,22 +46,22 @@ def worst_enumerated(num_classes, flip, *, size, pool, holding, colluders=0):
 def test_enumerated_labels_and_pools_stay_within_the_bound(num_classes, size, pool, holding):
     flip = Fraction(1, 4)
     worst = worst_enumerated(num_classes, flip, size=size, pool=pool, holding=holding)
-    for point, lost in zip(POINTS, worst, strict=True):
+    for point, exact_delta in zip(POINTS, worst, strict=True):
         promised = planning.roster_profile(size, holding, 0.25, math.log(point), num_classes=num_classes, rule="0.2.0")
-        assert float(lost) <= promised * (1 + 1e-12)
+        assert float(exact_delta) <= promised * (1 + 1e-12)
 
 
 @pytest.mark.parametrize(("pool", "holding"), [(3, 3), (2, 1)])
 def test_enumerated_coalitions_stay_within_the_bound(pool, holding):
     worst = worst_enumerated(3, Fraction(1, 4), size=3, pool=pool, holding=holding, colluders=1)
-    for point, lost in zip(POINTS, worst, strict=True):
+    for point, exact_delta in zip(POINTS, worst, strict=True):
         promised = planning.roster_profile(3, holding, 0.25, math.log(point), 1, num_classes=3, rule="0.2.0")
-        assert float(lost) <= promised * (1 + 1e-12)
+        assert float(exact_delta) <= promised * (1 + 1e-12)
         if pool == 3 and point == 1:  # the enumeration shows that the guarantee against the learner alone is stronger
-            assert float(lost) > planning.roster_profile(3, holding, 0.25, 0.0, num_classes=3, rule="0.2.0")
+            assert float(exact_delta) > planning.roster_profile(3, holding, 0.25, 0.0, num_classes=3, rule="0.2.0")
 
 
-def naive(size, holding, flip, point, num_classes, pools=None):
+def term_by_term_delta(size, holding, flip, point, num_classes, pools=None):
     """Computes the sum in the tested module's docstring term by term, from the bound of ``multiclass``."""
     worst = 0.0
     for pool in pools or range(1, size + 1):
@@ -76,11 +76,11 @@ def naive(size, holding, flip, point, num_classes, pools=None):
     return worst
 
 
-def defined(size, holding, flip, point, num_classes):
+def defining_delta(size, holding, flip, point, num_classes):
     """Returns the larger delta of missing and of late members, each with its added delta."""
     roster = (size, holding, flip, point, num_classes)
-    missing = naive(*roster) + cut_off_delta(*roster)
-    late = naive(size, 1, flip, point, num_classes, [holding]) + cut_off_delta(*roster, case=Case.LATE)
+    missing = term_by_term_delta(*roster) + cut_off_delta(*roster)
+    late = term_by_term_delta(size, 1, flip, point, num_classes, [holding]) + cut_off_delta(*roster, case=Case.LATE)
     local = Classes(cluster_size=size, num_classes=num_classes, flip_probability=flip).local_delta(point)
     return min(local, max(missing, late))
 
@@ -91,25 +91,25 @@ def defined(size, holding, flip, point, num_classes):
     [(10, 9, 0.25, 0.8, 3), (20, 19, 0.28, 1.0, 3), (12, 6, 0.6, 0.5, 10), (16, 1, 0.3, 0.4, 4), (3, 3, 0.6, 1.0, 10)],
 )
 def test_the_profile_equals_its_defining_sum(size, holding, flip, point, num_classes):
-    exact = defined(size, holding, flip, point, num_classes)
-    found = planning.roster_profile(size, holding, flip, point, num_classes=num_classes, rule="0.2.0")
-    assert (
-        exact * (1 - 1e-9) - 1e-13 <= found <= exact * (1 + 1e-3)
-    )  # late members: the rarest numbers of reports are rounded up
-    assert planning.roster_fits(size, holding, flip, point, found * (1 + 1e-9), num_classes=num_classes, rule="0.2.0")
-    assert not planning.roster_fits(size, holding, flip, point, found * 0.99, num_classes=num_classes, rule="0.2.0")
+    exact = defining_delta(size, holding, flip, point, num_classes)
+    bound = planning.roster_profile(size, holding, flip, point, num_classes=num_classes, rule="0.2.0")
+    # For late members, the rarest numbers of reports are rounded up.
+    assert exact * (1 - 1e-9) - 1e-13 <= bound <= exact * (1 + 1e-3)
+    assert planning.roster_fits(size, holding, flip, point, bound * (1 + 1e-9), num_classes=num_classes, rule="0.2.0")
+    assert not planning.roster_fits(size, holding, flip, point, bound * 0.99, num_classes=num_classes, rule="0.2.0")
 
 
 @pytest.mark.slow
 def test_plans_of_random_rosters_hold_by_the_sum_over_all_pools_and_are_nearly_the_smallest():
-    """A fixed seed gives sizes, losses and epsilons. ``naive`` does not use the planner's cells or blocks."""
+    """A fixed seed gives sizes, losses and epsilons. That sum does not use the planner's cells or blocks."""
     rng = random.Random(22)
     for num_classes in (3, 3, 4, 10, 10, 100):
-        size, loss = rng.randint(2, 14), rng.choice([0.0, 0.05, 0.3])
+        size = rng.randint(2, 14)
+        loss = rng.choice([0.0, 0.05, 0.3])
         epsilon = math.exp(rng.uniform(math.log(0.3), math.log(6)))
         plan = planning.plan_roster(size, epsilon, loss, num_classes=num_classes, rule="0.2.0")
         planned, fewer = (
-            defined(size, plan.holding_minimum, share * plan.flip_probability, epsilon, num_classes)
+            defining_delta(size, plan.holding_minimum, share * plan.flip_probability, epsilon, num_classes)
             for share in (1, 0.99)
         )
         assert planned <= plan.delta < fewer
@@ -130,23 +130,24 @@ def test_plans_of_larger_rosters_are_those_that_bisection_found(size, num_classe
 
 def test_the_guarantee_for_two_classes_does_not_hold_for_three():
     flip = planning.plan_roster(3, 1.0, 0.0, rule="0.2.0").flip_probability
-    lost = worst_enumerated(3, Fraction(flip), size=3, pool=3, holding=3)[0]
-    assert float(lost) > planning.roster_profile(3, 3, flip, 0.0, rule="0.2.0") * 1.01
+    exact_delta = worst_enumerated(3, Fraction(flip), size=3, pool=3, holding=3)[0]
+    assert float(exact_delta) > planning.roster_profile(3, 3, flip, 0.0, rule="0.2.0") * 1.01
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("num_classes", "size", "target"), [(3, 2, 1.0), (3, 40, 0.5), (10, 30, 1.0), (4, 25, 6.0)])
 def test_a_plan_fits_and_a_smaller_flip_does_not(num_classes, size, target):
     plan = planning.plan_roster(size, target, 0.05, num_classes=num_classes, rule="0.2.0")
-    holding, flip = plan.holding_minimum, plan.flip_probability
-    assert (plan.num_classes, float(f"{flip:.4e}")) == (num_classes, flip)
+    holding = plan.holding_minimum
+    flip = plan.flip_probability
+    assert plan.num_classes == num_classes
+    assert float(f"{flip:.4e}") == flip
     assert planning.roster_fits(size, holding, flip, target, plan.delta, num_classes=num_classes, rule="0.2.0")
     assert not planning.roster_fits(
         size, holding, flip * (1 - 1e-3), target, plan.delta, num_classes=num_classes, rule="0.2.0"
     )
-    assert planning.roster_epsilon(size, holding, flip, plan.delta, num_classes=num_classes, rule="0.2.0") <= target * (
-        1 + 1e-6
-    )
+    epsilon = planning.roster_epsilon(size, holding, flip, plan.delta, num_classes=num_classes, rule="0.2.0")
+    assert epsilon <= target * (1 + 1e-6)
 
 
 def test_cells_and_the_divergence_of_a_shuffle_only_raise_the_bound(monkeypatch):

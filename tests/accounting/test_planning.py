@@ -40,8 +40,8 @@ def test_the_roster_profile_equals_its_defining_sum(size, holding, flip_probabil
     late = max(late_delta(size, ready, size, flip_probability, point) for ready in range(holding, size + 1))
     late += cut_off_delta(size, holding, flip_probability, point, case=Case.LATE)
     exact = min(max(missing, late), local_delta(flip_probability, point))
-    found = planning.roster_profile(size, holding, flip_probability, point, rule="0.2.0")
-    assert exact * (1 - 1e-12) <= found <= exact * (1 + 1e-9) + 1e-15
+    delta = planning.roster_profile(size, holding, flip_probability, point, rule="0.2.0")
+    assert exact * (1 - 1e-12) <= delta <= exact * (1 + 1e-9) + 1e-15
 
 
 @pytest.mark.slow
@@ -50,7 +50,8 @@ def test_the_roster_profile_equals_its_defining_sum(size, holding, flip_probabil
 ])  # fmt: skip
 def test_usual_rosters_are_planned_with_no_more_flips_than_recorded(size, holding, flip_probability):
     plan = planning.plan_roster(size, 1.0, 0.05, rule="0.2.0")
-    assert (plan.holding_minimum, plan.delta) == (holding, 1 / size**2)
+    assert plan.holding_minimum == holding
+    assert plan.delta == 1 / size**2
     assert 0.99 * flip_probability < plan.flip_probability <= flip_probability
     assert planning.roster_profile(size, holding, plan.flip_probability, 1.0, rule="0.2.0") <= 1 / size**2
 
@@ -92,7 +93,8 @@ def test_plans_of_random_rosters_hold_by_the_exact_accountant_and_are_nearly_the
     """Sizes, losses and epsilons from a fixed seed; ``roster_profile`` shares no bound with the planner."""
     rng = random.Random(19)
     for _ in range(12):
-        size, loss = rng.randint(2, 45), rng.choice([0.0, 0.05, rng.uniform(0, 0.4)])
+        size = rng.randint(2, 45)
+        loss = rng.choice([0.0, 0.05, rng.uniform(0, 0.4)])
         epsilon = math.exp(rng.uniform(math.log(0.2), math.log(6)))
         plan = planning.plan_roster(size, epsilon, loss, rule="0.2.0")
         roster = (size, plan.holding_minimum)
@@ -113,9 +115,9 @@ def test_planned_flips_have_five_digits():
 
 
 def test_the_roster_epsilon_is_one_that_was_evaluated_to_fit():
-    found = planning.roster_epsilon(20, 19, 0.1, 1 / 400, rule="0.2.0")
-    assert planning.roster_profile(20, 19, 0.1, found, rule="0.2.0") <= 1 / 400
-    assert planning.roster_profile(20, 19, 0.1, found * (1 - 1e-5), rule="0.2.0") > 1 / 400
+    epsilon = planning.roster_epsilon(20, 19, 0.1, 1 / 400, rule="0.2.0")
+    assert planning.roster_profile(20, 19, 0.1, epsilon, rule="0.2.0") <= 1 / 400
+    assert planning.roster_profile(20, 19, 0.1, epsilon * (1 - 1e-5), rule="0.2.0") > 1 / 400
 
 
 def test_rosters_accept_extreme_values():
@@ -190,8 +192,8 @@ def test_rosters_above_20000_members_are_planned_with_few_flips():
 @pytest.mark.slow
 def test_the_profile_of_a_roster_above_1000_members_agrees_with_its_plan():
     plan = planning.plan_roster(1500, 1.0, 0.05, rule="0.2.0")
-    found = planning.roster_profile(1500, plan.holding_minimum, plan.flip_probability, 1.0, rule="0.2.0")
-    assert 0.9 * plan.delta < found <= plan.delta
+    delta = planning.roster_profile(1500, plan.holding_minimum, plan.flip_probability, 1.0, rule="0.2.0")
+    assert 0.9 * plan.delta < delta <= plan.delta
 
 
 def test_a_cached_plan_is_returned_by_the_call_that_overflows_the_cache(monkeypatch):

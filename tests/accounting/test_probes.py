@@ -1,4 +1,4 @@
-"""Number of probes, probability that they pass, and the term of delta that covers every enumerated arrangement."""
+"""Under the rule of 0.2.0: the number of probes, how often they pass, and the delta for peers that are cut off."""
 
 import itertools
 import math
@@ -29,50 +29,67 @@ def test_one_probe_may_stay_without_a_reply_and_more_only_at_a_higher_tolerated_
 
 @pytest.mark.parametrize(("size", "holding"), [(9, 9), (9, 8), (10, 7)])
 def test_the_probability_that_the_probes_of_an_earlier_peer_pass_is_that_of_all_equally_likely_draws(size, holding):
-    number, silence = probes.number_of_probes(size, holding), probes.tolerated_silence(size, holding)
+    probe_count = probes.number_of_probes(size, holding)
+    max_silent = probes.tolerated_silence(size, holding)
     for reachable in range(1, size + 1):
-        others, passed = range(1, size), 0
+        others = range(1, size)
+        passed = 0
         not_ready = set(range(reachable, size)[: size - holding])  # these need not reply, but only few may be silent
-        draws = list(itertools.combinations(others, number))
+        draws = list(itertools.combinations(others, probe_count))
         for draw in draws:
             silent = {member for member in draw if member >= reachable}
-            passed += silent <= not_ready and len(silent) <= silence
+            passed += silent <= not_ready and len(silent) <= max_silent
         assert probes.pass_probability(size, holding, reachable) == pytest.approx(passed / len(draws), abs=1e-12)
 
 
-def enumerated(size, holding, reachable, not_ready):
+def enumerated_weights(size, holding, reachable, not_ready):
     """Returns the probability that peer 0 reports each member's label, and that it is ready and holds an answer.
 
     The first ``reachable`` members reply and are ready. The next ``not_ready`` ones reply, but are not ready.
     """
-    number, silence = min(probes.number_of_probes(size, holding), size - 2), probes.tolerated_silence(size, holding)
-    replying, reported, holds = reachable + not_ready, Counter(), 0.0
+    probe_count = min(probes.number_of_probes(size, holding), size - 2)
+    max_silent = probes.tolerated_silence(size, holding)
+    replying = reachable + not_ready
+    reported = Counter()
+    holds = 0.0
     for selected in range(size):
-        firsts = [selected] if selected else range(1, size)
-        for first in firsts:
-            draws = list(itertools.combinations(set(range(1, size)) - {first}, number))
-            weight = 1 / (size * len(firsts) * len(draws))
-            for draw in draws:
-                holds += weight * (selected < replying and sum(member >= replying for member in draw) <= silence)
-                if max((first, *draw)) < replying and selected < reachable:
-                    reported[selected] += weight * (sum(member >= reachable for member in draw) <= silence)
+        first_calls = range(1, size) if selected == 0 else [selected]  # a peer that selects itself calls a stand-in
+        for first in first_calls:
+            draws = list(itertools.combinations(set(range(1, size)) - {first}, probe_count))
+            weight = 1 / (size * len(first_calls) * len(draws))
+            for probed in draws:
+                silent = sum(member >= replying for member in probed)
+                unready = sum(member >= reachable for member in probed)
+                if selected < replying and silent <= max_silent:
+                    holds += weight
+                all_reply = first < replying and silent == 0
+                if all_reply and selected < reachable and unready <= max_silent:
+                    reported[selected] += weight
     return [reported[member] for member in range(reachable)], holds
+
+
+def label_weights(size, holding, reachable):
+    """Returns the accountant's probabilities that a peer reports its own label, and that of a given other member."""
+    own, other = probes._label_weights(size, holding, np.array(float(reachable)))
+    return float(own), float(other)
 
 
 @pytest.mark.parametrize(("size", "holding"), [(2, 1), (3, 2), (7, 6), (10, 9), (11, 10), (12, 10)])
 def test_the_weights_of_the_labels_are_those_of_all_selections_stand_ins_and_probes(size, holding):
     for reachable in range(1, size + 1):
-        (own, *others), _ = enumerated(size, holding, reachable, min(size - holding, size - reachable))
-        weights = probes._label_weights(size, holding, np.array(float(reachable)))
-        assert [own, *others] == pytest.approx([weights[0], *[weights[1]] * len(others)], abs=1e-12)
+        not_ready = min(size - holding, size - reachable)
+        exact, _ = enumerated_weights(size, holding, reachable, not_ready)
+        own, other = label_weights(size, holding, reachable)
+        assert exact == pytest.approx([own] + [other] * (reachable - 1), abs=1e-12)
 
 
 @pytest.mark.parametrize(("size", "holding"), [(10, 9), (12, 10), (12, 9)])
 def test_the_added_delta_covers_both_draws_each_victim_and_each_number_of_members_that_are_not_ready(size, holding):
-    missing, reports = size - holding, []
+    missing = size - holding
+    reports = []
     for reachable in range(1, size):
         for not_ready in range(min(missing, size - reachable) + 1):
-            weights, holds = enumerated(size, holding, reachable, not_ready)
+            weights, holds = enumerated_weights(size, holding, reachable, not_ready)
             reports += [(weight, sum(weights) - weight, holds) for weight in weights[:2]]
         earlier = float(probes.pass_probability(size, holding, reachable)) / size
         reports.append((earlier, (reachable - 1) * earlier, holds))
@@ -82,9 +99,8 @@ def test_the_added_delta_covers_both_draws_each_victim_and_each_number_of_member
             (victim * (1 - flip) + rest * flip - ratio * (victim + rest) * flip) / max(1 - holds, 1 / size)
             for victim, rest, holds in reports
         )
-        assert (
-            needed - 1e-12 <= probes.cut_off_delta(size, holding, flip, epsilon, case=Case.LATE) <= 2 * max(needed, 0)
-        )
+        added = probes.cut_off_delta(size, holding, flip, epsilon, case=Case.LATE)
+        assert needed - 1e-12 <= added <= 2 * max(needed, 0)
 
 
 @pytest.mark.parametrize("size", [20, 100, 1500, 40_000])
@@ -98,7 +114,7 @@ def test_the_added_delta_is_never_below_the_earlier_one(size):
 
 
 @cache
-def ones(members, flip):
+def binomial_law(members, flip):
     """Distribution of the ones among the flipped labels of ``members`` members whose label is 0."""
     return binom.pmf(np.arange(members + 1), members, flip)
 
@@ -109,7 +125,7 @@ def ones_among(reports, pool, reachable, flip, bit):
 
     ``bit`` is the flipped label of the peer in question.
     """
-    far = ones(pool - reachable, flip)
+    far = binomial_law(pool - reachable, flip)
     shares = (np.arange(reachable)[:, None] + bit + np.arange(far.size)) / pool
     return far @ binom.pmf(np.arange(reports + 1), reports, shares[:, :, None])
 
@@ -120,18 +136,21 @@ def delta_of_reports(pool, reachable, flip, epsilon, usual, cut_off, own=1.0):
     The peer whose label is in question is one of the reachable members; all other labels are 0. In the reports of the
     cut-off peers, its label has ``own`` times the weight of another one.
     """
-    near, others = ones(reachable - 1, flip), np.arange(reachable)[:, None]
-    given = []
+    near = binomial_law(reachable - 1, flip)
+    others = np.arange(reachable)[:, None]
+    by_flipped_label = []
     for bit in (0, 1):  # its flipped label
         of_usual = ones_among(usual, pool, reachable, flip, bit)
         of_cut_off = binom.pmf(np.arange(cut_off + 1), cut_off, (others + own * bit) / (reachable - 1 + own))
-        given.append((near[:, None] * of_usual).T @ of_cut_off)
-    return divergence(*given, flip, epsilon)
+        by_flipped_label.append((near[:, None] * of_usual).T @ of_cut_off)
+    return divergence(*by_flipped_label, flip, epsilon)
 
 
 def divergence(zero, one, flip, epsilon):
     """Delta in the worse direction, from the distributions of the reports if the victim's flipped label is 0 and 1."""
-    label_0, label_1, ratio = (1 - flip) * zero + flip * one, flip * zero + (1 - flip) * one, np.exp(epsilon)
+    label_0 = (1 - flip) * zero + flip * one
+    label_1 = flip * zero + (1 - flip) * one
+    ratio = np.exp(epsilon)
     return max(np.maximum(label_1 - ratio * label_0, 0).sum(), np.maximum(label_0 - ratio * label_1, 0).sum())
 
 
@@ -141,8 +160,8 @@ def arranged_delta(size, holding, flip, epsilon, pool, reachable, cut_off, victi
     Each of these peers reports the victim's label with probability ``victim``, and each other one with ``other``.
     """
     total = 0.0
-    of_usual = ones(size - cut_off, pool / size)
-    for reports, weight in enumerate(ones(cut_off, victim + (reachable - 1) * other)):
+    of_usual = binomial_law(size - cut_off, pool / size)
+    for reports, weight in enumerate(binomial_law(cut_off, victim + (reachable - 1) * other)):
         for usual in range(max(holding - reports, 0), size - cut_off + 1):
             both = weight * of_usual[usual]
             if both > 1e-9:
@@ -153,11 +172,13 @@ def arranged_delta(size, holding, flip, epsilon, pool, reachable, cut_off, victi
 @pytest.mark.slow
 @pytest.mark.parametrize(("epsilon", "flip"), [(1.0, 0.059582), (1.5, 0.024237), (2.5, 0.0060914)])
 def test_a_learner_that_cuts_peers_off_stays_within_delta_and_would_not_without_probes(epsilon, flip):
-    size, holding, delta = 20, 19, 1 / 400
+    size = 20
+    holding = 19
+    delta = 1 / 400
     assert planning.plan_roster(size, epsilon, 0.05, rule="0.2.0").flip_probability == flip  # the added delta is in it
     for cut_off, pool, reachable in itertools.product((1, 3), (20, 19), (8, 13, 18)):
         earlier = float(probes.pass_probability(size, holding, reachable)) / size
-        own, other = map(float, probes._label_weights(size, holding, np.array(float(reachable))))
+        own, other = label_weights(size, holding, reachable)
         rest = ((reachable - 2) * other + own) / (reachable - 1)  # if the victim is not the cut-off peer
         for weights in ((earlier, earlier), (own, other), (other, rest)):
             assert arranged_delta(size, holding, flip, epsilon, pool, reachable, cut_off, *weights) <= delta
@@ -170,38 +191,47 @@ def test_a_learner_that_cuts_peers_off_stays_within_delta_and_would_not_without_
 def delta_with_own_weight(pool, flip, epsilon, own, other):
     """Exact delta if each of ``pool`` members reports its own label with probability ``own``, and a given other one
     with ``other``. The learner sees the victim's report apart from the rest, whose true labels are 0."""
-    reports, total = own + (pool - 1) * other, 0.0
+    reports = own + (pool - 1) * other
+    total = 0.0
     for reporters in range(pool):
         weight = binom.pmf(reporters, pool - 1, reports)
         if weight < 1e-9:
             total += weight
             continue
-        given = np.zeros((2, 3, reporters + 1))  # by the victim's flipped label, its report and the reported ones
-        among, rest = ones(reporters, flip), ones(pool - 1 - reporters, flip)
-        for bit, (a, b) in itertools.product((0, 1), np.argwhere(np.outer(among, rest) > 1e-12)):
-            share = (a + b + bit) * other / reports
-            seen = np.convolve(ones(a, min(1, share + (own - other) / reports)), ones(reporters - a, min(1, share)))
-            one = (a + b) * other + bit * own
-            given[bit] += among[a] * rest[b] * np.outer([1 - reports, reports - one, one], seen)
-        total += weight * divergence(*given, flip, epsilon)
+        by_flipped_label = np.zeros((2, 3, reporters + 1))  # then by the victim's entry and the reported ones
+        law_of_reporters = binomial_law(reporters, flip)
+        law_of_rest = binomial_law(pool - 1 - reporters, flip)
+        likely_counts = np.argwhere(np.outer(law_of_reporters, law_of_rest) > 1e-12)
+        for bit, (reporters_ones, other_ones) in itertools.product((0, 1), likely_counts):
+            share = (reporters_ones + other_ones + bit) * other / reports
+            from_ones = binomial_law(reporters_ones, min(1, share + (own - other) / reports))
+            from_zeros = binomial_law(reporters - reporters_ones, min(1, share))
+            reported_ones = np.convolve(from_ones, from_zeros)
+            reports_one = (reporters_ones + other_ones) * other + bit * own
+            victims_entry = [1 - reports, reports - reports_one, reports_one]  # no report, 0 and 1
+            probability = law_of_reporters[reporters_ones] * law_of_rest[other_ones]
+            by_flipped_label[bit] += probability * np.outer(victims_entry, reported_ones)
+        total += weight * divergence(*by_flipped_label, flip, epsilon)
     return total
 
 
 @pytest.mark.parametrize("epsilon", [0.5, 2.0])
 def test_the_weight_of_the_own_label_changes_delta_by_less_than_the_missing_reports(epsilon):
-    size, holding = 20, 18
+    size = 20
+    holding = 18
     plan = planning.plan_roster(size, epsilon, 0.1, rule="0.2.0")
-    own, other = map(float, probes._label_weights(size, holding, np.array(float(holding))))
-    equal, found = (delta_with_own_weight(holding, plan.flip_probability, epsilon, w, other) for w in (other, own))
+    own, other = label_weights(size, holding, holding)
+    with_equal_weights = delta_with_own_weight(holding, plan.flip_probability, epsilon, other, other)
+    with_real_weights = delta_with_own_weight(holding, plan.flip_probability, epsilon, own, other)
     assert own > other
-    assert found == pytest.approx(equal, rel=0.05)
-    assert found < plan.delta
+    assert with_real_weights == pytest.approx(with_equal_weights, rel=0.05)
+    assert with_real_weights < plan.delta
 
 
 @pytest.mark.parametrize(("size", "tolerated_loss"), [(20, 0.55), (20, 0.75), (22, 0.75)])
 def test_delta_covers_the_weight_of_the_own_label_at_the_tolerated_losses_for_leaving_members(size, tolerated_loss):
     plan = planning.plan_roster(size, 1.0, tolerated_loss, rule="0.2.0")
-    own, other = map(float, probes._label_weights(size, plan.holding_minimum, np.array(float(plan.holding_minimum))))
+    own, other = label_weights(size, plan.holding_minimum, plan.holding_minimum)
     assert delta_with_own_weight(plan.holding_minimum, plan.flip_probability, 1.0, own, other) < plan.delta
 
 
@@ -209,7 +239,8 @@ def test_the_own_label_is_at_most_a_thousandth_more_probable_than_another_if_a_t
     for size in (*range(20, 400), 1000, 10_000):
         holding = planning.holding_minimum(size, 0.05)
         own, other = probes._label_weights(size, holding, np.arange(holding, size + 1.0))
-        assert np.all((own > (1 - 1e-12) * other) & (own < 1.001 * other))
+        assert np.all(own > (1 - 1e-12) * other)
+        assert np.all(own < 1.001 * other)
 
 
 def test_nothing_is_charged_up_to_epsilon_1_at_the_usual_tolerated_loss():

@@ -19,7 +19,8 @@ def test_the_gaussian_limit_under_reports_the_exact_value_and_approaches_it():
     gaps = []
     for size in (100, 1000, 10_000):
         question = {"cluster_size": size, "flip_probability": 0.25, "delta": 1 / size**2}
-        exact, limit = cluster.epsilon(**question), bounds.gaussian_epsilon(**question)
+        exact = cluster.epsilon(**question)
+        limit = bounds.gaussian_epsilon(**question)
         assert limit < exact
         gaps.append(1 - limit / exact)
     assert gaps == sorted(gaps, reverse=True)
@@ -45,5 +46,5 @@ def test_statements_outside_their_range_are_refused():
 
 def test_the_gaussian_limit_is_finite_for_a_tiny_flip_probability():
     """For mu = 70.7, the privacy loss has the mean mu^2/2 = 2500, and its 99 % quantile is 2.33 mu higher."""
-    found = bounds.gaussian_epsilon(cluster_size=10, flip_probability=1e-5, delta=0.01)
-    assert found == pytest.approx(2500 + 2.33 * 70.7, abs=2)
+    epsilon = bounds.gaussian_epsilon(cluster_size=10, flip_probability=1e-5, delta=0.01)
+    assert epsilon == pytest.approx(2500 + 2.33 * 70.7, abs=2)

@@ -17,12 +17,14 @@ ROUNDS = 10_000
 )
 def test_the_predictions_are_those_of_drawn_rounds(tolerated_loss, leaving, majority):
     """The tolerance is at least five standard errors, so each comparison fails for one seed in a million."""
-    rng, size = np.random.default_rng(0), 20
+    rng = np.random.default_rng(0)
+    size = 20
     stays = rng.random((ROUNDS, size)) >= leaving
     pool = stays.sum(axis=1)
     cleared = (pool >= planning.holding_minimum(size, tolerated_loss)) & ((2 * pool > size) | (not majority))
     reports = cleared[:, None] & stays & np.take_along_axis(stays, rng.integers(size, size=stays.shape), axis=1)
-    cluster, tolerance = (size, tolerated_loss, leaving), 2.5 / ROUNDS**0.5
+    cluster = (size, tolerated_loss, leaving)
+    tolerance = 2.5 / ROUNDS**0.5
     assert 0.3 < cleared.mean() < 0.9
     assert remaining_pool.report_probability(*cluster, majority=majority) == pytest.approx(
         cleared.mean(), abs=tolerance
@@ -42,11 +44,12 @@ def test_plan_prints_the_least_tolerated_loss_and_the_flip_of_its_roster(size, l
     assert loss == 0 or remaining_pool.report_probability(size, round(loss - 0.01, 2), leaving) < 0.99
     assert record["reporting_share"] == pytest.approx((1 - leaving) ** 2, abs=0.01)
     signed = planning.plan_roster(size, 1.0, loss, num_classes=classes, pool=True)
-    assert (record["flip"], record["holding_minimum"]) == (signed.flip_probability, signed.holding_minimum)
+    assert record["flip"] == signed.flip_probability
+    assert record["holding_minimum"] == signed.holding_minimum
 
 
 @pytest.mark.parametrize(
-    "given",
+    "options",
     [
         "--cluster-size 30 --leaving 1",
         "--cluster-size 30 --leaving nan",
@@ -56,6 +59,6 @@ def test_plan_prints_the_least_tolerated_loss_and_the_flip_of_its_roster(size, l
         "--flip 0.1 --leaving 0.1",
     ],
 )
-def test_plan_refuses_a_share_that_it_cannot_plan_for(given, capsys):
-    assert main(["plan", "--epsilon", "1", *given.split()]) == 2
+def test_plan_refuses_a_share_that_it_cannot_plan_for(options, capsys):
+    assert main(["plan", "--epsilon", "1", *options.split()]) == 2
     assert capsys.readouterr().err.startswith("p2p-labeldp: --leaving: ")

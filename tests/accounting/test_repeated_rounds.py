@@ -44,12 +44,14 @@ def test_a_symmetric_distribution_would_under_report():
 @pytest.mark.slow
 @pytest.mark.parametrize(("rounds", "expected"), [(1, 0.249), (10, 0.807), (100, 2.774)])
 def test_fresh_rounds_compose_to_the_tabulated_values(rounds, expected):
-    found = repeated_rounds.fresh_rounds_epsilon(cluster_size=1000, flip_probability=0.1, rounds=rounds, delta=1e-6)
-    assert found == pytest.approx(expected, abs=2e-3)
+    epsilon = repeated_rounds.fresh_rounds_epsilon(cluster_size=1000, flip_probability=0.1, rounds=rounds, delta=1e-6)
+    assert epsilon == pytest.approx(expected, abs=2e-3)
 
 
 def test_two_fresh_rounds_have_the_product_distribution_of_the_worst_count():
-    size, flip_probability, delta = 6, 0.2, 1 / 36
+    size = 6
+    flip_probability = 0.2
+    delta = 1 / 36
     worst = 0.0
     for ones in range(size):
         pair = mixture_pair(
@@ -57,18 +59,18 @@ def test_two_fresh_rounds_have_the_product_distribution_of_the_worst_count():
         )
         product = Pair(left=pair.left[:, None] * pair.left, right=pair.right[:, None] * pair.right)
         worst = max(worst, product.epsilon(delta), product.reversed().epsilon(delta))
-    found = repeated_rounds.fresh_rounds_epsilon(
+    epsilon = repeated_rounds.fresh_rounds_epsilon(
         cluster_size=size, flip_probability=flip_probability, rounds=2, delta=delta
     )
-    assert worst <= found <= worst + 5e-4
+    assert worst <= epsilon <= worst + 5e-4
 
 
 @pytest.mark.slow
 def test_fresh_rounds_never_cost_more_than_basic_composition():
     question = {"cluster_size": 30, "flip_probability": 0.1}
-    found = repeated_rounds.fresh_rounds_epsilon(rounds=4, delta=1e-3, **question)
-    assert cluster.epsilon(delta=1e-3, **question) < found
-    assert found <= 4 * cluster.epsilon(delta=1e-3 / 4, **question)
+    epsilon = repeated_rounds.fresh_rounds_epsilon(rounds=4, delta=1e-3, **question)
+    assert cluster.epsilon(delta=1e-3, **question) < epsilon
+    assert epsilon <= 4 * cluster.epsilon(delta=1e-3 / 4, **question)
 
 
 def test_composition_accepts_extreme_values():

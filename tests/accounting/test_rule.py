@@ -28,8 +28,10 @@ def test_an_unknown_rule_is_refused_with_the_names_of_all_rules():
         Rule.named("pool")
 
 
-CLUSTER, ROSTER = {"cluster_size": 10, "flip_probability": 0.1}, (10, 8, 0.1)
-X, Y = np.arange(40.0).reshape(20, 2) % 7 + np.arange(20)[:, None] / 100, [0, 1, 1, 0] * 5
+CLUSTER = {"cluster_size": 10, "flip_probability": 0.1}
+ROSTER = (10, 8, 0.1)
+X = np.arange(40.0).reshape(20, 2) % 7 + np.arange(20)[:, None] / 100
+Y = [0, 1, 1, 0] * 5
 
 
 def recorded(**more):
@@ -63,11 +65,11 @@ CALLS = {
 @pytest.mark.parametrize("call", CALLS.values(), ids=CALLS)
 def test_a_call_without_a_rule_gets_one_warning_whose_advice_works(call):
     with pytest.warns(FutureWarning, match="was given no rule") as caught:
-        found = call()
+        without_rule = call()
     [warning] = caught
     assert warning.filename == __file__
     *real, (keyword, kept) = re.findall(r"(rule|adversary)='([^']+)'", str(warning.message))
-    assert call(**{keyword: kept}) == found
+    assert call(**{keyword: kept}) == without_rule
     assert [name for _, name in real] == ["malicious", "curious"]
     assert all(call(**{keyword: name}) == call(rule=Rule(name)) for keyword, name in real)
 
@@ -75,7 +77,8 @@ def test_a_call_without_a_rule_gets_one_warning_whose_advice_works(call):
 def test_the_default_plan_keeps_its_number_and_says_that_it_is_not_for_a_real_round():
     with pytest.warns(FutureWarning, match="assumes that all members answer.*adversary='malicious'"):
         planned = p2p_labeldp.plan(cluster_size=100, epsilon=1.0)
-    assert (planned.flip_probability, planned.rule) == (0.023421, "all_answer")
+    assert planned.flip_probability == 0.023421
+    assert planned.rule == "all_answer"
     real = planning.roster_epsilon(100, 75, planned.flip_probability, planned.delta, rule="malicious")
     assert real == pytest.approx(1.066, abs=1e-3)
 
@@ -91,9 +94,13 @@ def test_the_default_plan_keeps_its_number_and_says_that_it_is_not_for_a_real_ro
     ],
 )
 def test_the_flags_of_earlier_versions_name_a_rule(flags, rule):
-    by_rule = {one: planning.roster_profile(40, 38, 0.1, 0.5, 1, rule=one) for one in Rule if one != "all_answer"}
+    by_rule = {
+        candidate: planning.roster_profile(40, 38, 0.1, 0.5, 1, rule=candidate)
+        for candidate in Rule
+        if candidate != "all_answer"
+    }
     by_flags = planning.roster_profile(40, 38, 0.1, 0.5, 1, **flags)
-    assert [one for one, delta in by_rule.items() if delta == by_flags] == [rule]
+    assert [candidate for candidate, delta in by_rule.items() if delta == by_flags] == [rule]
 
 
 @pytest.mark.slow
@@ -107,11 +114,10 @@ def test_the_flags_of_earlier_versions_name_a_rule(flags, rule):
     ],
 )
 def test_every_result_names_its_rule(rule, line):
-    planned, known = (
-        p2p_labeldp.plan(cluster_size=10, epsilon=1.0, rule=rule),
-        p2p_labeldp.account(**CLUSTER, rule=rule),
-    )
-    labels, model = p2p_labeldp.release_labels(X, Y, rule=rule), p2p_labeldp.LabelDPClassifier(rule=rule).fit(X, Y)
+    planned = p2p_labeldp.plan(cluster_size=10, epsilon=1.0, rule=rule)
+    known = p2p_labeldp.account(**CLUSTER, rule=rule)
+    labels = p2p_labeldp.release_labels(X, Y, rule=rule)
+    model = p2p_labeldp.LabelDPClassifier(rule=rule).fit(X, Y)
     assert planned.rule == known.rule == labels.rule == model.rule_ == rule
     assert planned.frame()["rule"][0] == known.frame()["rule"][0] == rule
     assert f"rule='{rule}'" in repr(planned)

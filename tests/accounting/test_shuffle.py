@@ -15,8 +15,8 @@ from p2p_labeldp.research import bounds
 def test_exact_values_are_met(size, flip_probability, deltas, at_one_over_s2):
     losses = shuffle.profile(cluster_size=size, flip_probability=flip_probability, epsilons=list(deltas))
     assert [loss.delta for loss in losses] == pytest.approx(list(deltas.values()), abs=1e-10)
-    found = shuffle.epsilon(cluster_size=size, flip_probability=flip_probability, delta=1 / size**2)
-    assert found == pytest.approx(at_one_over_s2, abs=1e-9)
+    epsilon = shuffle.epsilon(cluster_size=size, flip_probability=flip_probability, delta=1 / size**2)
+    assert epsilon == pytest.approx(at_one_over_s2, abs=1e-9)
 
 
 @pytest.mark.slow
@@ -26,7 +26,8 @@ def test_resampling_costs_less_than_the_shuffle_and_the_shuffle_less_than_publis
     question = {"cluster_size": size, "flip_probability": flip_probability, "delta": 1 / size**2}
     resampled = cluster.epsilon(**question)
     shuffled = shuffle.epsilon(**question)
-    clones, closed = bounds.clones_epsilon(**question), bounds.clones_closed_form(**question)
+    clones = bounds.clones_epsilon(**question)
+    closed = bounds.clones_closed_form(**question)
     local = local_epsilon(flip_probability)
     slack = 1 + 1e-9
     assert 0 < resampled <= shuffled * slack
@@ -49,7 +50,8 @@ def test_many_memoised_rounds_tend_to_the_shuffle_from_below():
 
 def test_the_worst_count_of_a_shuffle_is_named():
     (loss,) = shuffle.profile(cluster_size=5, flip_probability=0.1, epsilons=[0.1])
-    assert (loss.worst_ones, loss.direction) == (1, "add")
+    assert loss.worst_ones == 1
+    assert loss.direction == "add"
 
 
 def test_the_shuffle_accepts_extreme_values():

@@ -1,6 +1,7 @@
 """The smallest flip probability for a target, and the smallest cluster for a flip probability."""
 
 import math
+from unittest.mock import Mock
 
 import pytest
 
@@ -16,23 +17,25 @@ from p2p_labeldp.mechanisms.randomized_response import local_epsilon
     ("size", "flip"), [(50, 0.0357), (100, 0.0235), (200, 0.0147), (500, 0.0075), (1000, 0.0044), (2000, 0.0025)]
 )
 def test_the_smallest_flip_for_epsilon_one_is_the_tabulated_one_before_rounding_up(size, flip):
-    found = plan(cluster_size=size, target_epsilon=1.0, rule="all_answer")
-    assert flip - 1e-4 < found.flip_probability <= flip
-    assert found.epsilon <= 1.0
-    assert found.epsilon == cluster.epsilon(
-        cluster_size=size, flip_probability=found.flip_probability, delta=1 / size**2
+    planned = plan(cluster_size=size, target_epsilon=1.0, rule="all_answer")
+    assert flip - 1e-4 < planned.flip_probability <= flip
+    assert planned.epsilon <= 1.0
+    assert planned.epsilon == cluster.epsilon(
+        cluster_size=size, flip_probability=planned.flip_probability, delta=1 / size**2
     )
-    assert (found.binding, found.holding_minimum, found.delta) == ("learner", None, 1 / size**2)
+    assert planned.binding == "learner"
+    assert planned.holding_minimum is None
+    assert planned.delta == 1 / size**2
 
 
 @pytest.mark.parametrize(
     ("size", "target", "delta"), [(2, 0.5, None), (10, 0.05, 1e-6), (40, 3.0, None), (30, 1.0, 0.2)]
 )
 def test_a_slightly_smaller_flip_misses_the_target(size, target, delta):
-    found = plan(cluster_size=size, target_epsilon=target, delta=delta, rule="all_answer")
-    assert found.epsilon <= target
-    less = found.flip_probability * (1 - 2e-4)
-    assert cluster.epsilon(cluster_size=size, flip_probability=less, delta=found.delta) > target
+    planned = plan(cluster_size=size, target_epsilon=target, delta=delta, rule="all_answer")
+    assert planned.epsilon <= target
+    less = planned.flip_probability * (1 - 2e-4)
+    assert cluster.epsilon(cluster_size=size, flip_probability=less, delta=planned.delta) > target
 
 
 @pytest.mark.slow
@@ -44,19 +47,20 @@ def test_the_plateau_at_one_is_crossed():
 
 
 def test_a_local_target_can_bind():
-    found = plan(cluster_size=100, target_epsilon=1.0, local_target=2.0, rule="all_answer")
-    assert (found.binding, found.local_epsilon <= 2.0) == ("local", True)
-    assert found.flip_probability == pytest.approx(1 / (1 + math.e**2), rel=2e-4)
+    planned = plan(cluster_size=100, target_epsilon=1.0, local_target=2.0, rule="all_answer")
+    assert planned.binding == "local"
+    assert planned.local_epsilon <= 2.0
+    assert planned.flip_probability == pytest.approx(1 / (1 + math.e**2), rel=2e-4)
     loose = plan(cluster_size=100, target_epsilon=1.0, local_target=5.0, rule="all_answer")
     assert loose.binding == "learner"
 
 
 @pytest.mark.slow
 def test_a_coalition_can_bind():
-    found = plan(cluster_size=40, target_epsilon=1.0, colluders=1, rule="all_answer")
-    assert found.binding == "coalition"
-    group = Coalition(cluster_size=40, colluders=1, flip_probability=found.flip_probability)
-    assert coalition.epsilon(group, 1 / 1600) == found.epsilon <= 1.0
+    planned = plan(cluster_size=40, target_epsilon=1.0, colluders=1, rule="all_answer")
+    assert planned.binding == "coalition"
+    group = Coalition(cluster_size=40, colluders=1, flip_probability=planned.flip_probability)
+    assert coalition.epsilon(group, 1 / 1600) == planned.epsilon <= 1.0
     apart = plan(cluster_size=40, target_epsilon=0.5, colluders=1, coalition_target=3.0, rule="all_answer")
     assert apart.binding == "learner" or apart.epsilon <= 3.0
 
@@ -75,8 +79,8 @@ def test_a_tolerated_loss_asks_for_more_flips():
 def test_one_member_is_refused_unless_a_delta_is_given():
     with pytest.raises(ClusterTooSmall):
         plan(cluster_size=1, target_epsilon=1.0, rule="all_answer")
-    found = plan(cluster_size=1, target_epsilon=1.0, delta=0.1, rule="all_answer")
-    assert found.epsilon <= 1.0 < local_epsilon(found.flip_probability)
+    planned = plan(cluster_size=1, target_epsilon=1.0, delta=0.1, rule="all_answer")
+    assert planned.epsilon <= 1.0 < local_epsilon(planned.flip_probability)
 
 
 def test_the_smallest_size_meets_the_target_and_one_member_fewer_does_not():
@@ -90,9 +94,11 @@ def test_the_smallest_size_meets_the_target_and_one_member_fewer_does_not():
 
 
 def test_the_search_for_a_size_evaluates_no_large_cluster_that_a_bound_decides(monkeypatch):
-    sizes, exact = [], cluster.epsilon
-    monkeypatch.setattr(cluster, "epsilon", lambda **given: sizes.append(given["cluster_size"]) or exact(**given))
-    assert least_size(flip_probability=0.1, target_epsilon=0.5) < max(sizes) < 5000
+    exact_epsilon = Mock(wraps=cluster.epsilon)
+    monkeypatch.setattr(cluster, "epsilon", exact_epsilon)
+    size = least_size(flip_probability=0.1, target_epsilon=0.5)
+    evaluated_sizes = [call.kwargs["cluster_size"] for call in exact_epsilon.call_args_list]
+    assert size < max(evaluated_sizes) < 5000
 
 
 def test_one_member_is_enough_where_its_own_flip_holds_the_target():
@@ -120,12 +126,13 @@ def test_impossible_targets_are_refused_by_name(field, arguments):
 
 
 def test_more_classes_are_planned_by_the_bound_of_a_roster_without_losses():
-    found = plan(cluster_size=30, target_epsilon=1.0, num_classes=3, local_target=4.0, rule="all_answer")
-    assert found.holding_minimum is None
-    assert (found.binding, found.local_epsilon) == ("learner", local_epsilon(found.flip_probability, 3))
-    assert 0.99 < found.epsilon <= 1
+    planned = plan(cluster_size=30, target_epsilon=1.0, num_classes=3, local_target=4.0, rule="all_answer")
+    assert planned.holding_minimum is None
+    assert planned.binding == "learner"
+    assert planned.local_epsilon == local_epsilon(planned.flip_probability, 3)
+    assert 0.99 < planned.epsilon <= 1
     assert (
-        found.flip_probability == planning.plan_roster(30, 1.0, 0.0, num_classes=3, rule="malicious").flip_probability
+        planned.flip_probability == planning.plan_roster(30, 1.0, 0.0, num_classes=3, rule="malicious").flip_probability
     )
     local = plan(cluster_size=30, target_epsilon=1.0, num_classes=3, local_target=0.1, rule="all_answer")
     assert local.binding == "local"

@@ -20,13 +20,16 @@ def by_view(**question):
 def test_a_cluster_has_four_views():
     stated = views(cluster_size=20, flip_probability=0.1, rule="all_answer")
     assert [guarantee.view for guarantee in stated] == ["learner", "learner+1", "learner+all", "mates"]
-    learner, one, everyone, members = stated
+    learner, with_colluder, everyone, members = stated
     assert learner.epsilon == cluster.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
-    assert (learner.delta, learner.method) == (1 / 400, "exact: resampling")
-    assert one.delta == pytest.approx(0.9 / 20 + 1 / 400)
-    assert one.epsilon < 1.5 * learner.epsilon
-    assert (everyone.epsilon, everyone.delta) == (pytest.approx(math.log(9)), 0.0)
-    assert (members.epsilon, members.delta) == (0.0, 0.0)
+    assert learner.delta == 1 / 400
+    assert learner.method == "exact: resampling"
+    assert with_colluder.delta == pytest.approx(0.9 / 20 + 1 / 400)
+    assert with_colluder.epsilon < 1.5 * learner.epsilon
+    assert everyone.epsilon == pytest.approx(math.log(9))
+    assert everyone.delta == 0.0
+    assert members.epsilon == 0.0
+    assert members.delta == 0.0
 
 
 def test_a_given_delta_is_that_of_every_coalition():
@@ -92,7 +95,8 @@ def test_the_guarantee_of_a_roster_holds_whichever_members_fail_to_answer():
     plan = plan_roster(20, 1.0, 0.05, rule="0.2.0")
     stated = {guarantee.view: guarantee for guarantee in roster_views(plan=plan, target_epsilon=1.0)}
     assert set(stated) == {"learner", "learner+1", "learner+all", "mates"}
-    assert (stated["learner"].epsilon, stated["learner"].delta) == (1.0, 1 / 400)
+    assert stated["learner"].epsilon == 1.0
+    assert stated["learner"].delta == 1 / 400
     full_house = by_view(cluster_size=20, flip_probability=plan.flip_probability)
     assert full_house["learner"].epsilon < 1.0
     assert full_house["learner+1"].epsilon < stated["learner+1"].epsilon < stated["learner+all"].epsilon
@@ -104,7 +108,8 @@ def test_disjoint_clusters_cost_the_worst_of_them():
     first = Guarantee(view="learner", epsilon=1.0, delta=0.01, method="exact")
     second = Guarantee(view="learner", epsilon=0.5, delta=0.04, method="exact")
     both = worst_of_clusters([first, second])
-    assert (both.epsilon, both.delta) == (1.0, 0.04)
+    assert both.epsilon == 1.0
+    assert both.delta == 0.04
     with pytest.raises(ConfigurationError):
         worst_of_clusters([])
     with pytest.raises(ConfigurationError):

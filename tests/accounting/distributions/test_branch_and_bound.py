@@ -34,7 +34,8 @@ def test_epsilon_by_branch_and_bound_equals_that_of_a_full_scan(monkeypatch, siz
 
     full, bounded = both_ways(monkeypatch, ask)
     assert full.epsilon - 1e-10 <= bounded.epsilon <= full.epsilon + 1e-9
-    assert (bounded.worst_ones, bounded.direction) == (full.worst_ones, full.direction)
+    assert bounded.worst_ones == full.worst_ones
+    assert bounded.direction == full.direction
 
 
 @pytest.mark.parametrize(("size", "reports", "flip_probability"), CASES)
@@ -48,8 +49,8 @@ def test_delta_by_branch_and_bound_equals_that_of_a_full_scan(monkeypatch, size,
         ]
 
     full, bounded = both_ways(monkeypatch, ask)
-    for exactly, found in zip(full, bounded, strict=True):
-        assert exactly * (1 - 1e-9) <= found <= exactly * (1 + 1e-6) + 1e-300
+    for exactly, bound in zip(full, bounded, strict=True):
+        assert exactly * (1 - 1e-9) <= bound <= exactly * (1 + 1e-6) + 1e-300
 
 
 def test_branch_and_bound_is_accurate_for_tiny_deltas(monkeypatch):
@@ -73,8 +74,8 @@ def test_the_bound_of_a_block_covers_each_of_its_counts(low, high, reports):
     for point in (0.0, 0.1, 0.5):
         bound = delta_of(mixture, point, 1e-12) + exceeded
         for k in range(low, high + 1):
-            one, _ = cluster.block(k, k, 1e-12)
-            assert delta_of(one, point, 0.0) <= bound
+            single_count, _ = cluster.block(k, k, 1e-12)
+            assert delta_of(single_count, point, 0.0) <= bound
 
 
 @pytest.mark.slow
@@ -83,14 +84,14 @@ def test_the_bound_of_a_block_covers_each_of_its_counts(low, high, reports):
     [(10**4, 0.25, 0.0363), (10**4, 0.1, 0.0887), (10**4, 0.01, 0.3836), (10**6, 0.01, 0.0425)],
 )
 def test_large_clusters_have_the_tabulated_epsilon(size, flip_probability, expected):
-    found = epsilon(cluster_size=size, flip_probability=flip_probability, delta=1 / size**2)
-    assert found == pytest.approx(expected, abs=5e-5)
+    computed_epsilon = epsilon(cluster_size=size, flip_probability=flip_probability, delta=1 / size**2)
+    assert computed_epsilon == pytest.approx(expected, abs=5e-5)
 
 
 @pytest.mark.slow
 def test_epsilon_inverts_the_profile_for_a_million_members():
-    found = epsilon(cluster_size=10**6, flip_probability=0.01, delta=1e-12)
-    (at,) = profile(cluster_size=10**6, flip_probability=0.01, epsilons=[found])
+    computed_epsilon = epsilon(cluster_size=10**6, flip_probability=0.01, delta=1e-12)
+    (at,) = profile(cluster_size=10**6, flip_probability=0.01, epsilons=[computed_epsilon])
     assert at.delta == pytest.approx(1e-12, rel=1e-5)
 
 
@@ -116,7 +117,9 @@ def test_every_count_is_visited_or_covered():
         return (1.0 if low <= 37 <= high else 0.5 * (low < high)), 1
 
     worst = worst_count(200, evaluate, lambda best: 0.0)
-    assert (worst.value, worst.first, worst.last) == (1.0, 37, 37)
+    assert worst.value == 1.0
+    assert worst.first == 37
+    assert worst.last == 37
     done = {k for low, high in visited[1:] for k in range(low, high + 1)}  # the first is all of them
     assert done == set(range(200))
 
@@ -127,9 +130,9 @@ def test_a_spent_budget_leaves_an_upper_bound():
         return largest + 0.01 * (high - low), 1
 
     exactly = max(math.sin(k) for k in range(5000))
-    found = [worst_count(5000, evaluate, lambda best: 1e-9, budget).value for budget in (50, 200, 800)]
-    assert found == sorted(found, reverse=True)
-    assert exactly <= found[-1] < found[0]
+    bounds = [worst_count(5000, evaluate, lambda best: 1e-9, budget).value for budget in (50, 200, 800)]
+    assert bounds == sorted(bounds, reverse=True)
+    assert exactly <= bounds[-1] < bounds[0]
 
 
 def alone(cluster, k, delta):
@@ -141,17 +144,20 @@ def alone(cluster, k, delta):
 @pytest.mark.slow
 @pytest.mark.parametrize("flip_probability", [0.45, 0.49, 0.499])
 def test_near_one_half_the_result_is_a_tight_bound_for_every_count(flip_probability):
-    size, delta = 2000, 1 / 2000**2
-    found = epsilon(cluster_size=size, flip_probability=flip_probability, delta=delta)
+    size = 2000
+    delta = 1 / 2000**2
+    computed_epsilon = epsilon(cluster_size=size, flip_probability=flip_probability, delta=delta)
     cluster = Cluster(pool=size, reports=size, flip_probability=flip_probability)
     largest = max(alone(cluster, k, delta) for k in (*range(0, 200, 4), *range(200, 2000, 90)))
-    assert largest < found < largest * 1.001
+    assert largest < computed_epsilon < largest * 1.001
 
 
 @pytest.mark.parametrize(("low", "high"), [(0, 30), (600, 900), (1400, 1499)])
 @pytest.mark.parametrize("flip_probability", [0.3, 0.48])
 def test_the_bound_by_cells_covers_each_count_and_is_no_worse_than_the_simple_one(low, high, flip_probability):
-    cluster, delta, tail = Cluster(pool=1500, reports=1500, flip_probability=flip_probability), 1e-6, 1e-14
+    cluster = Cluster(pool=1500, reports=1500, flip_probability=flip_probability)
+    delta = 1e-6
+    tail = 1e-14
     floor = 0.5 * alone(cluster, low, delta)
     bound = epsilon_of_cells(cluster.cells(low, high, tail), delta, tail, floor)
     mixture, exceeded = cluster.block(low, high, tail)
@@ -199,8 +205,12 @@ def test_the_digits_of_a_tiny_flip_are_kept(monkeypatch, reports):
 
     def ask():
         question = {"cluster_size": 13, "flip_probability": 1e-12, "reports": reports}
-        found = epsilon(delta=1e-12, **question)
-        return [found, epsilon(delta=0.0, **question), profile(epsilons=[0.99 * found], **question)[0].delta]
+        computed_epsilon = epsilon(delta=1e-12, **question)
+        return [
+            computed_epsilon,
+            epsilon(delta=0.0, **question),
+            profile(epsilons=[0.99 * computed_epsilon], **question)[0].delta,
+        ]
 
     full, bounded = both_ways(monkeypatch, ask)
     assert bounded == pytest.approx(full, rel=1e-9)

@@ -23,7 +23,8 @@ def test_the_bound_is_above_the_exact_epsilon_of_a_shuffle_and_of_a_round(size, 
 
 
 def test_deltas_are_above_the_exact_ones_and_vanish_at_the_local_epsilon():
-    size, flip = 2000, 0.1
+    size = 2000
+    flip = 0.1
     epsilons = np.array([0.0, 0.05, 0.1, 0.2, 0.4, local_epsilon(flip)])
     bounds = fair_bits.deltas(size, flip, epsilons)
     exact = [loss.delta for loss in shuffle.profile(cluster_size=size, flip_probability=flip, epsilons=epsilons)]
@@ -47,10 +48,10 @@ def test_the_largest_clusters_get_a_bound_that_says_so():
 def test_a_thousand_rounds_of_the_same_flips_cost_as_much_as_a_shuffle():
     thousand = Cluster(pool=1000, reports=10**6, flip_probability=0.1)
     assert not exact_loss.is_exact(thousand)
-    found = exact_loss.loss_at_delta(thousand, 1e-6).epsilon
-    assert found == shuffle.epsilon(cluster_size=1000, flip_probability=0.1, delta=1e-6)
+    epsilon = exact_loss.loss_at_delta(thousand, 1e-6).epsilon
+    assert epsilon == shuffle.epsilon(cluster_size=1000, flip_probability=0.1, delta=1e-6)
     hundred = cluster.epsilon(cluster_size=1000, flip_probability=0.1, delta=1e-6, reports=50_000)
-    assert hundred < found < 1.02 * hundred
+    assert hundred < epsilon < 1.02 * hundred
 
 
 def test_many_rounds_with_rare_flips_get_the_epsilon_of_a_shuffle():

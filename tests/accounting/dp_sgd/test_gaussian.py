@@ -12,7 +12,8 @@ from p2p_labeldp.errors import ConfigurationError
 
 def reference(mu, epsilon):
     with mp.workdps(60):
-        m, e = mpf(mu), mpf(epsilon)
+        m = mpf(mu)
+        e = mpf(epsilon)
         return float(mp.ncdf(m / 2 - e / m) - mp.exp(e) * mp.ncdf(-m / 2 - e / m))
 
 
@@ -42,8 +43,8 @@ def test_epsilon_is_not_underestimated_for_very_little_noise(mu, delta):
     with mp.workdps(400):
         s = mp.findroot(lambda x: mp.log(mp.ncdf(x)) - mp.log(mpf(delta)), -0.25 if delta > 0.1 else -6.0)
         least = mpf(mu) * (mpf(mu) / 2 - s)
-        found = mpf(gaussian.epsilon(mu, delta))
-    assert least * (1 - mpf("1e-14")) <= found <= least * (1 + mpf("2e-10"))
+        epsilon = mpf(gaussian.epsilon(mu, delta))
+    assert least * (1 - mpf("1e-14")) <= epsilon <= least * (1 + mpf("2e-10"))
 
 
 def test_noise_too_small_for_doubles_gives_no_guarantee():

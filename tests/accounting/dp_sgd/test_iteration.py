@@ -9,7 +9,7 @@ from p2p_labeldp.accounting.dp_sgd.iteration import Iteration
 from p2p_labeldp.errors import ConfigurationError
 
 
-def passed(examples, sigma, lipschitz=1.0, **more):
+def single_pass(examples, sigma, lipschitz=1.0, **more):
     return Iteration(steps=examples, noise_multiplier=sigma / (2 * lipschitz), **more)
 
 
@@ -24,10 +24,10 @@ def passed(examples, sigma, lipschitz=1.0, **more):
     ],
 )
 def test_a_position_is_hidden_by_the_noise_after_it(lipschitz, sigma, examples, position, alpha, renyi, mu):
-    one = passed(examples, sigma, lipschitz)
+    iteration = single_pass(examples, sigma, lipschitz)
     remaining = examples - position + 1
-    assert one.mu(remaining) == pytest.approx(mu, rel=1e-13)
-    assert one.renyi_at(remaining, alpha) == pytest.approx(renyi, rel=1e-13)
+    assert iteration.mu(remaining) == pytest.approx(mu, rel=1e-13)
+    assert iteration.renyi_at(remaining, alpha) == pytest.approx(renyi, rel=1e-13)
 
 
 @pytest.mark.parametrize(
@@ -47,10 +47,10 @@ def test_a_position_is_hidden_by_the_noise_after_it(lipschitz, sigma, examples, 
     ],
 )
 def test_a_secret_random_order_is_the_mean_over_positions(examples, sigma, delta, random_order, last):
-    one = passed(examples, sigma)
-    assert one.random_order_epsilon(delta) == pytest.approx(random_order, rel=1e-9)
-    assert one.worst_epsilon(delta) == pytest.approx(last, rel=1e-9)
-    assert one.random_order_epsilon(delta) >= random_order * (1 - 1e-12)  # rounded up
+    iteration = single_pass(examples, sigma)
+    assert iteration.random_order_epsilon(delta) == pytest.approx(random_order, rel=1e-9)
+    assert iteration.worst_epsilon(delta) == pytest.approx(last, rel=1e-9)
+    assert iteration.random_order_epsilon(delta) >= random_order * (1 - 1e-12)  # rounded up
 
 
 @pytest.mark.parametrize(
@@ -58,28 +58,29 @@ def test_a_secret_random_order_is_the_mean_over_positions(examples, sigma, delta
     [(100, 4, 8, 0.3631505249856985), (1000, 8, 16, 0.07130893032808165), (1000, 4, 2, 0.001924203513486389)],
 )
 def test_renyi_divergence_of_a_random_order_has_the_reference_value(examples, sigma, alpha, renyi):
-    assert passed(examples, sigma).random_order_renyi(alpha) == pytest.approx(renyi, rel=1e-12)
+    assert single_pass(examples, sigma).random_order_renyi(alpha) == pytest.approx(renyi, rel=1e-12)
 
 
 def test_quantiles_bound_the_stated_share_of_positions():
-    one, delta = passed(100, 2), 1e-3
-    every = sorted(one.epsilon_at(j, delta) for j in range(1, 101))
+    iteration = single_pass(100, 2)
+    delta = 1e-3
+    every = sorted(iteration.epsilon_at(j, delta) for j in range(1, 101))
     for share in (1, 0.99, 0.9, 0.5, 0.01):
-        bound = one.quantile_epsilon(share, delta)
+        bound = iteration.quantile_epsilon(share, delta)
         assert sum(epsilon <= bound for epsilon in every) == round(100 * share)
-    assert one.quantile_epsilon(1, delta) == one.worst_epsilon(delta)
+    assert iteration.quantile_epsilon(1, delta) == iteration.worst_epsilon(delta)
 
 
 def test_final_steps_of_noise_protect_the_last_example():
-    assert passed(100, 2, noise_only_steps=3).mu(1) == passed(100, 2).mu(4)
-    assert passed(100, 2, noise_only_steps=99).worst_epsilon(1e-4) < passed(100, 2).random_order_epsilon(1e-4)
+    assert single_pass(100, 2, noise_only_steps=3).mu(1) == single_pass(100, 2).mu(4)
+    assert single_pass(100, 2, noise_only_steps=99).worst_epsilon(1e-4) < single_pass(100, 2).random_order_epsilon(1e-4)
 
 
 def test_a_delta_of_one_over_n_hides_the_loss_of_the_last_positions():
     """At delta = 1/(10 n), epsilon is several times larger."""
-    one = passed(1000, 8)
-    assert one.random_order_epsilon(1e-4) > 4 * one.random_order_epsilon(1e-3)
-    assert one.random_order_epsilon(1e-3) < one.quantile_epsilon(0.99, 1e-4)
+    iteration = single_pass(1000, 8)
+    assert iteration.random_order_epsilon(1e-4) > 4 * iteration.random_order_epsilon(1e-3)
+    assert iteration.random_order_epsilon(1e-3) < iteration.quantile_epsilon(0.99, 1e-4)
 
 
 def test_one_step_is_the_gaussian_mechanism():
@@ -106,14 +107,14 @@ def test_impossible_passes_are_refused(change, field):
 
 
 def test_impossible_questions_are_refused():
-    one = Iteration(steps=10, noise_multiplier=1.0)
+    iteration = Iteration(steps=10, noise_multiplier=1.0)
     for question, field in (
-        (lambda: one.mu(11), "remaining"),
-        (lambda: one.mu(0), "remaining"),
-        (lambda: one.renyi_at(1, 1.0), "alpha"),
-        (lambda: one.quantile_epsilon(0, 1e-5), "share"),
-        (lambda: one.quantile_epsilon(1.5, 1e-5), "share"),
-        (lambda: one.random_order_epsilon(1.0), "delta"),
+        (lambda: iteration.mu(11), "remaining"),
+        (lambda: iteration.mu(0), "remaining"),
+        (lambda: iteration.renyi_at(1, 1.0), "alpha"),
+        (lambda: iteration.quantile_epsilon(0, 1e-5), "share"),
+        (lambda: iteration.quantile_epsilon(1.5, 1e-5), "share"),
+        (lambda: iteration.random_order_epsilon(1.0), "delta"),
     ):
         with pytest.raises(ConfigurationError, match=f"^{field}: "):
             question()

@@ -42,14 +42,14 @@ def test_without_sampling_it_equals_the_gaussian_mechanism():
 
 @pytest.mark.slow
 def test_tiny_epsilons_use_orders_up_to_a_million():
-    def found(orders):
+    def epsilon_with(orders):
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(renyi, "ORDERS", orders)
             return renyi.epsilon(noise_multiplier=1000.0, sampling_probability=0.001, steps=1, delta=1e-9)
 
     assert renyi.ORDERS[-1] == renyi.MAX_ORDER == 10**6
-    assert found(renyi.ORDERS) < 1e-5
-    short = found(tuple(order for order in renyi.ORDERS if order <= 1024))  # the grid that others stop at
+    assert epsilon_with(renyi.ORDERS) < 1e-5
+    short = epsilon_with(tuple(order for order in renyi.ORDERS if order <= 1024))  # the grid that others stop at
     assert short > 0.01
 
 
@@ -57,20 +57,20 @@ def test_tiny_epsilons_use_orders_up_to_a_million():
 def test_no_moment_is_negative_and_none_overflows():
     for noise in (1e-3, 1e3):
         for rate in (1e-9, 0.999999):
-            found = renyi.epsilon(noise_multiplier=noise, sampling_probability=rate, steps=1, delta=1e-9)
-            assert 0 <= found < math.inf
+            epsilon = renyi.epsilon(noise_multiplier=noise, sampling_probability=rate, steps=1, delta=1e-9)
+            assert 0 <= epsilon < math.inf
 
 
 @pytest.mark.slow
 def test_noise_whose_square_is_out_of_range_counts_as_zero_or_as_the_maximum():
-    def found(noise, rate=0.1):
+    def epsilon_with(noise, rate=0.1):
         return renyi.epsilon(noise_multiplier=noise, sampling_probability=rate, steps=3, delta=1e-9)
 
     for noise in (1e-101, 1e-162, 1e-300, 5e-324):
-        assert found(noise) == found(noise, 1.0) == math.inf
-    assert 1e198 < found(1e-99) < math.inf
+        assert epsilon_with(noise) == epsilon_with(noise, 1.0) == math.inf
+    assert 1e198 < epsilon_with(1e-99) < math.inf
     for noise in (1e100, 1e160, 1e300):
-        assert found(noise) == found(1e100) < 1e-5
+        assert epsilon_with(noise) == epsilon_with(1e100) < 1e-5
 
 
 @pytest.mark.slow

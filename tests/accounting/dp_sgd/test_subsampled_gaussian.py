@@ -15,7 +15,8 @@ TRAINING = SubsampledGaussian(noise_multiplier=1.0, sampling_probability=0.01, s
 @pytest.mark.slow
 def test_the_accountants_keep_their_order():
     removed = TRAINING.pld_epsilon(1e-5, relation="add_or_remove")
-    replaced, renyi = TRAINING.pld_epsilon(1e-5), TRAINING.rdp_epsilon(1e-5)
+    replaced = TRAINING.pld_epsilon(1e-5)
+    renyi = TRAINING.rdp_epsilon(1e-5)
     assert removed < renyi < 1.3 * removed
     assert removed < replaced < 2 * removed
     # what dp-accounting 0.6 says
@@ -29,17 +30,17 @@ def test_the_accountants_keep_their_order():
 def test_without_sampling_it_is_the_gaussian_mechanism(relation, distance):
     whole = SubsampledGaussian(noise_multiplier=4.0, sampling_probability=1.0, steps=9)
     exact = gaussian.epsilon(distance * 3 / 4, 1e-5)
-    found = whole.pld_epsilon(1e-5, relation=relation)
-    assert exact <= found + 1e-9
-    assert found == pytest.approx(exact, rel=2e-3)
+    epsilon = whole.pld_epsilon(1e-5, relation=relation)
+    assert exact <= epsilon + 1e-9
+    assert epsilon == pytest.approx(exact, rel=2e-3)
 
 
 @pytest.mark.slow
 def test_planned_noise_meets_the_target():
     noise = noise_for(epsilon=2.0, delta=1e-5, sampling_probability=0.05, steps=5, relation="add_or_remove")
     planned = SubsampledGaussian(noise_multiplier=noise, sampling_probability=0.05, steps=5)
-    found = planned.pld_epsilon(1e-5, relation="add_or_remove")
-    assert 2.0 * (1 - 2e-3) <= found <= 2.0
+    epsilon = planned.pld_epsilon(1e-5, relation="add_or_remove")
+    assert 2.0 * (1 - 2e-3) <= epsilon <= 2.0
 
 
 @pytest.mark.parametrize(
@@ -72,9 +73,9 @@ def test_deltas_beyond_the_accountants_reach_are_refused(delta):
 def test_epsilon_of_many_steps_is_at_least_the_exact_one(monkeypatch, delta):
     steps = SubsampledGaussian(noise_multiplier=500.0, sampling_probability=1.0, steps=100_000)
     exact = gaussian.epsilon(math.sqrt(100_000) / 500.0, delta)
-    found = steps.pld_epsilon(delta, relation="add_or_remove")
-    assert exact <= found
-    assert math.isinf(found) == (delta == 1e-12)
+    epsilon = steps.pld_epsilon(delta, relation="add_or_remove")
+    assert exact <= epsilon
+    assert math.isinf(epsilon) == (delta == 1e-12)
     if delta == 1e-12:
         monkeypatch.setattr(subsampled_gaussian, "CONVOLUTION_ERROR", 0.0)
         rounding = steps.pld_epsilon(delta, relation="add_or_remove")  # below with AVX-512, above without
@@ -89,7 +90,12 @@ def test_the_search_for_noise_reaches_its_stated_limit():
 
 def test_the_search_ends_early_if_even_the_least_noise_is_enough():
     tried = []
-    found = least_noise(lambda noise: tried.append(noise) or 1 / noise, 1000.0)
-    assert found == tried[-1] == 0.25000016525922053  # where all 21 steps of the bisection lead
+
+    def epsilon_at(noise):
+        tried.append(noise)
+        return 1 / noise
+
+    min_noise = least_noise(epsilon_at, 1000.0)
+    assert min_noise == tried[-1] == 0.25000016525922053  # where all 21 steps of the bisection lead
     assert len(tried) == 5
     assert 0.998 * 3.99 <= 1 / least_noise(lambda noise: 1 / noise, 3.99) <= 3.99
