@@ -40,6 +40,11 @@ def test_a_negative_lower_limit_of_the_flip_probability_is_refused(added):
         sign_and_open(added, least_flip_probability=-0.1)
 
 
+def test_only_the_last_signed_line_can_lower_the_flip_probability(added):
+    title_and_comment = '"Heart"\n# least flip probability, if all sites accept it: 0.0'
+    assert sign_and_open(added, title=title_and_comment).least_flip_probability is None
+
+
 def test_office_and_site_both_refuse_phases_so_short_that_timing_could_show_a_selection(added):
     assert sign_and_open(added, phase_seconds=1.6).study.phase_seconds == 1.6
     with pytest.raises(ConfigurationError, match="phase_seconds"):

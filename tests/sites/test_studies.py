@@ -94,11 +94,16 @@ def test_the_learner_of_a_study_uses_and_names_its_method(changes, method, monke
 @pytest.mark.slow
 @on_own_clock
 async def test_a_learner_with_a_full_disk_signs_no_receipt_and_gets_all_reports_later(monkeypatch):
-    study, write = LocalStudy(start=START_WITH_THREE), Store.__call__
+    study = LocalStudy(start=START_WITH_THREE)
+    write = Store.__call__
+
+    def fail_on_accepted_report(store, event):
+        if isinstance(event, AcceptedFrom):
+            raise_disk_full()
+        write(store, event)
+
     with monkeypatch.context() as patch:
-        patch.setattr(
-            Store, "__call__", lambda *given: (raise_disk_full if isinstance(given[1], AcceptedFrom) else write)(*given)
-        )
+        patch.setattr(Store, "__call__", fail_on_accepted_report)
         await study.assemble(THREE)
         with pytest.raises(OSError, match="No space"):
             await study.tasks["learner"]

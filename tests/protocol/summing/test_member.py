@@ -52,6 +52,18 @@ def test_a_member_deals_other_secrets_in_another_round_or_roster(group, field):
     assert other_deal.mask_key != deal.mask_key
 
 
+def test_a_member_with_a_new_secret_refuses_a_list_with_its_old_deal(group):
+    list_with_old_deal = group.dealers_request(EVERYONE)
+    new_secret = b"n" * 32
+    new_key = channel_key(new_secret, group.terms.round_id)
+    new_channels = group.channels[VICTIM] | {VICTIM: new_key.shared(new_key.public)}
+    old_member = group.members[VICTIM]
+    returned = Member(group.terms, keys=old_member._keys, secret=new_secret, channels=new_channels)
+    assert returned.deal.seed_digest != old_member.deal.seed_digest
+    with pytest.raises(AuthenticationFailed):
+        returned.take_dealers(list_with_old_deal)
+
+
 def test_the_channel_key_depends_on_the_secret_and_the_round():
     public_key = channel_key(b"a" * 32, b"round").public
     assert channel_key(b"b" * 32, b"round").public != public_key

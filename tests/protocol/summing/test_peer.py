@@ -57,10 +57,10 @@ class Recording:
 class CommittedPeer:
     """Peer 0 of the recorded round, at the moment when it has accepted its roster."""
 
-    def __init__(self, recording):
+    def __init__(self, recording, **changes_of_joining):
         self._requests = recording.requests
         store = MemoryStore()
-        store(recording.events[JoinedAs])
+        store(msgspec.structs.replace(recording.events[JoinedAs], **changes_of_joining))
         store(recording.events[CommittedTo])
         self.machine = recording.round.peer(0, store=store)
         self.machine.start(NOW)
@@ -148,6 +148,13 @@ def test_a_repeated_request_gets_the_same_reply_and_stores_nothing(peer):
         first_reply = peer.replay(kind)
         assert peer.replay(kind) == first_reply
         assert not peer.stored
+
+
+def test_the_dealt_secrets_depend_on_the_secret_of_the_round_and_not_only_on_the_key(peer, recording):
+    deal = peer.replay(GetDeal)
+    other_deal = CommittedPeer(recording, round_secret=b"x" * 32).replay(GetDeal)
+    assert other_deal.seed_digest != deal.seed_digest
+    assert other_deal.mask_key != deal.mask_key
 
 
 def test_the_noise_is_drawn_for_this_label_round_and_roster(peer, monkeypatch):

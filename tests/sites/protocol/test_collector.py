@@ -98,3 +98,11 @@ def test_a_closed_round_has_no_key_and_takes_neither_polls_nor_reports(reports):
     assert learner._round_keys is None
     assert ask(learner, POLL) == Refusal("too_late")
     assert ask(learner, reports) == NO_RECEIPTS
+
+
+def test_the_learner_keeps_its_first_pool_even_if_a_better_one_becomes_possible():
+    first_pool = as_bitmap((1, 2, 3, 4))
+    learner = started_learner(Proposed(peer="learner", pool=first_pool))
+    for now in range(0, int(ROSTERS.opened.manifest.deadlines.closing), 5):
+        for site in ALL_SITES:
+            assert learner.receive(POLL, id_of(site), now).pool == first_pool

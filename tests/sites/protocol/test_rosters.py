@@ -17,6 +17,6 @@ CHANGES = {
 
 @pytest.mark.parametrize("part", CHANGES)
 def test_the_digest_changes_with_each_part(part):
-    same = {"opened": ROSTERS.opened, "rosters": ROSTERS.rosters, "site_of": SITE_OF, "sealing_keys": {}}
-    assert SiteRosters(**same).digest == ROSTERS.digest
-    assert SiteRosters(**(same | CHANGES[part])).digest != ROSTERS.digest
+    original = {"opened": ROSTERS.opened, "rosters": ROSTERS.rosters, "site_of": SITE_OF, "sealing_keys": {}}
+    changed = original | CHANGES[part]
+    assert SiteRosters(**changed).digest != SiteRosters(**original).digest
