@@ -7,362 +7,287 @@ search finds all labels in rounds without one of the defences. All tests run und
 """
 
 import dataclasses
-import re
-import subprocess
-import threading
-from collections import Counter, defaultdict
-from concurrent.futures import ThreadPoolExecutor
+from collections import Counter
 from contextlib import suppress
-from pathlib import Path
 from types import SimpleNamespace
+from typing import NamedTuple
 
 import msgspec
 import pytest
+from support.network.capture import capture_rounds
+from support.rounds.rules import RULE_OF_0_2_0, RULES
 
 from p2p_labeldp import events, randomness
-from p2p_labeldp.crypto.identity import peer_id
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import population
-from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import SHORT_ID, Accepted, Asked, Exchanged, Flipped
 from p2p_labeldp.protocol import report, wire
 from p2p_labeldp.protocol.messages import Answer, Ask, Call, CallReply, Report
 from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.report import answer_info
-from p2p_labeldp.runtime.processes import round_processes
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
 SIZES = (5, 9)
+PEERS = set(range(sum(SIZES)))
 FLIP = 0.3
-DEFENCES_OFF = ("sealing_off", "sealed_for_the_asker", "unflipped")
-TAPPED = Path(__file__).parents[1] / "support" / "commands" / "tapped.py"
+NO_SABOTAGE = "nothing"
+SABOTAGES = (NO_SABOTAGE, "sealing_off", "sealed_for_the_asker", "unflipped")
 
 
-@dataclasses.dataclass
-class Connection:
-    """Data that one process sent and received on one connection."""
+class CapturedAnswer(NamedTuple):
+    """The reply to a call, or to a label request of the rule of 0.2.0."""
 
-    since: float
-    out: bytes = b""
-    into: bytes = b""
-
-
-@dataclasses.dataclass
-class Message:
-    """A request and its reply."""
-
-    sender: bytes
-    receiver: bytes
-    asked: bytes
-    replied: bytes
+    caller: int
+    is_wanted: bool  # False for a dummy call
+    on_the_wire: bytes  # the sealed label as it crosses the network
+    sealed_label: bytes  # the same after the caller has removed the encryption of its channel
+    info: bytes  # the context to which the seal is bound
 
 
-@dataclasses.dataclass
-class Capture:
-    """Traffic of all processes of one round."""
+class CapturedRound:
+    """The answers and reports in a capture, and the keys of all parties with which a test tries to read them."""
 
-    study: object
-    played: object
-    connections: dict  # (here, there) -> those of the process that has the address `here`, the earliest first
-    pipes: list  # events that the peers sent to the launcher
-    secrets: list  # of the learner: its own and the round's
+    def __init__(self, local_round, capture):
+        self.local_round = local_round
+        self.capture = capture
+        self.peer_keys = [Keys(randomness.replay(local_round.seed, peer).identity()) for peer in sorted(PEERS)]
+        self.round_keys = Keys(capture.learner_secrets[-1])
+        self.ordinals = {keys.peer_id: peer for peer, keys in enumerate(self.peer_keys)}
 
-    def __post_init__(self):
-        self.rings = [Keys(randomness.replay(self.study.seed, i).identity()) for i in range(len(self.study))]
-        self.ordinals = {ring.peer_id: i for i, ring in enumerate(self.rings)}
-        self.round_key = Keys(self.secrets[-1])
+        self.reports = []  # pairs of reporter and report
+        answered_calls = []
+        for exchange in capture.http_exchanges():
+            request = decode_or_none(exchange.request)
+            reply = decode_or_none(exchange.reply)
+            if isinstance(request, Report):
+                self.reports.append((self.ordinals[exchange.sender], request))
+            elif isinstance(request, Ask | Call) and isinstance(reply, Answer | CallReply):
+                answered_calls.append((exchange, request, reply))
+        [self.round_id] = {message.round_id for _, message in self.reports}
+        self.answers = [self._read_answer(exchange, call, reply) for exchange, call, reply in answered_calls]
+        self.wanted_answers = [answer for answer in self.answers if answer.is_wanted]
 
-    def name_of(self, peer_id):
-        return self.ordinals.get(peer_id, "learner")
+    def _read_answer(self, exchange, call, reply):
+        caller = self.ordinals[exchange.sender]
+        member = self.ordinals[exchange.recipient]
+        info = answer_info(self.round_id, call.roster, exchange.sender)
+        if isinstance(call, Ask):  # the rule of 0.2.0 has no channel
+            return CapturedAnswer(caller, is_wanted=True, on_the_wire=reply.box, sealed_label=reply.box, info=info)
+        is_wanted = self._channel(member, caller, call.roster).open_call(call) == b"\1"
+        sealed_label = self._channel(caller, member, call.roster).open_reply(reply)
+        return CapturedAnswer(caller, is_wanted, reply.sealed_label, sealed_label, info)
 
-    def messages(self):
-        found = []
-        for connection in (one for several in self.connections.values() for one in several):
-            replies = halves(connection.into)
-            for head, body in halves(connection.out) if connection.out.startswith(b"POST") else ():
-                key = bytes.fromhex(re.search(rb'keyid="([0-9a-f]{64})"', head)[1].decode())
-                to = bytes.fromhex(re.search(rb"p2p-recipient: ([0-9a-f]{64})", head)[1].decode())
-                found.append(Message(peer_id(key), to, body, next(replies, (b"", b""))[1]))
-        return found
+    def _channel(self, peer, other, roster_digest):
+        roster = SimpleNamespace(digest=roster_digest, round_id=self.round_id)
+        other_keys = self.peer_keys[other]
+        return Channel(
+            keys=self.peer_keys[peer], roster=roster, other=other_keys.peer_id, public=other_keys.sealing_public
+        )
 
-    def calls(self):
-        """Yields each answered call: the caller, the called member, the call and its reply."""
-        for message in self.messages():
-            call, reply = decoded(message.asked), decoded(message.replied)
-            if isinstance(call, Ask | Call) and isinstance(reply, Answer | CallReply):
-                yield self.ordinals[message.sender], self.ordinals[message.receiver], call, reply
-
-    def answers(self, *, wanted=True):
-        """Yields caller, called member, the context of the box and the box, as the caller sees it, for each answer
-        whose label is ``wanted``, or for each other one."""
-        round_id = next(self.reports())[1].round_id
-        for asker, member, call, reply in self.calls():
-            is_wanted, sealed_label = True, as_sent(reply)
-            if isinstance(call, Call):
-                roster = SimpleNamespace(digest=call.roster, roster=SimpleNamespace(round_id=round_id))
-                is_wanted = self._channel(member, asker, roster).open_call(call) == b"\1"
-                sealed_label = self._channel(asker, member, roster).open_reply(reply)
-            if is_wanted == wanted:
-                yield asker, member, answer_info(round_id, call.roster, self.rings[asker].peer_id), sealed_label
-
-    def _channel(self, own, other, roster):
-        theirs = self.rings[other]
-        return Channel(keys=self.rings[own], roster=roster, other=theirs.peer_id, public=theirs.sealing_public)
-
-    def reports(self):
-        for message in self.messages():
-            if isinstance(sent := decoded(message.asked), Report):
-                yield self.ordinals[message.sender], sent
+    def events(self, kind):
+        return [event for event in self.capture.events if isinstance(event, kind)]
 
 
-def halves(data):
-    """Yields header and body of each HTTP message on a connection. The body of an incomplete message is empty."""
-    while data:
-        head, _, data = data.partition(b"\r\n\r\n")
-        found = re.search(rb"(?i)content-length: (\d+)", head)
-        length = len(data) + 1 if found is None else int(found[1])
-        yield head, data[:length] if length <= len(data) else b""
-        data = data[length:]
-
-
-def as_sent(reply):
-    """Returns the bytes of the sealed label in a reply under either rule, as they cross the network."""
-    return reply.sealed_label if isinstance(reply, CallReply) else reply.box
-
-
-def decoded(body):
+def decode_or_none(body):
     try:
         return wire.decode(body)
     except ProtocolError:
         return None  # a refusal in words
 
 
-TAP = threading.local()  # directory and sabotage of the round that a thread runs
-
-
-class Tapped(subprocess.Popen):
-    """Starts a module of the network and records its traffic."""
-
-    def __init__(self, command, **options):
-        python, dash_m, module, *arguments = command
-        assert dash_m == "-m"
-        directory, sabotage = TAP.round
-        super().__init__(
-            [python, str(TAPPED), str(directory), sabotage, module.removeprefix("p2p_labeldp."), *arguments], **options
-        )
-
-
-def read(directory):
-    """Returns all connections, the events of the peers, and the learner's secrets in the order of their creation."""
-    connections, pipes, secrets = defaultdict(list), [], []
-    for file in directory.iterdir():
-        data, lines, keys, own = file.read_bytes(), [], [], {}
-        while data:
-            length = int.from_bytes(data[:4], "big")
-            kind, since, here, there, way, content = msgspec.msgpack.decode(data[4 : 4 + length])
-            data = data[4 + length :]
-            if kind == "socket":
-                one = own.setdefault((tuple(here), tuple(there), since), Connection(since))
-                if way == "out":
-                    one.out += content
-                else:
-                    one.into += content
-            elif kind == "pipe":
-                lines.append(content)
-            else:
-                keys.append(content)
-        secrets += keys
-        pipes += [] if keys else lines
-        for (here, there, _), one in own.items():
-            connections[here, there].append(one)
-    for several in connections.values():
-        several.sort(key=lambda one: one.since)
-    return dict(connections), pipes, secrets
-
-
-@pytest.fixture(scope="module", params=["malicious", "curious", None])
-def captures(request, round_of, tmp_path_factory):
-    run = round_of(seed=8, sizes=SIZES, flip_probability=FLIP, adversary=request.param)
-    run = dataclasses.replace(run, simulated_clock=True)
-    place = tmp_path_factory.mktemp("taps")
-
-    def play(name):
-        (place / name).mkdir()
-        TAP.round = place / name, name
-        return name, Capture(run, launcher.play(run), *read(place / name))
-
-    rounds = ("nothing", *DEFENCES_OFF)
-    with pytest.MonkeyPatch.context() as patch, ThreadPoolExecutor(len(rounds)) as pool:
-        patch.setattr(
-            round_processes,
-            "subprocess",
-            SimpleNamespace(Popen=Tapped, PIPE=subprocess.PIPE, DEVNULL=subprocess.DEVNULL),
-        )
-        return dict(pool.map(play, rounds))
+@pytest.fixture(scope="module", params=RULES)
+def rounds(request, round_of, tmp_path_factory):
+    """The same round under one rule, once with each sabotage."""
+    local_round = round_of(seed=8, sizes=SIZES, flip_probability=FLIP, adversary=request.param)
+    local_round = dataclasses.replace(local_round, simulated_clock=True)
+    captures = capture_rounds(local_round, SABOTAGES, tmp_path_factory.mktemp("taps"))
+    return {sabotage: CapturedRound(local_round, capture) for sabotage, capture in captures.items()}
 
 
 # -- the search -----------------------------------------------------------------------------------------------------
 
 
-def label_in(sealed_label, ring, info):
-    """Returns the label in sealed data, which is not sealed at all or for this key; None if it can't be read."""
-    try:
-        opened = [sealed_label, ring.open(sealed_label, info=info)]
-    except ProtocolError:
-        opened = [sealed_label]
-    return next((content[0] for content in opened if len(content) == 1 and content[0] < 2), None)
-
-
-def labels_found(capture, rings):
-    """Maps requesting peers to the labels in their answers, as far as the keys ``rings``, or no keys, can open them."""
-    found = {}
-    for asker, _, info, sealed_label in capture.answers():
-        for ring in rings:
-            label = label_in(sealed_label, ring, info)
-            if label is not None:
-                found[asker] = label
-    return found
-
-
-def reports_found(capture, rings):
-    """Returns the peers whose reports can be read with one of the keys, or without any."""
-    found = set()
-    for reporter, sent in capture.reports():
-        info = report.report_info(sent.round_id, sent.roster, capture.rings[reporter].peer_id)
-        for content in [sent.sealed, *opened(sent.sealed, rings, info)]:
-            try:
-                msgspec.msgpack.decode(content, type=report.ReportContent)
-                found.add(reporter)
-            except msgspec.DecodeError:
-                pass
-    return found
-
-
-def opened(box, rings, info):
-    for ring in rings:
+def possible_plaintexts(data, key_rings, info):
+    """Returns the data itself, in case it is not sealed, and its content under each key that opens it."""
+    plaintexts = [data]
+    for keys in key_rings:
         with suppress(ProtocolError):
-            yield ring.open(box, info=info)
+            plaintexts.append(keys.open(data, info=info))
+    return plaintexts
 
 
-def flipped(study):
-    clusters = Clustering.from_payload(study.terms.clustering).assign(study.features)
-    return population.play(study.labels, clusters, [FLIP] * len(SIZES), seed=study.seed).flipped
+def read_label(data, key_rings, info):
+    """Returns the label that can be read from the data with one of these keys or without any, or else None."""
+    for plaintext in possible_plaintexts(data, key_rings, info):
+        if plaintext in (b"\0", b"\1"):
+            return plaintext[0]
+    return None
 
 
-def askers(capture):
-    """Maps each peer that selected another member to that member. The other peers get no answer over the network."""
-    return {
-        event.peer: event.mate
-        for event in capture.played.facts
-        if isinstance(event, Asked) and event.mate != event.peer
-    }
+def readable_labels(captured, key_rings):
+    """Returns by caller the labels that can be read from the wanted answers."""
+    labels = {}
+    for answer in captured.wanted_answers:
+        label = read_label(answer.sealed_label, key_rings, answer.info)
+        if label is not None:
+            labels[answer.caller] = label
+    return labels
 
 
-def accepted(capture):
-    """Maps each of the ``askers`` to the label in its report."""
-    reports = (event for event in capture.played.facts if isinstance(event, Accepted))
-    return {event.peer: event.label for event in reports if event.peer in askers(capture)}
+def peers_with_readable_reports(captured, key_rings):
+    peers = set()
+    for reporter, message in captured.reports:
+        info = report.report_info(message.round_id, message.roster, captured.peer_keys[reporter].peer_id)
+        for plaintext in possible_plaintexts(message.sealed, key_rings, info):
+            with suppress(msgspec.DecodeError):
+                msgspec.msgpack.decode(plaintext, type=report.ReportContent)
+                peers.add(reporter)
+    return peers
 
 
-def told(capture, labels):
-    """Maps each of the ``askers`` to the label of the member that it asked."""
-    return {peer: int(labels[member]) for peer, member in askers(capture).items()}
+# -- what the search is compared with, by caller ----------------------------------------------------------------------
+
+
+def remote_selections(captured):
+    """Returns whom each peer selected. A peer that selected itself gets no label over the network, and is left out."""
+    return {event.peer: event.mate for event in captured.events(Asked) if event.mate != event.peer}
+
+
+def selected_true_labels(captured):
+    labels = captured.local_round.labels
+    return {peer: int(labels[member]) for peer, member in remote_selections(captured).items()}
+
+
+def selected_flipped_labels(captured):
+    """The population engine computes the flips from the seed, independently of the peers."""
+    local = captured.local_round
+    clusters = Clustering.from_payload(local.terms.clustering).assign(local.features)
+    labels = population.play(local.labels, clusters, [FLIP] * len(SIZES), seed=local.seed).flipped
+    return {peer: int(labels[member]) for peer, member in remote_selections(captured).items()}
+
+
+def accepted_labels(captured):
+    callers = remote_selections(captured)
+    return {event.peer: event.label for event in captured.events(Accepted) if event.peer in callers}
+
+
+# -- the capture is complete ------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("sabotage", SABOTAGES)
+def test_all_bytes_that_a_process_received_were_recorded_at_their_sender(rounds, sabotage):
+    connections = rounds[sabotage].capture.connections
+    for (here, there), own_ends in connections.items():
+        other_ends = connections.get((there, here), ())
+        for own in own_ends:
+            if own.received:
+                assert any(other.sent.startswith(own.received) for other in other_ends)
+
+
+@pytest.mark.parametrize("sabotage", SABOTAGES)
+def test_no_message_has_bytes_that_its_decoding_hides(rounds, sabotage):
+    for exchange in rounds[sabotage].capture.http_exchanges():
+        for body in (exchange.request, exchange.reply):
+            message = decode_or_none(body)
+            if message is not None:
+                assert wire.encode(message) == body
+
+
+@pytest.mark.parametrize("sabotage", SABOTAGES)
+def test_the_capture_has_every_message_that_an_event_mentions(rounds, sabotage):
+    captured = rounds[sabotage]
+    in_capture = Counter()
+    for exchange in captured.capture.http_exchanges():
+        sender = captured.ordinals.get(exchange.sender, "learner")
+        recipient = exchange.recipient.hex()[:SHORT_ID]
+        kind = type(decode_or_none(exchange.request)).__name__
+        in_capture[sender, recipient, kind, len(exchange.request), len(exchange.reply)] += 1
+    answered = [event for event in captured.events(Exchanged) if event.received]
+    in_events = Counter((event.peer, event.to, event.about, event.sent, event.received) for event in answered)
+
+    assert in_events.total() > 10 * len(PEERS)
+    assert not in_events - in_capture
+    assert len(captured.wanted_answers) >= len(remote_selections(captured)) > 10
 
 
 # -- rounds with all defences -----------------------------------------------------------------------------------------
 
 
-def test_the_capture_is_complete(captures):
-    """Sender and receiver recorded the same bytes, and each event about a message has its message."""
-    for capture in captures.values():
-        for (here, there), several in capture.connections.items():
-            for this in several:  # the other end sent all bytes that this end received
-                others = capture.connections.get((there, here), ())
-                assert this.into == b"" or any(other.out.startswith(this.into) for other in others)
-        seen = Counter()
-        for message in capture.messages():
-            asked, replied = decoded(message.asked), decoded(message.replied)
-            for body, content in ((message.asked, asked), (message.replied, replied)):
-                assert content is None or wire.encode(content) == body  # no additional bytes
-            names = capture.name_of(message.sender), message.receiver.hex()[:SHORT_ID], type(asked).__name__
-            seen[(*names, len(message.asked), len(message.replied))] += 1
-        told = Counter(
-            (event.peer, event.to, event.about, event.sent, event.received)
-            for event in capture.played.facts
-            if isinstance(event, Exchanged) and event.received
-        )
-        assert told.total() > 10 * len(capture.study)
-        assert not told - seen
-        assert len(list(capture.answers())) >= len(askers(capture)) > 10
+def test_no_label_is_readable_on_the_network_or_by_another_peer(rounds):
+    captured = rounds[NO_SABOTAGE]
+    assert {answer.caller for answer in captured.wanted_answers} == set(remote_selections(captured))
+    assert readable_labels(captured, captured.peer_keys) == {}
+    assert peers_with_readable_reports(captured, captured.peer_keys) == set()
 
 
-def test_no_label_is_readable_on_the_network_or_by_another_peer(captures):
-    capture = captures["nothing"]
-    assert sorted({asker for asker, *_ in capture.answers()}) == sorted(askers(capture))
-    assert labels_found(capture, capture.rings) == {}
-    assert reports_found(capture, capture.rings) == set()
-
-
-def test_only_flipped_labels_leave_a_peer(captures):
+def test_only_flipped_labels_leave_a_peer(rounds):
     """All answers are opened with the learner's key. Each one contains the flipped label of the answering peer."""
-    capture = captures["nothing"]
-    labels = flipped(capture.study)
-    assert labels_found(capture, [capture.round_key]) == told(capture, labels) == accepted(capture)
-    assert told(capture, labels) != told(capture, capture.study.labels)
-    assert reports_found(capture, [capture.round_key]) == set(range(sum(SIZES)))
+    captured = rounds[NO_SABOTAGE]
+    labels = readable_labels(captured, [captured.round_keys])
+    assert labels == selected_flipped_labels(captured)
+    assert labels != selected_true_labels(captured)
+    assert labels == accepted_labels(captured)
+    assert peers_with_readable_reports(captured, [captured.round_keys]) == PEERS
 
 
-def test_the_learner_can_open_no_call_of_the_agreed_pool_and_unwanted_boxes_hold_no_label(captures):
-    """Under the rule of 0.2.0 the round's key opens every answer on the network, which is the control."""
-    capture = captures["nothing"]
-    infos = {asker: info for wanted in (True, False) for asker, _, info, _ in capture.answers(wanted=wanted)}
-    readable = {
-        label_in(as_sent(reply), capture.round_key, infos[asker]) is not None for asker, *_, reply in capture.calls()
-    }
-    assert readable == {capture.study.terms.adversary is None}
-    unwanted = [
-        label_in(sealed_label, capture.round_key, info) for *_, info, sealed_label in capture.answers(wanted=False)
-    ]
-    assert set(unwanted) == (set() if capture.study.terms.adversary is None else {0})
+def test_the_learner_can_open_no_answer_on_the_network(rounds):
+    captured = rounds[NO_SABOTAGE]
+    labels = {read_label(answer.on_the_wire, [captured.round_keys], answer.info) for answer in captured.answers}
+    if captured.local_round.terms.adversary is RULE_OF_0_2_0:  # the control: without a channel, it opens all
+        assert labels == {0, 1}
+    else:
+        assert labels == {None}
 
 
-def test_events_for_the_launcher_contain_no_label(captures):
-    for line in b"".join(captures["nothing"].pipes).splitlines():
-        event = events.decode(line)
-        assert not isinstance(event, Flipped | Accepted)
+def test_the_answer_to_a_dummy_call_holds_a_constant_instead_of_a_label(rounds):
+    captured = rounds[NO_SABOTAGE]
+    dummies = [answer for answer in captured.answers if not answer.is_wanted]
+    if captured.local_round.terms.adversary is RULE_OF_0_2_0:
+        assert not dummies
+    else:
+        assert {read_label(answer.sealed_label, [captured.round_keys], answer.info) for answer in dummies} == {0}
 
 
-def test_all_sealed_labels_and_all_reports_have_the_same_length(captures):
-    for capture in captures.values():
-        assert len({len(as_sent(reply)) for *_, reply in capture.calls()}) == 1
-        assert len({len(sent.sealed) for _, sent in capture.reports()}) == 1
+def test_events_for_the_launcher_contain_no_label(rounds):
+    lines = rounds[NO_SABOTAGE].capture.peer_pipes.splitlines()
+    assert lines
+    for line in lines:
+        assert not isinstance(events.decode(line), Flipped | Accepted)
+
+
+@pytest.mark.parametrize("sabotage", SABOTAGES)
+def test_all_sealed_labels_and_all_reports_have_the_same_length(rounds, sabotage):
+    captured = rounds[sabotage]
+    answer_lengths = {len(answer.on_the_wire) for answer in captured.answers}
+    report_lengths = {len(message.sealed) for _, message in captured.reports}
+    assert len(answer_lengths) == 1
+    assert len(report_lengths) == 1
 
 
 # -- controls ---------------------------------------------------------------------------------------------------------
 
 
-def test_without_sealing_the_same_search_finds_every_flipped_label(captures):
-    capture = captures["sealing_off"]
-    found = labels_found(capture, capture.rings)
-    assert found == told(capture, flipped(capture.study)) == accepted(capture)
-    assert len(found) == len(askers(capture))
-    assert reports_found(capture, capture.rings) == set(range(sum(SIZES)))
+def test_without_sealing_the_same_search_finds_every_flipped_label(rounds):
+    captured = rounds["sealing_off"]
+    labels = readable_labels(captured, captured.peer_keys)
+    assert labels == selected_flipped_labels(captured)
+    assert labels == accepted_labels(captured)
+    assert peers_with_readable_reports(captured, captured.peer_keys) == PEERS
 
 
-def test_with_answers_sealed_for_the_requesting_peers_the_same_search_finds_every_flipped_label(captures):
-    capture = captures["sealed_for_the_asker"]
-    found = labels_found(capture, capture.rings)
-    assert found == told(capture, flipped(capture.study))
-    assert len(found) == len(askers(capture))
-    assert accepted(capture) == {}  # the learner can't open them: an honest one would notice
+def test_with_answers_sealed_for_the_requesting_peers_the_same_search_finds_every_flipped_label(rounds):
+    captured = rounds["sealed_for_the_asker"]
+    assert readable_labels(captured, captured.peer_keys) == selected_flipped_labels(captured)
+    assert accepted_labels(captured) == {}  # the learner can't open them: an honest one would notice
 
 
-def test_without_the_flip_the_same_search_finds_true_labels(captures):
-    capture = captures["unflipped"]
-    found = labels_found(capture, [capture.round_key])
-    assert found == told(capture, capture.study.labels) == accepted(capture)
-    assert found != told(capture, flipped(capture.study))
-    assert labels_found(capture, capture.rings) == {}
+def test_without_the_flip_the_same_search_finds_true_labels(rounds):
+    captured = rounds["unflipped"]
+    labels = readable_labels(captured, [captured.round_keys])
+    assert labels == selected_true_labels(captured)
+    assert labels != selected_flipped_labels(captured)
+    assert labels == accepted_labels(captured)
+    assert readable_labels(captured, captured.peer_keys) == {}

@@ -1,60 +1,63 @@
-"""Steps 2 to 4 of the proof hold for real peers and sites against a learner that cheats at random.
+"""Steps 2 to 4 of the proof hold for real peers and sites against a Byzantine learner that acts at random.
 
 Seeds fix every schedule and every secret, so nothing here can fail by chance.
 """
 
+from typing import NamedTuple
+
 import pytest
+from support.bugs import selection_leaks
 from support.rounds.cheating_learner import CheatedRound
 
 from p2p_labeldp.protocol import pool
-from p2p_labeldp.protocol.peer import calls, public_events
 
 pytestmark = pytest.mark.slow
 
 SCHEDULES = 30
 
 
-def attacked(*, study, schedules=SCHEDULES):
-    """Runs each schedule in two worlds with other labels and secrets, checks both, and yields the first."""
+class Attack(NamedTuple):
+    first_round: CheatedRound
+    checked_reports: int
+
+
+def run_attacks(*, study, schedules=SCHEDULES):
+    """Runs each schedule twice, with different labels and secrets, and checks the view and the reports of both."""
+    attacks = []
     for schedule in range(schedules):
-        first, second = (CheatedRound(schedule, world, study=study) for world in range(2))
-        same_view = first.view == second.view
-        assert same_view, f"schedule {schedule}: the view before clearing depends on secrets"
-        yield first, first.checked_reports() + second.checked_reports()
+        first = CheatedRound(schedule, 0, study=study)
+        second = CheatedRound(schedule, 1, study=study)
+        has_same_view = first.view == second.view  # outside the assert, so that pytest does not compare long lists
+        assert has_same_view, f"schedule {schedule}: the view before clearing depends on secrets"
+        attacks.append(Attack(first, first.checked_reports() + second.checked_reports()))
+    return attacks
 
 
 @pytest.mark.parametrize("study", [False, True], ids=["peers", "sites"])
 def test_the_learner_sees_no_secret_before_clearing_and_gets_only_the_entries_of_one_pool(study):
-    rounds, reports = zip(*attacked(study=study), strict=True)
-    assert sum(reports) >= 30  # otherwise too little would have been checked
-    assert not all(one.cleared for one in rounds)
-    assert not study or any(one.cleared and max(one.attempts) for one in rounds)  # cleared after a void round
+    attacks = run_attacks(study=study)
+
+    # The schedules must include reports, failed rounds, and in a study a success after a failed attempt.
+    cleared_rounds = [attack.first_round for attack in attacks if attack.first_round.cleared]
+    assert sum(attack.checked_reports for attack in attacks) >= 30
+    assert len(cleared_rounds) < len(attacks)
+    if study:
+        assert any(max(cleared.attempts) > 0 for cleared in cleared_rounds)
 
 
-def two_endorsements_are_enough(patch):
+def accept_two_endorsements_as_certificate(patch):
     patch.setattr(pool, "is_certificate", lambda endorsements, *_, **__: len(set(endorsements)) >= 2)
 
 
-def the_selected_member_is_called_first(patch):
-    usual = calls.Calls._whom_to_call
-    patch.setattr(
-        calls.Calls, "_whom_to_call", lambda self: sorted(usual(self), key=lambda one: one != self._exchange.mate)
-    )
-
-
-def the_selection_is_published(patch):
-    patch.setattr(public_events, "redact_selection", lambda event: event)
-
-
 @pytest.mark.parametrize(
-    ("plant", "found"),
+    ("plant", "finding"),
     [
-        (two_endorsements_are_enough, "two pools"),
-        (the_selected_member_is_called_first, "depends on secrets"),
-        (the_selection_is_published, "depends on secrets"),
+        (accept_two_endorsements_as_certificate, "two pools"),
+        (selection_leaks.call_the_selected_member_first, "depends on secrets"),
+        (selection_leaks.publish_the_selection, "depends on secrets"),
     ],
 )
-def test_this_learner_finds_a_planted_fault(plant, found, monkeypatch):
+def test_this_learner_finds_a_planted_fault(plant, finding, monkeypatch):
     plant(monkeypatch)
-    with pytest.raises(AssertionError, match=found):
-        list(attacked(study=False, schedules=5 * SCHEDULES))
+    with pytest.raises(AssertionError, match=finding):
+        run_attacks(study=False, schedules=5 * SCHEDULES)

@@ -4,12 +4,15 @@ from itertools import pairwise
 
 import msgspec
 import pytest
-from support.rounds.one_cluster import DEADLINES, IDS, NEXT, SELF, SIZE, Cluster, crash_after_roster, crash_once
+from support.rounds.one_cluster import DEADLINES, IDS, LAST, NEXT, SELF, SIZE, Cluster, crash_after_roster, crash_once
+from support.rounds.recorded_round import THE_LEARNER
+from support.rounds.round_setup import LEARNER
+from support.rounds.rules import ADVERSARIES, RULE_OF_0_2_0
 
-from p2p_labeldp.events import Accepted, Flipped, Outcome, Pooled, Reason, Rejected, Settled, Signed
+from p2p_labeldp.events import Accepted, Outcome, Pooled, Reason, Rejected, Settled, Signed
 from p2p_labeldp.protocol import pool, roster, wire
-from p2p_labeldp.protocol.learner import cluster_pool, pool_choice
-from p2p_labeldp.protocol.learner.pool_choice import best_pool
+from p2p_labeldp.protocol.learner import cluster_pool
+from p2p_labeldp.protocol.learner.pool_choice import Choice, best_pool
 from p2p_labeldp.protocol.learner.rule_choice import RuleChoice
 from p2p_labeldp.protocol.messages import Call, CallReply, GetManifest, GetPool, Refusal, Report
 from p2p_labeldp.protocol.peer.policy import Policy
@@ -17,56 +20,66 @@ from p2p_labeldp.protocol.peer.pool_rule import PoolRule
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.stored_events import TookPool
 
-BOTH = pytest.mark.parametrize("adversary", ["curious", "malicious"])
-LAST = SIZE - 1
+BOTH_ADVERSARIES = pytest.mark.parametrize("adversary", ADVERSARIES)
 
 
-def pool_of(cluster):
-    [pooled] = cluster.events_of(None, Pooled)
-    return {place for place in range(SIZE) if pooled.pool[0] >> place & 1}
+def places_in(bitmap):
+    [bits] = bitmap
+    return {place for place in range(SIZE) if bits & (1 << place)}
 
 
 @pytest.mark.slow
-@BOTH
+@BOTH_ADVERSARIES
 @pytest.mark.parametrize("quorum", [0, SIZE])
 def test_each_peer_reports_the_label_of_its_selected_member(adversary, quorum):
-    labels, selections = (1, 0, 0, 1, 1, 0, 1, 0), [3, 3, 2, 0, 7, 5, 1, 4]
+    labels = (1, 0, 0, 1, 1, 0, 1, 0)
+    selections = (3, 3, 2, 0, 7, 5, 1, 4)
     cluster = Cluster(adversary, labels=labels, selections=selections, quorum=quorum).play(until=DEADLINES.exchange + 1)
-    assert cluster.reports == {i: labels[selected] for i, selected in enumerate(selections)}
+    assert cluster.reports == {peer: labels[selected] for peer, selected in enumerate(selections)}
     assert cluster.learner.complete
 
 
-@BOTH
+@BOTH_ADVERSARIES
 @pytest.mark.parametrize("quorum", [0, SIZE])
 def test_members_that_leave_cost_only_their_reports_and_those_of_their_labels(adversary, quorum):
     cluster = Cluster(adversary, crash=crash_after_roster(2, LAST), quorum=quorum).play(until=DEADLINES.closing + 4)
     assert set(cluster.reports) == {0, 3, 4, 5}
-    assert cluster.reason(1) is cluster.reason(6) is Reason.NOT_IN_POOL
+    assert cluster.reason(NEXT.index(2)) is Reason.NOT_IN_POOL
+    assert cluster.reason(NEXT.index(LAST)) is Reason.NOT_IN_POOL
     assert cluster.learner.complete  # it does not wait for the members that left
-    [settled] = cluster.play().events_of(None, Settled)
-    assert (settled.present, settled.finished, settled.agreed, settled.best_pool) == (b"\x7b", b"\x7b", True, 6)
+
+    cluster.play()
+    [settled] = cluster.events_of(THE_LEARNER, Settled)
+    assert places_in(settled.present) == {0, 1, 3, 4, 5, 6}
+    assert settled.finished == settled.present
+    assert settled.agreed
+    assert settled.best_pool == 6
 
 
-@BOTH
+@BOTH_ADVERSARIES
 def test_below_the_minimum_nobody_reports_and_the_learner_knows_which_minimum_would_have_done(adversary):
     cluster = Cluster(adversary, crash=crash_after_roster(5, 6, 7)).play()
     assert not cluster.reports
-    assert {cluster.reason(i) for i in range(5)} == {Reason.NO_POOL}
-    [settled] = cluster.events_of(None, Settled)
-    assert (settled.present, settled.agreed, settled.best_pool) == (b"\x1f", False, 5)
+    assert {cluster.reason(peer) for peer in range(5)} == {Reason.NO_POOL}
+    [settled] = cluster.events_of(THE_LEARNER, Settled)
+    assert places_in(settled.present) == {0, 1, 2, 3, 4}
+    assert not settled.agreed
+    assert settled.best_pool == 5
 
 
 def test_a_restarted_learner_knows_who_has_abstained_and_that_its_round_is_over():
     cluster = Cluster(crash=crash_after_roster(2, LAST)).play(until=DEADLINES.closing)
-    cluster.start(None)
+    cluster.start(THE_LEARNER)
     assert cluster.learner.complete
     cluster.learner.close(cluster.network.now)
-    assert [one.fact.finished for one in cluster.learner.effects() if isinstance(one.fact, Settled)] == [b"\x7b"]
+    [settled] = [effect.fact for effect in cluster.learner.effects() if isinstance(effect.fact, Settled)]
+    assert places_in(settled.finished) == {0, 1, 3, 4, 5, 6}
 
 
 def test_the_learner_does_not_wait_to_the_end_for_a_member_of_the_pool_that_has_left():
     cluster = Cluster(crash=crash_once(LAST, TookPool), quorum=SIZE).play(until=DEADLINES.report + 1)
-    assert (len(cluster.reports), cluster.learner.complete) == (SIZE - 1, True)
+    assert len(cluster.reports) == SIZE - 1
+    assert cluster.learner.complete
 
 
 def test_a_member_that_restarts_after_it_was_ready_stays_in_the_pool():
@@ -75,60 +88,71 @@ def test_a_member_that_restarts_after_it_was_ready_stays_in_the_pool():
     assert set(cluster.play().reports) == {1, 2, 3, 4}
 
 
-def test_a_member_that_is_back_just_in_time_gets_another_try_of_every_call():
-    cluster = Cluster("curious", selections=[LAST] * SIZE, crash=crash_after_roster(LAST)).play(
-        until=DEADLINES.exchange
-    )
-    tries = [at for at, *what in cluster.view if what[:3] == [0, LAST, Call]]
-    assert len(tries) >= 4
-    assert max(b - a for a, b in pairwise([*tries, DEADLINES.exchange])) <= cluster.peers[0].between_tries
+def test_a_member_that_is_back_just_in_time_gets_another_attempt_of_every_call():
+    cluster = Cluster("curious", selections=[LAST] * SIZE, crash=crash_after_roster(LAST))
+    cluster.play(until=DEADLINES.exchange)
+    attempt_times = [call.at for call in cluster.messages_in_view(Call) if call.sender == 0 and call.to == LAST]
+    intervals = [later - earlier for earlier, later in pairwise([*attempt_times, DEADLINES.exchange])]
+    assert len(attempt_times) >= 4
+    assert max(intervals) <= cluster.peers[0].between_tries
 
 
 def test_a_late_poll_does_not_reopen_a_complete_round():
     cluster = Cluster(crash=crash_after_roster(LAST)).play(until=DEADLINES.closing)
-    cluster.learner.receive(GetPool(cluster.learner.rosters[0].digest, b"\x80"), IDS[LAST], DEADLINES.closing)
+    cluster.learner.receive(GetPool(cluster.roster_digest, b"\x80"), IDS[LAST], DEADLINES.closing)
     assert cluster.learner.complete
 
 
 def test_the_learner_does_not_wait_for_a_member_whose_box_it_could_not_open(monkeypatch):
-    usual = Exchange.seal
+    seal = Exchange.seal
 
-    def spoilt(self, asker, *, wanted):
-        return usual(self, IDS[1] if asker == IDS[0] else asker, wanted=wanted)
+    def seal_for_peer_1_instead_of_0(self, caller, *, wanted):
+        recipient = IDS[1] if caller == IDS[0] else caller
+        return seal(self, recipient, wanted=wanted)
 
-    monkeypatch.setattr(Exchange, "seal", spoilt)
+    monkeypatch.setattr(Exchange, "seal", seal_for_peer_1_instead_of_0)
     cluster = Cluster().play(until=DEADLINES.exchange)
-    assert (cluster.reason(0), cluster.learner.complete) == (Reason.BAD_BOX, True)
+    assert cluster.reason(0) is Reason.BAD_BOX
+    assert cluster.learner.complete
 
 
 def test_members_that_could_not_certify_a_pool_get_no_roster_that_needs_one():
     choice = RuleChoice(machine=Cluster().learner, adversary="malicious", tolerated_loss=0.5)
     for number, member in enumerate(IDS[:5]):
-        assert choice.choose(IDS)[0] is None
+        adversary, _states = choice.choose(IDS)
+        assert adversary is RULE_OF_0_2_0
         choice.note(GetManifest("peer", 1, bytes(8), insist=number == 0), member, 0.0)
-    assert choice.choose(IDS)[0] == "malicious"
+    adversary, _states = choice.choose(IDS)
+    assert adversary == "malicious"
 
 
 def test_no_minimum_helps_if_half_of_the_members_cannot_endorse():
-    [settled] = Cluster(crash=crash_after_roster(4, 5, 6, 7)).play().events_of(None, Settled)
+    cluster = Cluster(crash=crash_after_roster(4, 5, 6, 7)).play()
+    [settled] = cluster.events_of(THE_LEARNER, Settled)
     assert settled.best_pool == 0
 
 
 def test_a_member_that_answered_everyone_and_then_left_still_supplies_its_label():
-    cluster = Cluster(labels=(0,) * LAST + (1,))
+    labels = (0,) * LAST + (1,)
+    cluster = Cluster(labels=labels)
     receive = cluster.learner.receive
-    cluster.learner.receive = lambda one, sender, now: (
-        None if isinstance(one, GetPool) and sender == IDS[LAST] else receive(one, sender, now)
-    )
-    assert cluster.play().reports == dict.fromkeys(range(LAST - 1), 0) | {LAST - 1: 1}
+
+    def drop_polls_of_last_member(request, sender, now):
+        if isinstance(request, GetPool) and sender == IDS[LAST]:
+            return None
+        return receive(request, sender, now)
+
+    cluster.learner.receive = drop_polls_of_last_member
+    cluster.play()
+    assert cluster.reports == {peer: labels[NEXT[peer]] for peer in range(LAST)}
 
 
-def with_liar(monkeypatch, reach):
+def round_with_false_reach(monkeypatch, reach):
     """Runs a round in which the last member claims this reach, and endorses nothing."""
-    usual = PoolRule._make_poll
+    make_poll = PoolRule._make_poll
 
     def poll(self):
-        honest = usual(self)
+        honest = make_poll(self)
         return GetPool(honest.roster, bytes([reach])) if self._context.keys.peer_id == IDS[LAST] else honest
 
     monkeypatch.setattr(PoolRule, "_make_poll", poll)
@@ -137,41 +161,44 @@ def with_liar(monkeypatch, reach):
 
 @pytest.mark.parametrize("reach", [0x00, 0x80, 0xFC, 0xFE, 0xFF])
 def test_one_lying_member_costs_no_other_report(reach, monkeypatch):
-    assert set(range(LAST)) <= set(with_liar(monkeypatch, reach).reports)
+    assert set(range(LAST)) <= set(round_with_false_reach(monkeypatch, reach).reports)
 
 
-def test_it_would_if_the_pool_were_what_all_members_reach(monkeypatch):
-    def common(reaches, *, size, minimum):
+def test_it_would_cost_all_reports_if_the_pool_were_what_all_members_reach(monkeypatch):
+    def intersect_reaches(reaches, *, size, minimum):
         members = pool.everyone(size)
         for reach in reaches.values():
             members &= reach
-        return pool_choice.Choice(members, members.bit_count()) if members.bit_count() >= minimum else None
+        return Choice(members, members.bit_count()) if members.bit_count() >= minimum else None
 
-    monkeypatch.setattr(cluster_pool, "best_pool", common)
-    assert not with_liar(monkeypatch, 0x80).reports
+    monkeypatch.setattr(cluster_pool, "best_pool", intersect_reaches)
+    assert not round_with_false_reach(monkeypatch, 0x80).reports
 
 
 def test_the_learner_waits_for_slow_members_as_long_as_their_reaches_grow():
     cluster = Cluster()
 
-    def slowly(message, sender, reply):  # the last member answers one more caller every 2.5 seconds
-        is_early = isinstance(reply, CallReply) and cluster.network.now < DEADLINES.join + 2.5 * (sender + 1)
-        return Refusal("not_ready", retry=True) if is_early else reply
+    def answer_one_caller_after_the_other(_request, sender, reply):
+        if isinstance(reply, CallReply) and cluster.network.now < DEADLINES.join + 2.5 * (sender + 1):
+            return Refusal("not_ready", retry=True)
+        return reply
 
-    assert len(cluster.change_replies(LAST, slowly).play().reports) == SIZE
-    assert cluster.events_of(None, Pooled)[0].at > DEADLINES.exchange + 3
+    cluster.change_replies(LAST, answer_one_caller_after_the_other).play()
+    [pooled] = cluster.events_of(THE_LEARNER, Pooled)
+    assert len(cluster.reports) == SIZE
+    assert pooled.at > DEADLINES.exchange + 3
 
 
 @pytest.mark.parametrize(
     ("reaches", "minimum", "expected"),
     [
         ({}, 1, None),
-        (dict.fromkeys(range(5), 0b11111), 4, (0b11111, 5)),
-        (dict.fromkeys(range(4), 0b01111), 4, (0b01111, 4)),
-        (dict.fromkeys(range(4), 0b11111), 4, (0b11111, 4)),
+        (dict.fromkeys(range(5), 0b11111), 4, Choice(members=0b11111, reporters=5)),
+        (dict.fromkeys(range(4), 0b01111), 4, Choice(members=0b01111, reporters=4)),
+        (dict.fromkeys(range(4), 0b11111), 4, Choice(members=0b11111, reporters=4)),
         (dict.fromkeys(range(3), 0b00111), 4, None),
-        (dict.fromkeys(range(4), 0b11111) | {4: 0b10000}, 3, (0b11111, 4)),
-        ({0: 0b01111, 1: 0b01111, 2: 0b11111, 3: 0b11111, 4: 0b11100}, 3, (0b01111, 4)),
+        (dict.fromkeys(range(4), 0b11111) | {4: 0b10000}, 3, Choice(members=0b11111, reporters=4)),
+        ({0: 0b01111, 1: 0b01111, 2: 0b11111, 3: 0b11111, 4: 0b11100}, 3, Choice(members=0b01111, reporters=4)),
     ],
 )
 def test_the_pool_with_most_expected_reports_is_chosen(reaches, minimum, expected):
@@ -180,14 +207,16 @@ def test_the_pool_with_most_expected_reports_is_chosen(reaches, minimum, expecte
 
 def test_the_learner_accepts_no_report_before_the_agreement_or_from_outside_the_pool():
     cluster = Cluster(crash=crash_after_roster(LAST)).play(until=DEADLINES.join + 6)
-    report = Report(cluster.opened.round_id, cluster.learner.rosters[0].digest, b"x")
+    report = Report(cluster.opened.round_id, cluster.roster_digest, b"x")
     assert cluster.learner.receive(report, IDS[LAST], cluster.network.now) == Refusal("not_yet", retry=True)
     cluster.play(until=DEADLINES.closing)
     assert cluster.learner.receive(report, IDS[LAST], cluster.network.now) == Refusal("not_in_pool")
-    assert len(cluster.events_of(None, Accepted)) == SIZE - 2
+    assert len(cluster.events_of(THE_LEARNER, Accepted)) == SIZE - 2
 
 
-INSISTS, TRUSTS = Policy(epsilon=1.0), Policy(epsilon=1.0, trust_learner=True)  # the local epsilon is ln 3 = 1.1
+# Both limits are below the local epsilon, which is ln 3 = 1.1.
+INSISTS = Policy(epsilon=1.0)
+TRUSTS = Policy(epsilon=1.0, trust_learner=True)
 
 
 def test_a_request_without_a_state_id_has_the_bytes_of_the_earlier_version():
@@ -196,30 +225,32 @@ def test_a_request_without_a_state_id_has_the_bytes_of_the_earlier_version():
 
 def test_a_roster_without_an_adversary_has_the_fields_of_the_earlier_version():
     cluster = Cluster(old=[LAST]).play(until=DEADLINES.join)
-    content = cluster.learner._keys.verify(roster.KIND, cluster.learner.rosters[0].envelope).payload
+    content = LEARNER.verify(roster.KIND, cluster.learner.rosters[0].envelope).payload
     assert not {"adversary", "states"} & msgspec.msgpack.decode(content).keys()
 
 
-@BOTH
+@BOTH_ADVERSARIES
 def test_beside_an_older_member_all_report_under_the_earlier_rule_if_nobody_insists(adversary):
     cluster = Cluster(adversary, old=[LAST], policies={0: TRUSTS}).play()
-    assert cluster.events_of(None, Signed)[0].adversary is None
+    assert cluster.events_of(THE_LEARNER, Signed)[0].adversary is RULE_OF_0_2_0
     assert len(cluster.reports) == SIZE
 
 
 def test_one_older_member_does_not_cost_the_cluster_if_another_one_insists():
     cluster = Cluster(old=[LAST], policies={0: INSISTS}, selections=NEXT).play()
-    assert cluster.events_of(None, Signed)[0].adversary == "malicious"
-    assert pool_of(cluster) == set(range(LAST))
+    assert cluster.events_of(THE_LEARNER, Signed)[0].adversary == "malicious"
+    [pooled] = cluster.events_of(THE_LEARNER, Pooled)
+    assert places_in(pooled.pool) == set(range(LAST))
     assert set(cluster.reports) == set(range(LAST - 1))
-    assert not cluster.events_of(LAST, Flipped)
+    assert not cluster.has_spent_label(LAST)
 
 
-@pytest.mark.parametrize("options", [{"adversary": "curious"}, {"adversary": None}, {"old": [5, 6, 7]}])
+@pytest.mark.parametrize("options", [{"adversary": "curious"}, {"adversary": RULE_OF_0_2_0}, {"old": [5, 6, 7]}])
 def test_a_peer_that_does_not_trust_the_learner_keeps_its_label_unless_the_roster_is_against_a_malicious_one(options):
     cluster = Cluster(policies={0: INSISTS, 1: TRUSTS, 2: Policy(epsilon=1.1)}, **options).play()
-    assert (cluster.peers[0].outcome.outcome, cluster.reason(0)) == (Outcome.REFUSED, Reason.POLICY)
+    assert cluster.outcome(0) is Outcome.REFUSED
+    assert cluster.reason(0) is Reason.POLICY
     assert "--trust-learner" in cluster.events_of(0, Rejected)[0].about
-    assert not cluster.events_of(0, Flipped)
-    assert cluster.events_of(1, Flipped)
-    assert cluster.events_of(2, Flipped)
+    assert not cluster.has_spent_label(0)
+    assert cluster.has_spent_label(1)
+    assert cluster.has_spent_label(2)

@@ -2,78 +2,84 @@
 
 from collections import Counter
 
-import pytest
+from support.bugs import selection_leaks
 from support.rounds.one_cluster import NEXT, SELF, SIZE, Cluster
 
 from p2p_labeldp.protocol.messages import Call, GetPool, GetRoster, Push
-from p2p_labeldp.protocol.peer.calls import Calls
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.runtime.effects import Send
 from p2p_labeldp.runtime.machine import StateMachine
 from p2p_labeldp.runtime.outgoing import Transit
+from p2p_labeldp.runtime.virtual.faults import LEARNER as LEARNER_PLACE
 from p2p_labeldp.runtime.virtual.faults import Partition
 
-QUEUE_SECONDS = 70.0  # longer than any pause between two tries
-MUTE_LEARNER = Partition(start=0.0, seconds=30.0, sources=(-1,), targets=tuple(range(SIZE)), one_way=True)
+QUEUE_SECONDS = 70.0  # longer than any retry interval
+MUTE_LEARNER = Partition(start=0.0, seconds=30.0, sources=(LEARNER_PLACE,), targets=tuple(range(SIZE)), one_way=True)
 
 
-def play_with_queues(monkeypatch, **world):
-    """Runs a round in which each request of a peer waits before it leaves.
+class QueueingCluster(Cluster):
+    """A round under backpressure: each request of a peer waits in a queue before it leaves.
 
-    Returns the cluster, and the kinds of requests of which a peer had two equal ones waiting.
+    Attributes:
+        duplicated_kinds: The kinds of requests of which a peer had two equal ones in its queue.
     """
-    waiting = Counter()
-    doubled_kinds = set()
-    leaving = set()
 
-    def effects(peer):
-        return [effect for effect in StateMachine.effects(peer) if not enqueue(peer, effect)]
+    def __init__(self, monkeypatch, **secrets):
+        self.duplicated_kinds = set()
+        self._queued = Counter()
+        self._released = set()
+        monkeypatch.setattr(Peer, "queue_quota", 1)
+        monkeypatch.setattr(Peer, "effects", lambda peer: self._effects_after_queueing(peer))
+        super().__init__(quorum=SIZE, patience=86_400, faults=[MUTE_LEARNER], **secrets)
 
-    def enqueue(peer, send):
-        if not isinstance(send, Send) or (peer, send.send_id) in leaving:
-            return False
-        request = peer, send.to, Call if isinstance(send.message, Call) else send.message  # each call has a new nonce
-        if waiting[request]:
-            doubled_kinds.add(type(send.message))
-        waiting[request] += 1
+    def _effects_after_queueing(self, peer):
+        effects = []
+        for effect in StateMachine.effects(peer):
+            if isinstance(effect, Send) and (peer, effect.send_id) not in self._released:
+                self._enqueue(peer, effect)
+            else:
+                effects.append(effect)
+        return effects
 
-        def leave(now):
-            waiting[request] -= 1
-            leaving.add((peer, send.send_id))
+    def _enqueue(self, peer, send):
+        content = "any call" if isinstance(send.message, Call) else send.message  # each call has a new nonce
+        request = (peer, send.to, content)
+        if self._queued[request]:
+            self.duplicated_kinds.add(type(send.message))
+        self._queued[request] += 1
+
+        def release(now):
+            self._queued[request] -= 1
+            self._released.add((peer, send.send_id))
             peer._effects.append(send)
             peer.moved(send.send_id, Transit.SENT, now)
 
-        peer.set_alarm(f"queue {send.send_id}", cluster.network.now + QUEUE_SECONDS, leave)
-        return True
-
-    monkeypatch.setattr(Peer, "queue_quota", 1)
-    monkeypatch.setattr(Peer, "effects", effects)
-    cluster = Cluster(quorum=SIZE, patience=86_400, faults=[MUTE_LEARNER], **world)
-    return cluster.play(3000), doubled_kinds
+        peer.set_alarm(f"queue {send.send_id}", self.network.now + QUEUE_SECONDS, release)
 
 
 def test_no_request_is_repeated_while_it_waits(monkeypatch):
-    cluster, doubled_kinds = play_with_queues(monkeypatch)
-    assert not doubled_kinds
+    cluster = QueueingCluster(monkeypatch).play(until=3000)
+    assert not cluster.duplicated_kinds
     assert len(cluster.reports) == SIZE
 
 
 def test_without_held_timers_the_requests_to_the_learner_pile_up(monkeypatch):
     monkeypatch.setattr(StateMachine, "hold_alarm", lambda *_: None)
-    _, doubled_kinds = play_with_queues(monkeypatch)
-    assert doubled_kinds == {Push, GetRoster, GetPool}
+    cluster = QueueingCluster(monkeypatch).play(until=3000)
+    assert cluster.duplicated_kinds == {Push, GetRoster, GetPool}
 
 
-@pytest.mark.parametrize("has_leak", [False, True])
-def test_order_and_pace_of_queued_calls_depend_on_no_selection_and_no_label(monkeypatch, has_leak):
-    usual_order = Calls._whom_to_call
+def view_depends_on_secrets(monkeypatch):
+    first = QueueingCluster(monkeypatch, selections=NEXT, labels=(0,) * SIZE).play(until=3000)
+    second = QueueingCluster(monkeypatch, selections=SELF, labels=(1,) * SIZE).play(until=3000)
+    assert len(first.messages_in_view(Call)) >= SIZE * (SIZE - 1)  # each member calls each other one
+    return first.view != second.view
 
-    def selected_first(calls):
-        return sorted(usual_order(calls), key=lambda member: member != calls._exchange.selected)
 
-    if has_leak:
-        monkeypatch.setattr(Calls, "_whom_to_call", selected_first)
-    first, _ = play_with_queues(monkeypatch, selections=NEXT, labels=(0,) * SIZE)
-    second, _ = play_with_queues(monkeypatch, selections=SELF, labels=(1,) * SIZE)
-    assert sum(Call in seen for seen in first.view) >= SIZE * (SIZE - 1)
-    assert (first.view != second.view) is has_leak
+def test_order_and_pace_of_queued_calls_depend_on_no_selection_and_no_label(monkeypatch):
+    assert not view_depends_on_secrets(monkeypatch)
+
+
+def test_the_same_comparison_finds_a_peer_that_calls_its_selected_member_first(monkeypatch):
+    selection_leaks.call_the_selected_member_first(monkeypatch)
+    assert view_depends_on_secrets(monkeypatch)

@@ -2,14 +2,14 @@
 
 import asyncio
 import logging
-from collections import Counter
 
-import msgspec
 import pytest
+from msgspec.structs import replace
 from support.network.free_ports import free_ports
 from support.network.own_clock import on_own_clock
-from support.rounds.one_cluster import IDS, KEYS, NEXT, PARAMETERS, SIZE, FixedChoices
+from support.rounds.one_cluster import IDS, KEYS, LAST, NEXT, PARAMETERS, SIZE, FixedChoices
 from support.rounds.round_setup import LEARNER
+from support.rounds.rules import ADVERSARIES
 
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Committed, Traffic
@@ -24,41 +24,53 @@ from p2p_labeldp.runtime.sockets.host import Host
 from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer
 
 
-async def play(adversary, hear, selections=NEXT):
+async def reporters_over_sockets(adversary, on_event, selections=NEXT):
     """Runs a round that ends early, and returns the places of the members that have reported."""
-    port, *ports = free_ports(SIZE + 1)
-    listening, stopped = asyncio.get_running_loop().create_future(), asyncio.Event()
+    learner_port, *peer_ports = free_ports(SIZE + 1)
+    announced_address = asyncio.get_running_loop().create_future()
+    stopped = asyncio.Event()
 
-    async def terms():
-        return msgspec.structs.replace(PARAMETERS, adversary=adversary, quorum=SIZE)
+    async def get_parameters():
+        return replace(PARAMETERS, adversary=adversary, quorum=SIZE)
 
-    serving = asyncio.create_task(
-        serve(terms, keys=LEARNER, host="127.0.0.1", port=port, announce=listening.set_result, stopped=stopped)
-    )
-    learner, everyone = await listening, tuple(map(Address, IDS, ["127.0.0.1"] * SIZE, ports))
-    parties = [
-        PeerSetup(
-            keys=KEYS[i],
-            coins=FixedChoices(i, selections[i]),
-            example=Example(features=(float(i),), label=0),
-            label_space=LabelSpace(classes=PARAMETERS.classes),
+    learner_task = asyncio.create_task(
+        serve(
+            get_parameters,
+            keys=LEARNER,
             host="127.0.0.1",
-            port=ports[i],
-            learner=learner,
-            contacts=everyone,
+            port=learner_port,
+            announce=announced_address.set_result,
+            stopped=stopped,
         )
-        for i in range(SIZE)
+    )
+    learner_address = await announced_address
+    addresses = tuple(Address(IDS[peer], "127.0.0.1", peer_ports[peer]) for peer in range(SIZE))
+    setups = [
+        PeerSetup(
+            keys=KEYS[peer],
+            coins=FixedChoices(peer, selections[peer]),
+            example=Example(features=(float(peer),), label=0),
+            label_space=LabelSpace(classes=PARAMETERS.classes),
+            host=address.host,
+            port=address.port,
+            learner=learner_address,
+            contacts=addresses,
+        )
+        for peer, address in enumerate(addresses)
     ]
-    await run_peers(parties, hear)
+    await run_peers(setups, on_event)
     stopped.set()
-    return {IDS.index(report.reporter) for report in (await serving).reports}
+    collected = await learner_task
+    return {IDS.index(report.reporter) for report in collected.reports}
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("adversary", ["curious", "malicious"])
+@pytest.mark.parametrize("adversary", ADVERSARIES)
 @on_own_clock
 async def test_a_member_that_accepts_connections_and_never_replies_does_not_cost_the_others(adversary, monkeypatch):
-    frozen, answer, send = set(), HttpServer._answer, Host._send_request
+    frozen = set()
+    answer = HttpServer._answer
+    send = Host._send_request
 
     async def never_if_frozen(self, request):
         if self._key.peer_id in frozen:
@@ -70,30 +82,38 @@ async def test_a_member_that_accepts_connections_and_never_replies_does_not_cost
             await send(self, machine, request)
 
     def freeze(event):
-        if isinstance(event, Committed) and event.peer == IDS[-1].hex():
-            frozen.add(IDS[-1])
+        if isinstance(event, Committed) and event.peer == IDS[LAST].hex():
+            frozen.add(IDS[LAST])
 
     monkeypatch.setattr(HttpServer, "_answer", never_if_frozen)
     monkeypatch.setattr(Host, "_send_request", nothing_if_frozen)
-    assert await play(adversary, freeze) == set(range(SIZE - 2))
+    assert await reporters_over_sockets(adversary, freeze) == set(range(SIZE)) - {LAST, NEXT.index(LAST)}
 
 
 async def counted_calls(monkeypatch):
     """Returns how many calls and replies to them are in the peers' counts of traffic, against a curious learner."""
-    others, events, exchange, handle = Counter(), [], HttpClient._exchange, Host.handle
+    peer_messages = []  # the decoded request, once for each request and each reply that a peer sends
+    exchange = HttpClient._exchange
+    handle = Host.handle
 
-    async def counting_requests(self, key, to, place, body, *more):
-        others[key.peer_id != LEARNER.peer_id and not isinstance(wire.decode(body), Call)] += 1
+    async def record_request(self, key, to, place, body, *more):
+        if key.peer_id != LEARNER.peer_id:
+            peer_messages.append(wire.decode(body))
         return await exchange(self, key, to, place, body, *more)
 
-    def counting_replies(self, sender, body):
-        others[self._key.peer_id != LEARNER.peer_id and not isinstance(wire.decode(body), Call)] += 1
+    def record_reply(self, sender, body):
+        if self._key.peer_id != LEARNER.peer_id:
+            peer_messages.append(wire.decode(body))
         return handle(self, sender, body)
 
-    monkeypatch.setattr(HttpClient, "_exchange", counting_requests)
-    monkeypatch.setattr(Host, "handle", counting_replies)
-    assert len(await play("curious", events.append, [0, *NEXT[1:]])) == SIZE
-    return sum(event.messages for event in events if isinstance(event, Traffic)) - others[True]
+    monkeypatch.setattr(HttpClient, "_exchange", record_request)
+    monkeypatch.setattr(Host, "handle", record_reply)
+    events = []
+    reporters = await reporters_over_sockets("curious", events.append, selections=[0, *NEXT[1:]])
+    assert len(reporters) == SIZE
+    counted_messages = sum(event.messages for event in events if isinstance(event, Traffic))
+    other_messages = sum(not isinstance(message, Call) for message in peer_messages)
+    return counted_messages - other_messages
 
 
 @on_own_clock
@@ -106,4 +126,5 @@ async def test_against_a_curious_learner_no_metric_and_no_log_has_a_call(monkeyp
 @on_own_clock
 async def test_otherwise_the_metrics_would_show_who_was_selected(monkeypatch):
     monkeypatch.setattr(Participant, "hides_calls", False)
-    assert await counted_calls(monkeypatch) >= 2 * (SIZE - 1 + 3)
+    calls = (SIZE - 1) + 3  # peer 0 selects itself, and makes three dummy calls
+    assert await counted_calls(monkeypatch) >= 2 * calls
