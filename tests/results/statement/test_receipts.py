@@ -1,15 +1,18 @@
 """What a peer can find out with its own receipt, with and without the directory of the run."""
 
 import dataclasses
+import math
 
 import msgspec
 import pytest
 from msgspec.structs import replace
+from support.inputs.stored_events import A, B, release
 from support.results.signed_runs import CONFIG, PEERS, save_round
 from support.results.verdicts import failed_checks, statuses, texts
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.events import Accepted
+from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.results import round_guarantees
 from p2p_labeldp.results.statement import (
     Engine,
@@ -33,6 +36,14 @@ def test_a_peer_can_check_that_its_receipt_is_counted(saved, file_alone):
         assert text.startswith("counted, in cluster")
         assert (PROVISO in text) == file_alone
         assert ",," not in text
+
+
+def test_a_label_that_was_released_twice_is_not_given_the_epsilon_of_one_round(deployed_round):
+    ledger = Ledger([release(round_id=A, flip=0.1), release(round_id=B, flip=0.1)])
+    receipt = dataclasses.replace(deployed_round.receipt_of(0), label_id="label", ledger=ledger)
+    text = texts(verify(deployed_round.file, receipt=receipt).checks)["own receipt"]
+    epsilon_of_the_flip = math.log(0.9 / 0.1)
+    assert f"2 releases of this label, in total: epsilon {epsilon_of_the_flip:.6g} at 0" in text
 
 
 def state_cluster_size(saved, size):

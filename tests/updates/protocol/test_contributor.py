@@ -159,30 +159,33 @@ def test_a_peer_with_a_nan_update_privatises_zeros_instead():
     assert (decrypt(request_in(usual).message, manifest=EVERYBODY).update != zero).any()
 
 
-def test_an_update_function_that_returns_nan_leaves_no_event_either():
-    broken = new_contributor(manifest=EVERYBODY, compute=lambda parameters: parameters + np.nan)
+@pytest.mark.parametrize("update", [(np.nan, np.nan, np.nan), (0.1, 0.1, np.inf)])
+def test_an_update_with_any_entry_that_is_not_finite_leaves_no_event_either(update):
+    broken = new_contributor(manifest=EVERYBODY, compute=lambda _parameters: np.array(update))
     effects = poll(broken, signed_opening(manifest=EVERYBODY))
     assert not events_in(effects, Rejected)
     assert np.isfinite(decrypt(request_in(effects).message, manifest=EVERYBODY).update).all()
 
 
 def test_a_restarted_peer_sends_the_same_contribution_for_the_same_round():
-    first = new_contributor(manifest=EVERYBODY)
-    sealed_update = first_contribution(first)
-    (entry,) = first.ledger._entries.values()
-    again = new_contributor(manifest=EVERYBODY, ledger=UpdateLedger([entry]))
-    effects = poll(again, signed_opening(manifest=EVERYBODY))
-    assert request_in(effects).message == sealed_update
+    peer = new_contributor(manifest=EVERYBODY)
+    contribution = first_contribution(peer)
+    [entry] = peer.ledger.entries(peer.opened.run_id)
+
+    restarted = new_contributor(manifest=EVERYBODY, ledger=UpdateLedger([entry]))
+    effects = poll(restarted, signed_opening(manifest=EVERYBODY))
+    assert request_in(effects).message == contribution
     assert not events_in(effects, ContributedAs)
-    lost = first_contribution(
-        new_contributor(manifest=EVERYBODY)
-    )  # without its ledger: another seal, around the same draw
-    assert lost.sealed != sealed_update.sealed
-    assert (decrypt(lost, manifest=EVERYBODY).update == decrypt(sealed_update, manifest=EVERYBODY).update).all()
-    other = first_contribution(
-        new_contributor(manifest=EVERYBODY, choices=randomness.replay(SEED + 1, 0))
-    )  # another secret: another draw
-    assert (decrypt(other, manifest=EVERYBODY).update != decrypt(sealed_update, manifest=EVERYBODY).update).any()
+
+
+def test_without_its_ledger_a_seeded_peer_seals_the_same_draw_anew():
+    first = first_contribution(new_contributor(manifest=EVERYBODY))
+    second = first_contribution(new_contributor(manifest=EVERYBODY))
+    assert second.sealed != first.sealed
+    assert (decrypt(second).update == decrypt(first).update).all()
+
+    with_another_seed = new_contributor(manifest=EVERYBODY, choices=randomness.replay(SEED + 1, 0))
+    assert (first_update(with_another_seed) != decrypt(first).update).any()
 
 
 def test_a_peer_does_not_answer_a_second_model_for_one_round():

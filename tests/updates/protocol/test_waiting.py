@@ -34,7 +34,8 @@ def requests_of(peer, now):
 
 
 def test_a_peer_waits_for_a_day_with_at_most_two_requests_a_minute():
-    peer, times = new_contributor(manifest=RUN), []
+    peer = new_contributor(manifest=RUN)
+    times = []
     peer.start(0.0)
     while not peer.over:
         times.append(peer.wake_at())
@@ -84,7 +85,8 @@ def played(fault, *, begins, seconds, patience=0.0):
 
     Returns the number of answers in each round, the peers' outcomes, and the time at which the last party ended.
     """
-    disk, answers = Disk(), []
+    disk = Disk()
+    answers = []
     ledgers = [UpdateLedger(budget=None) for _ in range(RUN.population)]
 
     def started(ordinal, now):
@@ -93,7 +95,8 @@ def played(fault, *, begins, seconds, patience=0.0):
         peer.start(now)
         return peer
 
-    learner, peers = new_aggregator(RUN, patience=patience), [started(i, 0.0) for i in range(RUN.population)]
+    learner = new_aggregator(RUN, patience=patience)
+    peers = [started(i, 0.0) for i in range(RUN.population)]
     learner.start(0.0)
     for tick in itertools.count():
         now = tick / 4
