@@ -101,7 +101,7 @@ def test_the_profile_equals_its_defining_sum(size, holding, flip, point, num_cla
 
 @pytest.mark.slow
 def test_plans_of_random_rosters_hold_by_the_sum_over_all_pools_and_are_nearly_the_smallest():
-    """A fixed seed gives sizes, losses and epsilons. That sum does not use the planner's cells or blocks."""
+    """A fixed seed gives sizes, losses and epsilons. The defining sum does not use the planner's cells or blocks."""
     rng = random.Random(22)
     for num_classes in (3, 3, 4, 10, 10, 100):
         size = rng.randint(2, 14)
