@@ -34,7 +34,7 @@ def rows(n=120, seed=0):
 
 
 @pytest.mark.slow
-@pytest.mark.filterwarnings("ignore")
+@pytest.mark.filterwarnings("ignore::p2p_labeldp.errors.PrivacyWarning")  # the checks use seeds and sorted rows
 def test_scikit_learn_accepts_it():
     check_estimator(LabelDPClassifier(), on_skip=None)
 
