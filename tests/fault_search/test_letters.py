@@ -1,4 +1,4 @@
-"""Letters and visits break no invariant, and the search finds the faults that they make possible."""
+"""Relayed messages and visits break no invariant, and the search finds the faults that they make possible."""
 
 import pytest
 from support.bugs import wasted_visits
@@ -12,17 +12,21 @@ pytestmark = pytest.mark.slow
 
 @pytest.mark.parametrize("early_endings", [True, False])
 def test_letters_and_visits_break_no_invariant(early_endings):
-    found = search.search(0, "letters", 24, early_endings=early_endings)
-    assert found.failures == []
-    assert found.reports > 100
+    summary = search.search(0, "letters", 24, early_endings=early_endings)
+    assert summary.failures == []
+    assert summary.reports > 100
+
+
+def violations(seeds):
+    """Yields the violated invariants of these scenarios. It is lazy, so that a test stops at its first finding."""
+    for seed in seeds:
+        scenario = search.draw(seed, "letters", mechanism="resampling", early_endings=True)
+        yield from search.play(scenario).broken
 
 
 def test_the_search_finds_a_peer_that_stores_its_reach_without_the_sealed_labels(monkeypatch):
     store_the_reach(monkeypatch)
-    results = (
-        search.play(search.draw(seed, "letters", mechanism="resampling", early_endings=True)) for seed in range(20)
-    )
-    assert any("reported without an answer that it needs" in line for one in results for line in one.broken)
+    assert any("reported without an answer that it needs" in violation for violation in violations(range(20)))
 
 
 @pytest.mark.parametrize(
@@ -35,8 +39,7 @@ def test_the_search_finds_a_peer_that_stores_its_reach_without_the_sealed_labels
 )
 def test_the_search_finds_a_learner_that_wastes_the_labels_of_visitors(plant, finding, monkeypatch):
     plant(monkeypatch)
-    drawn = (search.draw(seed, "letters", mechanism="resampling", early_endings=True) for seed in range(1, 400, 2))
-    assert any(finding in line for one in drawn for line in search.play(one).broken)
+    assert any(finding in violation for violation in violations(range(1, 400, 2)))
 
 
 def test_letters_need_a_malicious_adversary():

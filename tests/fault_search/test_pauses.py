@@ -20,18 +20,28 @@ from p2p_labeldp.runtime.virtual.faults import LEARNER, Crash, Leave, Restart, S
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.parametrize(("early_endings", "adversary"), [(True, None), (False, None), (True, "curious")])
-def test_long_pauses_break_no_invariant(early_endings, adversary):
-    found = search.search(0, "pauses", 30, early_endings=early_endings, adversary=adversary)
-    assert found.failures == []
-    assert found.reports > 100
+@pytest.mark.parametrize(
+    "options",
+    [{"early_endings": True}, {"early_endings": False}, {"early_endings": True, "adversary": "curious"}],
+    ids=str,
+)
+def test_long_pauses_break_no_invariant(options):
+    summary = search.search(0, "pauses", 30, **options)
+    assert summary.failures == []
+    assert summary.reports > 100
 
 
-def test_a_masked_sum_survives_the_same_accidents(monkeypatch):
-    found = search.search(0, "pauses", 12, mechanism="masked_counts", early_endings=True)
-    assert found.failures == []
-    assert found.reports > 60
-    monkeypatch.setattr(GroupSum, "_is_overdue", lambda self, now: now >= self._started_at + 10 > 10)  # the control
+def test_a_masked_sum_survives_the_same_faults():
+    summary = search.search(0, "pauses", 12, mechanism="masked_counts", early_endings=True)
+    assert summary.failures == []
+    assert summary.reports > 60
+
+
+def test_the_search_finds_a_masked_sum_that_does_not_wait(monkeypatch):
+    def is_overdue_after_ten_seconds(self, now):
+        return self._started_at > 0 and now >= self._started_at + 10
+
+    monkeypatch.setattr(GroupSum, "_is_overdue", is_overdue_after_ten_seconds)
     [failure] = search.search(0, "pauses", 30, mechanism="masked_counts", early_endings=True, enough=1).failures
     assert "got no sum, although all parties came back in time" in failure.broken[0]
 
@@ -41,13 +51,13 @@ def test_members_whose_answers_are_blocked_do_not_keep_each_other_calling(monkey
     scenario = search.draw(5987, "pauses", mechanism="resampling", early_endings=False)
     monkeypatch.setattr(storms, "MESSAGES_A_PARTY", 3000)  # so that the control ends soon
     assert search.play(scenario).broken == []
-    hurry = Retries._cancel_backoff
+    cancel_backoff = Retries._cancel_backoff
 
-    def hurry_every_time(self, request, now):
+    def cancel_backoff_every_time(self, request, now):
         request.hurried_at = -math.inf
-        hurry(self, request, now)
+        cancel_backoff(self, request, now)
 
-    monkeypatch.setattr(Retries, "_cancel_backoff", hurry_every_time)
+    monkeypatch.setattr(Retries, "_cancel_backoff", cancel_backoff_every_time)
     assert "a storm of more than" in search.play(scenario).broken[0]
 
 
@@ -59,9 +69,9 @@ def peer_gives_up_its_roster(patch):
     patch.setattr(JoinPhase, "roster_deadline", property(lambda self: self._peer.deadlines.exchange))
 
 
-@pytest.mark.parametrize("impatience", [learner_gives_up, peer_gives_up_its_roster])
-def test_the_search_finds_a_party_that_does_not_wait(impatience, monkeypatch):
-    impatience(monkeypatch)
+@pytest.mark.parametrize("plant", [learner_gives_up, peer_gives_up_its_roster])
+def test_the_search_finds_a_party_that_does_not_wait(plant, monkeypatch):
+    plant(monkeypatch)
     [failure] = search.search(0, "pauses", 60, enough=1).failures
     assert "got no certified pool, although all parties came back in time" in failure.broken[0]
 
@@ -75,7 +85,8 @@ def learner_hands_out_hopeless_rosters(patch):
 
 
 def leaver_cannot_return(patch):
-    patch.setattr(Peer, "may_return", property(lambda _: False, lambda *_: None), raising=False)
+    always_false = property(fget=lambda _peer: False, fset=lambda _peer, _value: None)
+    patch.setattr(Peer, "may_return", always_false, raising=False)
 
 
 def sleeper_refuses_its_roster(patch):
@@ -94,22 +105,46 @@ def peer_keeps_its_new_address_to_itself(patch):
     patch.setattr(PeerDiscovery, "take_new_address", lambda *_: None)
 
 
+def is_learner_restart(fault):
+    return isinstance(fault, Restart | Crash) and fault.party == LEARNER
+
+
+def is_leave(fault):
+    return isinstance(fault, Leave)
+
+
+def is_sleep(fault):
+    return isinstance(fault, Sleep)
+
+
+def is_address_change(fault):
+    return getattr(fault, "moved", False)
+
+
+def first_failure(is_trigger):
+    """Returns the first failing scenario and its first violation. To save time, it skips those without a trigger."""
+    for seed in range(1000):
+        scenario = search.draw(seed, "pauses", mechanism="resampling", early_endings=True)
+        if any(is_trigger(fault) for fault in scenario.faults):
+            violations = search.play(scenario).broken
+            if violations:
+                return scenario, violations[0]
+    pytest.fail("no scenario shows the bug")
+
+
 @pytest.mark.parametrize(
-    ("fault", "needs", "found"),
+    ("plant", "is_trigger", "finding"),
     [
-        (learner_forgets_the_records, lambda one: isinstance(one, Restart | Crash) and one.party == LEARNER, ""),
-        (learner_hands_out_hopeless_rosters, lambda one: isinstance(one, Leave), "no certified pool"),
-        (leaver_cannot_return, lambda one: isinstance(one, Leave), "no certified pool"),
-        (sleeper_refuses_its_roster, lambda one: isinstance(one, Sleep), "refused an honest roster"),
-        (peer_keeps_its_new_address_to_itself, lambda one: getattr(one, "moved", False), "no certified pool"),
+        (learner_forgets_the_records, is_learner_restart, ""),  # any violation counts
+        (learner_hands_out_hopeless_rosters, is_leave, "no certified pool"),
+        (leaver_cannot_return, is_leave, "no certified pool"),
+        (sleeper_refuses_its_roster, is_sleep, "refused an honest roster"),
+        (peer_keeps_its_new_address_to_itself, is_address_change, "no certified pool"),
     ],
 )
-def test_the_search_finds_a_party_that_does_not_survive_an_accident(fault, needs, found):
-    """To save time, it plays only the scenarios that have the accident which the fault ``needs``."""
-    drawn = map(search.drawing("pauses", mechanism="resampling", early_endings=True), range(1000))
+def test_the_search_finds_a_party_that_does_not_recover_from_a_fault(plant, is_trigger, finding):
     with pytest.MonkeyPatch.context() as patch:
-        fault(patch)
-        played = ((one, search.play(one)) for one in drawn if any(map(needs, one.faults)))
-        scenario, result = next((one, result) for one, result in played if result.broken)
-    assert found in result.broken[0]
-    assert search.play(scenario).broken == []
+        plant(patch)
+        scenario, violation = first_failure(is_trigger)
+    assert finding in violation
+    assert search.play(scenario).broken == []  # without the bug

@@ -19,15 +19,20 @@ def scenarios(count):
 
 
 def test_merged_rosters_and_early_starts_occur_and_break_no_invariant():
-    merged = early = 0
+    rounds_with_merging = 0
+    rounds_with_early_start = 0
     for scenario in scenarios(24):
         run = TurnoutScenarioRun(scenario)
         result = run.verdict()
         assert not result.broken
+        # A merged roster has a number beyond those of the clusters.
+        if any(report.cluster >= result.clusters for report in run.collector.reports.values()):
+            rounds_with_merging += 1
         rosters = [event for event in run.network.facts if isinstance(event, Signed)]
-        merged += any(report.cluster >= result.clusters for report in run.collector.reports.values())
-        early += any(roster.at < scenario.study.terms.deadlines.join for roster in rosters)
-    assert min(merged, early) >= 4
+        if any(roster.at < scenario.study.terms.deadlines.join for roster in rosters):
+            rounds_with_early_start += 1
+    assert rounds_with_merging >= 4
+    assert rounds_with_early_start >= 4
 
 
 def merge_everybody(monkeypatch):
@@ -45,7 +50,13 @@ def merge_into_one_roster(monkeypatch):
 
 def forget_unions_in_a_restart(monkeypatch):
     unite = PeerRecords.unite
-    monkeypatch.setattr(PeerRecords, "unite", lambda *given: isinstance(given[-1], list) and unite(*given))
+
+    def unite_unless_restored(records, cluster, members):
+        is_restored = not isinstance(members, list)  # a stored roster has its members in a tuple
+        if not is_restored:
+            unite(records, cluster, members)
+
+    monkeypatch.setattr(PeerRecords, "unite", unite_unless_restored)
 
 
 def start_at_any_time(monkeypatch):
