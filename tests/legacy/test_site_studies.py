@@ -54,7 +54,8 @@ async def test_a_round_that_loses_a_site_is_repeated_without_it_and_with_the_sam
     await study.crash("Oslo")
     assert await study.statuses(THREE) == [Exit.REPORTED] * 3
     assert await study.wait_for_line("Graz", "Oslo did not")
-    assert (len(released_labels("Graz")), len(set(released_labels("Graz").values()))) == (rounds, 1)
+    assert len(released_labels("Graz")) == rounds
+    assert len(set(released_labels("Graz").values())) == 1
 
 
 @pytest.mark.slow
@@ -95,8 +96,9 @@ async def test_a_site_does_not_enter_a_void_round_again(monkeypatch):
     study = Released(start=START_WITH_THREE)
     await study.run_to(1.9, THREE)
     await study.crash("Lyon")
-    lost, shown = study.learner.round, study.learner.progress.now.opening
-    monkeypatch.setattr(Learner, "_status", lambda *_: Status((), 3, opening=shown, elapsed=lost.elapsed))
+    failed_round = study.learner.round
+    opening = study.learner.progress.now.opening
+    monkeypatch.setattr(Learner, "_status", lambda *_: Status((), 3, opening=opening, elapsed=failed_round.elapsed))
     await study.wait_for_line("Graz", "voted the round void")
     monkeypatch.setattr(SiteRound, "exchange", raise_disk_full)
     await asyncio.sleep(PHASE)
@@ -107,18 +109,24 @@ async def test_a_site_does_not_enter_a_void_round_again(monkeypatch):
 @pytest.mark.slow
 @on_own_clock
 async def test_a_learner_with_a_full_disk_signs_no_receipt_and_gets_all_reports_later(monkeypatch):
-    study, write = Released(start=START_WITH_THREE), Store.__call__
+    study = Released(start=START_WITH_THREE)
+    write = Store.__call__
+
+    def fail_on_accepted_report(store, event):
+        if isinstance(event, AcceptedFrom):
+            raise OSError("No space left on device")
+        write(store, event)
+
     with monkeypatch.context() as patch:
-        patch.setattr(
-            Store, "__call__", lambda *given: (raise_disk_full if isinstance(given[1], AcceptedFrom) else write)(*given)
-        )
+        patch.setattr(Store, "__call__", fail_on_accepted_report)
         await study.assemble(THREE)
         with pytest.raises(OSError, match="No space"):
             await study.tasks["learner"]
     await asyncio.sleep(2 * PHASE)
     study.start("learner")
     assert await study.statuses(THREE) == [Exit.REPORTED] * 3
-    assert await study.tasks["learner"] == 3
+    reports = await study.tasks["learner"]
+    assert reports == 3
 
 
 @on_own_clock
@@ -134,15 +142,23 @@ async def test_sites_refuse_a_flip_probability_that_is_too_small_for_all_attempt
 @pytest.mark.slow
 @on_own_clock
 async def test_application_records_and_reports_are_in_the_order_of_the_ids(monkeypatch):
-    reporters, records, accept, own = [], set(), LearnerRound.accept, SiteRound.records
+    reporters = []
+    records = set()
+    accept = LearnerRound.accept
+    make_records = SiteRound.records
 
-    def recorded(*arguments):
-        if isinstance(found := own(*arguments), Peers):
-            records.add(found)
-        return found
+    def note_reporter(learner_round, reporter, *arguments):
+        reporters.append(reporter)
+        return accept(learner_round, reporter, *arguments)
 
-    monkeypatch.setattr(LearnerRound, "accept", lambda *given: reporters.append(given[1]) or accept(*given))
-    monkeypatch.setattr(SiteRound, "records", recorded)
+    def note_records(*arguments):
+        reply = make_records(*arguments)
+        if isinstance(reply, Peers):
+            records.add(reply)
+        return reply
+
+    monkeypatch.setattr(LearnerRound, "accept", note_reporter)
+    monkeypatch.setattr(SiteRound, "records", note_records)
     study = Released(ages=(10.0, 20.0, 30.0, 40.0), max_rows=4, start=START_WITH_THREE)
     await study.assemble(THREE)
     assert await study.statuses(THREE) == [Exit.REPORTED] * 3

@@ -1,11 +1,13 @@
 """With more than two classes, each cluster gets the fewest flips that all its members accept."""
 
 import dataclasses
+from typing import NamedTuple
 
 import msgspec
 import pytest
 from support.inputs.earlier_releases import release
 from support.rounds.one_cluster import MIN_POOL_SIZE, PARAMETERS, SIZE, Cluster
+from support.rounds.recorded_round import THE_LEARNER, is_write
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
@@ -22,47 +24,54 @@ from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.stored_events import Introduced
 
-TEN = msgspec.structs.replace(PARAMETERS, classes=tuple("0123456789"), target_epsilon=1.0, flip_probability=None)
+TEN_CLASSES = msgspec.structs.replace(
+    PARAMETERS, classes=tuple("0123456789"), target_epsilon=1.0, flip_probability=None
+)
 NO_LIMITS = FlipLimits()
 
 
-def planned(classes=10, rule="malicious"):
+def roster_plan(classes=10, rule="malicious"):
     return planning.plan_roster(SIZE, 1.0, 0.25, num_classes=classes, rule=rule)
 
 
-def fewest():
-    return planned().flip_probability
+def min_flip():
+    return roster_plan().flip_probability
 
 
-def earlier():
+def flip_of_0_5():
     return earlier_rosters.planned_flip(SIZE, MIN_POOL_SIZE, 1.0, 10)
 
 
-def chosen(*limits, plan=None):
-    return flip_limits.choose_flip_probability(plan or planned(), 1.0, {NO_LIMITS, *limits})
+def chosen_flip(*limits, plan=None):
+    return flip_limits.choose_flip_probability(plan or roster_plan(), 1.0, {NO_LIMITS, *limits})
 
 
-def played(**options):
+class RoundResult(NamedTuple):
+    flip: float
+    reports: int
+
+
+def round_result(**options):
     """Returns the flip probability of a round with ten classes, and the number of its reports."""
-    cluster = Cluster(terms=TEN, **options)
-    cluster.play()
-    [roster] = set(cluster.events_of(None, Signed))
-    return roster.flip_probability, len(cluster.reports)
+    cluster = Cluster(terms=TEN_CLASSES, **options).play()
+    [roster] = set(cluster.events_of(THE_LEARNER, Signed))
+    return RoundResult(roster.flip_probability, len(cluster.reports))
 
 
 def test_members_without_limits_get_the_fewest_flips():
-    assert played() == (fewest(), SIZE)
-    assert fewest() < earlier() - 0.1
+    assert round_result() == RoundResult(flip=min_flip(), reports=SIZE)
+    assert min_flip() < flip_of_0_5() - 0.1
 
 
 def test_a_member_that_sends_no_limits_gets_the_flips_of_version_0_5(monkeypatch):
-    usual = PeerSetup.manifest_request
+    manifest_request = PeerSetup.manifest_request
 
-    def request(setup):
-        return msgspec.structs.replace(usual(setup), limits=None) if setup.host == "peer-3" else usual(setup)
+    def omit_limits_of_peer_3(setup):
+        request = manifest_request(setup)
+        return msgspec.structs.replace(request, limits=None) if setup.host == "peer-3" else request
 
-    monkeypatch.setattr(PeerSetup, "manifest_request", request)
-    assert played() == (earlier(), SIZE)
+    monkeypatch.setattr(PeerSetup, "manifest_request", omit_limits_of_peer_3)
+    assert round_result() == RoundResult(flip=flip_of_0_5(), reports=SIZE)
 
 
 STRICT = [
@@ -74,62 +83,70 @@ STRICT = [
 
 @pytest.mark.parametrize("policy", STRICT)
 def test_a_limit_that_the_earlier_flips_met_is_met_with_fewer_flips_than_those(policy):
-    flip, reports = played(policies={2: policy})
+    flip, reports = round_result(policies={2: policy})
     assert reports == SIZE
-    assert fewest() < flip < earlier()
+    assert min_flip() < flip < flip_of_0_5()
     assert local_epsilon(flip, 10) == pytest.approx(policy.colluder_epsilon or policy.local_epsilon, abs=1e-4)
 
 
 @pytest.mark.parametrize("policy", STRICT)
 def test_such_a_member_would_refuse_a_learner_that_ignores_limits(policy, monkeypatch):
     monkeypatch.setattr(flip_limits, "choose_flip_probability", lambda plan, *_: plan.flip_probability)
-    assert played(policies={2: policy})[1] < SIZE
+    assert round_result(policies={2: policy}).reports < SIZE
 
 
 def test_the_learner_remembers_the_limits_after_a_restart():
-    stored = []
+    introductions = []
 
-    def crash(party, effect):
-        if party is None and isinstance(getattr(effect, "fact", None), Introduced):
-            stored.append(effect)
-            return "after" if len(stored) == SIZE else None
-        return None
+    def crash_after_last_introduction(party, effect):
+        if party is not THE_LEARNER or not is_write(effect, Introduced):
+            return None
+        introductions.append(effect.fact)
+        return "after" if len(introductions) == SIZE else None
 
-    assert played(policies={0: STRICT[0]}, crash=crash, away=0.5) == played(policies={0: STRICT[0]})
-    assert len(stored) == SIZE
+    policies = {0: STRICT[0]}
+    with_restart = round_result(policies=policies, crash=crash_after_last_introduction, away=0.5)
+    assert with_restart == round_result(policies=policies)
+    assert len(introductions) == SIZE
 
 
 def test_a_limit_that_the_earlier_flips_missed_costs_the_others_nothing():
-    assert chosen(FlipLimits(least_flip=0.89), FlipLimits(epsilon=0.01), FlipLimits(0.7, epsilon=0.01)) == fewest()
+    assert (
+        chosen_flip(FlipLimits(least_flip=0.89), FlipLimits(epsilon=0.01), FlipLimits(0.7, epsilon=0.01)) == min_flip()
+    )
 
 
 def test_a_peer_that_distrusts_a_curious_learner_has_its_limit_on_the_local_epsilon():
-    curious = planned(rule="curious")
-    assert chosen(FlipLimits(epsilon=1.5, trust_learner=True), plan=curious) == fewest()
-    assert local_epsilon(chosen(FlipLimits(epsilon=1.5), plan=curious), 10) == pytest.approx(1.5, abs=1e-4)
+    curious = roster_plan(rule="curious")
+    assert chosen_flip(FlipLimits(epsilon=1.5, trust_learner=True), plan=curious) == min_flip()
+    assert local_epsilon(chosen_flip(FlipLimits(epsilon=1.5), plan=curious), 10) == pytest.approx(1.5, abs=1e-4)
 
 
 def test_a_limit_on_colluders_that_only_the_earlier_flips_meet_gets_them():
     earlier_bound = earlier_rosters.roster(SIZE, MIN_POOL_SIZE, 10, Rule.MALICIOUS, 1)
-    limit = local_epsilon(earlier(), 10) - 0.02
-    assert earlier_bound.fits(earlier(), limit, 1 / SIZE**2)
-    assert played(policies={2: Policy(colluders=1, colluder_epsilon=limit)}) == (earlier(), SIZE)
+    limit = local_epsilon(flip_of_0_5(), 10) - 0.02
+    assert earlier_bound.fits(flip_of_0_5(), limit, 1 / SIZE**2)
+    assert round_result(policies={2: Policy(colluders=1, colluder_epsilon=limit)}) == RoundResult(
+        flip=flip_of_0_5(), reports=SIZE
+    )
 
 
 def test_limits_cost_the_learner_no_calculation_of_a_roster(monkeypatch):
-    plan, most = planned(), earlier()
+    plan = roster_plan()
+    max_flip = flip_of_0_5()
     monkeypatch.setattr(ClassRoster, "failing_pool", None)
-    assert chosen(*(FlipLimits(0.0, n / 50, n / 60) for n in range(200)), plan=plan) == most
+    many_limits = [FlipLimits(0.0, n / 50, n / 60) for n in range(200)]
+    assert chosen_flip(*many_limits, plan=plan) == max_flip
 
 
 def test_rosters_that_all_versions_calculate_alike_ignore_limits():
-    for plan in (planned(classes=2), planned(rule="0.2.0")):
-        assert chosen(None, FlipLimits(least_flip=0.5), plan=plan) == plan.flip_probability
+    for plan in (roster_plan(classes=2), roster_plan(rule="0.2.0")):
+        assert chosen_flip(None, FlipLimits(least_flip=0.5), plan=plan) == plan.flip_probability
 
 
 def test_a_label_that_is_released_again_keeps_its_flip_probability():
-    ledger = Ledger([release(flip_probability=earlier())], another_roster=True)
-    assert chosen(flip_limits.derive_from_policy(Policy(), ledger, "1", num_classes=10)) == earlier()
+    ledger = Ledger([release(flip_probability=flip_of_0_5())], another_roster=True)
+    assert chosen_flip(flip_limits.derive_from_policy(Policy(), ledger, "1", num_classes=10)) == flip_of_0_5()
 
 
 def test_a_budget_is_a_limit_on_the_local_epsilon():
@@ -137,12 +154,18 @@ def test_a_budget_is_a_limit_on_the_local_epsilon():
     assert 1.4999 < local_epsilon(limits.least_flip, 10) <= 1.5
 
 
+def count_request_items(setup):
+    """Counts the tag and the fields of a peer's encoded request for the manifest."""
+    encoded = wire.encode(setup.manifest_request())
+    return len(msgspec.msgpack.decode(encoded))
+
+
 def test_the_request_does_not_depend_on_the_label_and_is_unchanged_for_two_classes():
-    setup = Cluster(terms=TEN, policies={0: STRICT[0]}).setup(0)
+    setup = Cluster(terms=TEN_CLASSES, policies={0: STRICT[0]}).setup(0)
     other = dataclasses.replace(setup, example=dataclasses.replace(setup.example, label=7))
     assert setup.manifest_request() == other.manifest_request()
-    assert len(msgspec.msgpack.decode(wire.encode(setup.manifest_request()))) == len(GetManifest.__struct_fields__) + 1
-    assert len(msgspec.msgpack.decode(wire.encode(Cluster().setup(0).manifest_request()))) == 5
+    assert count_request_items(setup) == len(GetManifest.__struct_fields__) + 1
+    assert count_request_items(Cluster().setup(0)) == 5
 
 
 @pytest.mark.slow
@@ -151,22 +174,24 @@ def test_manifest_check_expects_the_flips_that_the_peer_will_get(tmp_path, monke
     assert main(["keygen", "k"]) == 0
     ten_classes = ["by-hand", "--set=data.name=digits-10"]
     assert main(["manifest", "create", *ten_classes, "--key", "k", "--out", "round"]) == 0
-    most = earlier_rosters.planned_flip(3, 3, 1.0, 10)
-    check = ["manifest", "check", "round", "--learner", options.keys_of("k")[1], "--classes", ",".join(TEN.classes)]
+    max_flip = earlier_rosters.planned_flip(3, 3, 1.0, 10)
+    _, learner_id = options.keys_of("k")
+    check = ["manifest", "check", "round", "--learner", learner_id, "--classes", ",".join(TEN_CLASSES.classes)]
     for margin, status in ((0.01, 0), (-0.01, 1)):
-        assert main([*check, f"--max-local-epsilon={local_epsilon(most, 10) + margin}"]) == status
+        assert main([*check, f"--max-local-epsilon={local_epsilon(max_flip, 10) + margin}"]) == status
 
 
 @pytest.mark.parametrize("limit", [0.5, 0.1])
 def test_a_limit_on_colluders_that_no_allowed_flip_meets_raises_no_flips(limit):
     policy = Policy(colluders=1, colluder_epsilon=limit)
     roster = {"size": SIZE, "holding_minimum": MIN_POOL_SIZE, "num_classes": 10, "adversary": "malicious"}
-    assert policy.against_roster(flip_probability=earlier(), **roster) is not None
-    assert chosen(flip_limits.derive_from_policy(policy, Ledger(), "label", num_classes=10)) == fewest()
+    assert policy.against_roster(flip_probability=flip_of_0_5(), **roster) is not None
+    assert chosen_flip(flip_limits.derive_from_policy(policy, Ledger(), "label", num_classes=10)) == min_flip()
 
 
 def test_a_limit_with_no_colluders_is_a_limit_against_the_learner():
     policy = Policy(epsilon=2.0, colluders=0, colluder_epsilon=1.0)
     limits = flip_limits.derive_from_policy(policy, Ledger(), "label", num_classes=10)
-    assert (limits.epsilon, limits.colluder_epsilon) == (1.0, None)
-    assert chosen(limits) == fewest()
+    assert limits.epsilon == 1.0
+    assert limits.colluder_epsilon is None
+    assert chosen_flip(limits) == min_flip()

@@ -3,13 +3,13 @@
 In the control, the same forgery is accepted without the one check, and all labels are reported.
 """
 
-import collections
 import dataclasses
 from collections import OrderedDict
 from functools import partial
 
 import pytest
 from support.rounds.faulty_peers import Scene
+from support.rounds.round_setup import REPORTED, Ending
 from support.rounds.rules import RULES
 
 from p2p_labeldp.crypto import envelope as envelopes
@@ -25,7 +25,9 @@ from p2p_labeldp.protocol.peer.policy import Policy
 
 SIZE = 12
 IMPOSTOR = transparent_keys(b"impostor")
-REPORTED, POLICY = (Outcome.REPORTED, None), (Outcome.REFUSED, Reason.POLICY)
+POLICY = Ending(Outcome.REFUSED, Reason.POLICY)
+LABELS = (0, 1) * (SIZE // 2)
+OPPOSITE_LABELS = (1, 0) * (SIZE // 2)
 
 
 @pytest.fixture(params=RULES)
@@ -34,15 +36,15 @@ def round_of(round_of, request):
     return partial(round_of, adversary=request.param)
 
 
-def of_their_own(classes):
+def with_own_classes(classes):
     """Peers with this label space, whatever the manifest contains."""
-    return lambda _, party: dataclasses.replace(party, label_space=LabelSpace(classes=classes))
+    return lambda _, setup: dataclasses.replace(setup, label_space=LabelSpace(classes=classes))
 
 
-def enrolled_and_pinning(_, party):
+def with_pinned_enrolment_key(_, setup):
     """Peers that require one enrolment key and are also enrolled with another one."""
     policy = Policy(enrolment_key=transparent_keys(b"enrolment").peer_id)
-    return dataclasses.replace(party, policy=policy, enrolment=enrol(party.keys.peer_id, IMPOSTOR))
+    return dataclasses.replace(setup, policy=policy, enrolment=enrol(setup.keys.peer_id, IMPOSTOR))
 
 
 def with_a_smaller_minimum(envelope):
@@ -53,48 +55,49 @@ def with_a_smaller_minimum(envelope):
     return envelope[:at] + bytes([SIZE - 1]) + envelope[at + 1 :]
 
 
-def forged(round_of, why, monkeypatch, *, labels=(0, 1) * (SIZE // 2)):
+def forged_round(round_of, forgery, monkeypatch, *, labels=LABELS):
     """The round as the forger opens it. The learner's own checks are off."""
-    parameters, options = {"sizes": (SIZE,), "target_epsilon": 1.0, "labels": list(labels)}, {}
-    match why:
+    parameters = {"sizes": (SIZE,), "target_epsilon": 1.0, "labels": list(labels)}
+    options = {}
+    match forgery:
         case "another learner key":
             options["impostor"] = IMPOSTOR
         case "a minimum size of 2":
             parameters["minimum_size"] = 2
         case "a class left out":
             parameters["classes"] = ("no", "other")
-            options["change_setup"] = of_their_own(("no", "yes"))
+            options["change_setup"] = with_own_classes(("no", "yes"))
         case "one class fewer":
             parameters["classes"] = ("no", "yes")
-            options["change_setup"] = of_their_own(("no", "yes", "perhaps"))
+            options["change_setup"] = with_own_classes(("no", "yes", "perhaps"))
         case "another enrolment key":
             parameters["enrolment_key"] = IMPOSTOR.peer_id
-            options["change_setup"] = enrolled_and_pinning
+            options["change_setup"] = with_pinned_enrolment_key
         case "open admission":
-            options["change_setup"] = enrolled_and_pinning
+            options["change_setup"] = with_pinned_enrolment_key
         case "changed after signing":
             options |= {"make_keys": Keys, "forge": with_a_smaller_minimum}
         case "a flip too small":
-            planned = rosters.plan_for
+            plan_for = rosters.plan_for
 
-            def smaller(*arguments, **options):
-                plan = planned(*arguments, **options)
+            def plan_too_few_flips(*arguments, **options):
+                plan = plan_for(*arguments, **options)
                 return dataclasses.replace(plan, flip_probability=0.99 * plan.flip_probability)
 
-            monkeypatch.setattr(rosters, "plan_for", smaller)  # the learner plans with it, peers recompute
+            monkeypatch.setattr(rosters, "plan_for", plan_too_few_flips)  # the learner plans with it, peers recompute
     return Scene(round_of(seed=3, **parameters), **options).play()
 
 
-def unchecked(why, monkeypatch):
+def disable_check(forgery, monkeypatch):
     """Switches the check of this forgery off."""
-    opened = manifests.open_manifest
+    open_manifest = manifests.open_manifest
 
-    def whoever_signed(envelope, *, keys, learner):
-        return opened(envelope, keys=keys, learner=keys.verify(manifests.KIND, envelope).peer_id)
+    def accept_any_signer(envelope, *, keys, learner):
+        return open_manifest(envelope, keys=keys, learner=keys.verify(manifests.KIND, envelope).peer_id)
 
-    match why:
+    match forgery:
         case "another learner key":
-            monkeypatch.setattr(manifests, "open_manifest", whoever_signed)
+            monkeypatch.setattr(manifests, "open_manifest", accept_any_signer)
             monkeypatch.setattr(Policy, "against_manifest", lambda *_: None)
         case "changed after signing":
             monkeypatch.setattr(envelopes, "_verified", OrderedDict())  # keeps forgeries out of the shared cache
@@ -118,44 +121,48 @@ FORGERIES = {
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("why", FORGERIES)
-def test_every_peer_refuses_a_forged_round_and_no_label_is_released(round_of, monkeypatch, why):
-    scene = forged(round_of, why, monkeypatch)
+@pytest.mark.parametrize("forgery", FORGERIES)
+def test_every_peer_refuses_a_forged_round_and_no_label_is_released(round_of, monkeypatch, forgery):
+    scene = forged_round(round_of, forgery, monkeypatch)
     assert scene.ends() == dict.fromkeys(range(SIZE), POLICY)
-    abouts = collections.Counter(event.about[: len(FORGERIES[why])] for event in scene.facts(Rejected))
-    assert abouts[FORGERIES[why]] == SIZE
-    assert not [event for kind in (Asked, Answered, Accepted) for event in scene.facts(kind)]
+    refusals = [event for event in scene.facts(Rejected) if event.about.startswith(FORGERIES[forgery])]
+    assert len(refusals) == SIZE
+    assert not scene.facts(Asked | Answered | Accepted)
     assert not any(isinstance(send.message, Ask | Call) for _, send in scene.sends)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("why", FORGERIES)
-def test_a_forged_round_does_not_depend_on_the_labels(round_of, why):
+@pytest.mark.parametrize("forgery", FORGERIES)
+def test_a_forged_round_does_not_depend_on_the_labels(round_of, forgery):
     """All messages and events are compared. Without the check they differ, because the forger would see the labels."""
-    played = []
-    for check in (True, False):
-        for labels in ((0, 1) * (SIZE // 2), (1, 0) * (SIZE // 2)):
-            with pytest.MonkeyPatch.context() as patch:
-                if not check:
-                    unchecked(why, patch)
-                scene = forged(round_of, why, patch, labels=labels)
-            played.append((scene.deliveries(), scene.network.facts))
-    with_check, without = played[:2], played[2:]
-    assert with_check[0] == with_check[1]
-    assert without[0][1] != without[1][1]
+
+    def round_with(labels, *, has_check):
+        with pytest.MonkeyPatch.context() as patch:
+            if not has_check:
+                disable_check(forgery, patch)
+            return forged_round(round_of, forgery, patch, labels=labels)
+
+    first = round_with(LABELS, has_check=True)
+    second = round_with(OPPOSITE_LABELS, has_check=True)
+    assert first.deliveries() == second.deliveries()
+    assert first.network.facts == second.network.facts
+
+    first = round_with(LABELS, has_check=False)
+    second = round_with(OPPOSITE_LABELS, has_check=False)
+    assert first.network.facts != second.network.facts
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("why", FORGERIES)
-def test_without_the_check_the_same_forgery_is_accepted(round_of, monkeypatch, why):
-    unchecked(why, monkeypatch)
-    scene = forged(round_of, why, monkeypatch)
+@pytest.mark.parametrize("forgery", FORGERIES)
+def test_without_the_check_the_same_forgery_is_accepted(round_of, monkeypatch, forgery):
+    disable_check(forgery, monkeypatch)
+    scene = forged_round(round_of, forgery, monkeypatch)
     assert scene.ends() == dict.fromkeys(range(SIZE), REPORTED)
     assert len(scene.facts(Accepted)) == SIZE
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("ring", [transparent_keys, Keys])
-def test_an_honest_round_passes_all_checks(round_of, ring):
-    scene = Scene(round_of(seed=3, sizes=(SIZE,), target_epsilon=1.0), make_keys=ring).play()
+@pytest.mark.parametrize("make_keys", [transparent_keys, Keys])
+def test_an_honest_round_passes_all_checks(round_of, make_keys):
+    scene = Scene(round_of(seed=3, sizes=(SIZE,), target_epsilon=1.0), make_keys=make_keys).play()
     assert scene.ends() == dict.fromkeys(range(SIZE), REPORTED)

@@ -27,10 +27,14 @@ MAIL = "--set=exchange.mail=600", "--set=exchange.patience=86400"
 
 @pytest.fixture(scope="module")
 def node():
-    found = shutil.which("node")
-    if found is None or int(subprocess.check_output([found, "--version"], text=True)[1:].partition(".")[0]) < 20:
+    program = shutil.which("node")
+    if program is None:
         pytest.skip("needs Node.js 20 or newer")
-    return found
+    version = subprocess.check_output([program, "--version"], text=True)  # such as v20.11.0
+    major, _, _ = version.removeprefix("v").partition(".")
+    if int(major) < 20:
+        pytest.skip("needs Node.js 20 or newer")
+    return program
 
 
 def test_it_has_the_results_of_all_vectors(node):
@@ -54,7 +58,8 @@ def test_it_checks_its_roster_and_reports_against_a_malicious_learner(
 ):
     """Our peers have the numbers 0 to 2, and the one in JavaScript has 3."""
     assert main(["examples", "breast-cancer", "--count", "4", "--out", str(tmp_path / "people")]) == 0
-    ids, example = [], tmp_path / "people" / "3.json"
+    ids = []
+    example = tmp_path / "people" / "3.json"
     for number in range(3):
         capsys.readouterr()
         assert main(["keygen", str(tmp_path / f"{number}.key")]) == 0
@@ -66,14 +71,20 @@ def test_it_checks_its_roster_and_reports_against_a_malicious_learner(
             return running.enter_context(Command(*arguments, logs=tmp_path / f"logs-{name}"))
 
         options = "--listen", f"127.0.0.1:{port}", "--json", "--out", str(tmp_path / "out"), "--set=exchange.quorum=4"
-        learner = start("learner", "learner", "by-hand", *options, *UNHURRIED, *(MAIL if without_port else ()))
+        if without_port:
+            options += MAIL
+        learner = start("learner", "learner", "by-hand", *options, *UNHURRIED)
         address = learner.says(ADDRESS)[1]
         commands = [peer_command(tmp_path, number, ids=ids, places=places, learner=address) for number in range(3)]
         if 2 in without_port:
-            commands[2] = *commands[2][: commands[2].index("--listen")], "--learner", address, "--json"
+            before_listen = commands[2][: commands[2].index("--listen")]
+            commands[2] = (*before_listen, "--learner", address, "--json")
         peers = [start(number, *command, "--max-epsilon=1") for number, command in enumerate(commands)]
-        own = ("none", limit) if 3 in without_port else (str(places[3]), limit, f"{ids[0]}@127.0.0.1:{places[0]}")
-        arguments = example, address, *own
+        if 3 in without_port:
+            arguments = [example, address, "none", limit]
+        else:
+            bootstrap_peer = f"{ids[0]}@127.0.0.1:{places[0]}"
+            arguments = [example, address, str(places[3]), limit, bootstrap_peer]
         ended = subprocess.run(
             [node, PROGRAMS / "peer.mjs", *arguments], capture_output=True, text=True, timeout=PATIENCE, check=False
         )
@@ -99,7 +110,8 @@ async def test_it_reports_in_a_merged_roster(node, tmp_path):
                 example = tmp_path / f"{number}.json"
                 example.write_text(json.dumps({"features": [feature], "label": "no"}))
                 command = [node, PROGRAMS / "peer.mjs", example, learner.address, "none", "1"]
-                running.callback(running.enter_context(subprocess.Popen(command)).kill)  # noqa: ASYNC220
+                process = running.enter_context(subprocess.Popen(command))  # noqa: ASYNC220
+                running.callback(process.kill)
             async with asyncio.timeout(PATIENCE):
                 while len(learner.joined) < 6:  # noqa: ASYNC110  there is no event for it
                     await asyncio.sleep(0.1)

@@ -3,48 +3,57 @@ point."""
 
 import pytest
 from support.rounds.faulty_peers import Scene
-from support.rounds.rules import RULES
+from support.rounds.round_setup import REPORTED
+from support.rounds.rules import RULE_OF_0_2_0
 
-from p2p_labeldp.events import Outcome
 from p2p_labeldp.legacy import closing_gossip
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
 from p2p_labeldp.protocol.messages import Digest, Offer, Topic
 
-
-def nothing(offer):
-    return Offer((), b"", (), cluster=offer.cluster)
-
-
-def one_record(offer):
-    return Offer(offer.records[:1], b"", (), cluster=offer.cluster)
+SIZES = (20, 20, 20)
+HONEST_PEERS = sum(SIZES) - len(SIZES)
 
 
-def reports_with_lying_hubs(run, says):
-    """Returns the number of reports of peers that are not hubs."""
+def hub_ids(scene):
+    opened = scene.collector.opened
+    clusters = opened.clustering.assign(scene.local_round.features)
+    ids = set()
+    for cluster in range(len(SIZES)):
+        members = [peer_id for ordinal, peer_id in enumerate(scene.ids) if clusters[ordinal] == cluster]
+        [hub] = hubs(members, meeting_point(opened.round_id, cluster))
+        ids.add(hub)
+    return ids
 
-    def tamper(machine, message, sender, reply):
-        lies = isinstance(message, Digest) and machine.peer_id in liars and isinstance(reply, Offer)
-        return says(reply) if lies and sender != scene.learner else reply
 
-    scene = Scene(run, tamper=tamper)
-    round_id = scene.collector.opened.round_id
-    members = {}
-    for peer_id, cluster in zip(scene.ids, scene.collector.opened.clustering.assign(run.features), strict=True):
-        members.setdefault(int(cluster), []).append(peer_id)
-    liars = {hub for cluster, ids in members.items() for hub in hubs(ids, meeting_point(round_id, cluster))}
-    ends = scene.play().ends()
-    assert len(liars) == len(members)
-    return sum(ends[i] == (Outcome.REPORTED, None) for i, one in enumerate(scene.ids) if one not in liars)
+def count_honest_reports(local_round, *, max_records):
+    """Runs a round whose hubs offer their members at most so many records, and counts the reports of the others."""
+    scene = Scene(local_round)
+    malicious_ids = hub_ids(scene)
+
+    def withhold_records(party, request, sender, reply):
+        is_offer = isinstance(request, Digest) and isinstance(reply, Offer)
+        if is_offer and party.peer_id in malicious_ids and sender != scene.learner:
+            return Offer(reply.records[:max_records], b"", (), cluster=reply.cluster)
+        return reply
+
+    scene.tamper = withhold_records
+    endings = scene.play().ends()
+    honest = [ordinal for ordinal, peer_id in enumerate(scene.ids) if peer_id not in malicious_ids]
+    return sum(endings[ordinal] == REPORTED for ordinal in honest)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("says", [nothing, one_record])
-@pytest.mark.parametrize(("seed", "adversary"), [*((1, rule) for rule in RULES), (2, "curious"), (2, None)])
-def test_a_hub_that_sends_few_records_does_not_prevent_reports(round_of, says, seed, adversary):
-    assert reports_with_lying_hubs(round_of(seed=seed, sizes=(20, 20, 20), adversary=adversary), says) == 57
+@pytest.mark.parametrize("max_records", [0, 1])
+@pytest.mark.parametrize(
+    ("seed", "adversary"), [(1, "malicious"), (1, "curious"), (1, RULE_OF_0_2_0), (2, "curious"), (2, RULE_OF_0_2_0)]
+)
+def test_a_hub_that_sends_few_records_does_not_prevent_reports(round_of, max_records, seed, adversary):
+    local_round = round_of(seed=seed, sizes=SIZES, adversary=adversary)
+    assert count_honest_reports(local_round, max_records=max_records) == HONEST_PEERS
 
 
 def test_without_a_limit_on_visits_such_a_hub_prevents_reports(round_of, monkeypatch):
     """Control, under the rule of 0.2.0: there, members also get the ready records from their hub."""
     monkeypatch.setattr(closing_gossip, "HUB_VISITS", dict.fromkeys(Topic, 100))
-    assert reports_with_lying_hubs(round_of(seed=1, sizes=(20, 20, 20), adversary=None), one_record) < 57
+    local_round = round_of(seed=1, sizes=SIZES, adversary=RULE_OF_0_2_0)
+    assert count_honest_reports(local_round, max_records=1) < HONEST_PEERS

@@ -2,10 +2,10 @@
 
 import msgspec
 import pytest
-from support.rounds.attacked_round import ROUND_REQUESTS, VICTIM, replay_requests
-from support.rounds.faulty_peers import Scene
-from support.rounds.round_setup import REPORTED
-from support.rounds.rules import RULES
+from support.rounds.attacked_round import NEXT_ROUND, ROUND_REQUESTS, VICTIM, replay_requests
+from support.rounds.faulty_peers import Scene, Wrapper
+from support.rounds.round_setup import REPORTED, Ending
+from support.rounds.rules import RULE_OF_0_2_0, RULES
 
 from p2p_labeldp.events import Accepted, Outcome, Reason, transcript
 from p2p_labeldp.protocol.learner.collector import Collector
@@ -13,8 +13,7 @@ from p2p_labeldp.protocol.messages import Answer, Ask, Call, Digest, GetPool, Ge
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.runtime.effects import Send
 
-BEFORE_ROSTERS = 15.0
-NEXT_ROUND = b"\1" * 16
+AFTER_THE_ROUND = 45.5
 
 
 @pytest.fixture(params=RULES)
@@ -26,16 +25,23 @@ def local_run(round_of, request):
 # -- other rounds ---------------------------------------------------------------------------------------------------
 
 
-def requests_of(local_run):
+def request_kinds(local_run):
     """Returns the kinds of requests that every round of this rule has."""
-    return {Digest, GetRoster, Report, *([Ask] if local_run.terms.adversary is None else [Call, GetPool])}
+    if local_run.terms.adversary is RULE_OF_0_2_0:
+        return {Digest, GetRoster, Ask, Report}
+    return {Digest, GetRoster, Call, GetPool, Report}
+
+
+def served_kinds(replies):
+    """Gets pairs of request and reply, and returns the kinds of the requests that were not refused."""
+    return {type(request) for request, reply in replies if not isinstance(reply, Refusal)}
 
 
 @pytest.mark.slow
 def test_messages_of_another_round_are_refused_and_change_nothing(local_run):
     scene, replies = replay_requests(local_run, NEXT_ROUND)
     kinds = {type(message) for message, _ in replies}
-    assert kinds >= requests_of(local_run)
+    assert kinds >= request_kinds(local_run)
     for message, reply in replies:
         if isinstance(message, Call | GetPool):  # they name their round only through its roster
             assert isinstance(reply, Refusal)
@@ -49,25 +55,27 @@ def test_messages_of_another_round_are_refused_and_change_nothing(local_run):
 
 def test_messages_repeated_in_their_own_round_are_answered_and_change_nothing(local_run):
     """Control. The messages are those of the same run, because another run seals its reports with other bytes."""
-    replies, repeated = [], set()
+    replies = []
+    repeated = set()
 
-    def again(to, message, sender):
-        replies.append((message, scene.network.request(to, message, sender)))
+    def deliver(to, request, sender):
+        replies.append((request, scene.network.reached(to, request, sender)))
 
-    def tamper(machine, message, sender, reply):
-        if isinstance(message, ROUND_REQUESTS) and (said := (machine.peer_id, message, sender)) not in repeated:
-            repeated.add(said)
-            scene.network.at(scene.network.now + 0.3, again, *said)
+    def repeat_once_later(party, request, sender, reply):
+        delivery = (party.peer_id, request, sender)
+        if isinstance(request, ROUND_REQUESTS) and delivery not in repeated:
+            repeated.add(delivery)
+            scene.network.at(scene.network.now + 0.3, deliver, *delivery)
         return reply
 
-    scene = Scene(local_run, tamper=tamper)
+    scene = Scene(local_run, tamper=repeat_once_later)
     scene.play()
-    served = {type(message) for message, reply in replies if not isinstance(reply, Refusal)}
-    assert served >= requests_of(local_run)
-    assert transcript(scene.network.facts) == transcript(Scene(local_run).play().network.facts)
+    assert served_kinds(replies) >= request_kinds(local_run)
+    undisturbed = Scene(local_run).play()
+    assert transcript(scene.network.facts) == transcript(undisturbed.network.facts)
 
 
-def believed(monkeypatch):
+def accept_any_round(monkeypatch):
     """Switches the check off: every message and roster counts as one of this round."""
 
     def of_this_round(message, round_id, roster):
@@ -76,7 +84,8 @@ def believed(monkeypatch):
             changes["roster"] = roster
         return msgspec.structs.replace(message, **changes)
 
-    peers_receive, learner_receive = Peer.receive, Collector.receive
+    peers_receive = Peer.receive
+    learner_receive = Collector.receive
 
     def at_a_peer(self, message, sender, now):
         roster = None if self.part is None else self.part.roster.digest
@@ -93,14 +102,14 @@ def believed(monkeypatch):
 
 @pytest.mark.slow
 def test_without_the_comparison_of_rounds_messages_of_another_round_are_answered(local_run, monkeypatch):
-    believed(monkeypatch)
+    accept_any_round(monkeypatch)
     _, replies = replay_requests(local_run, NEXT_ROUND, late=0.3)
     assert Refusal("another_round") not in {reply for _, reply in replies}
-    served = {type(message) for message, reply in replies if not isinstance(reply, Refusal)}
+    served = served_kinds(replies)
     assert served >= {Digest, GetRoster}
     # Before this round's own requests to the same members.
     _, replies = replay_requests(local_run, NEXT_ROUND, late=-0.2, kind=Ask | Call)
-    if local_run.terms.adversary is None:
+    if local_run.terms.adversary is RULE_OF_0_2_0:
         assert any(isinstance(reply, Answer) for _, reply in replies)
     else:  # the key of a call derives from the round, so even then it cannot be decrypted
         assert GetPool in served
@@ -111,48 +120,39 @@ def test_without_the_comparison_of_rounds_messages_of_another_round_are_answered
 # -- late -----------------------------------------------------------------------------------------------------------
 
 
-def late_reports(local_run):
-    """One report is delayed until the round is over. Returns the reply to it."""
-    held_back, replies = [], []
+def deliver_report_late(local_run):
+    """Holds the victim's report back until the round is over. Returns the round and the learner's reply."""
+    held_reports = []
 
-    class Mute:
-        """A peer whose reports are held back."""
-
-        def __init__(self, machine):
-            self._machine = machine
-
-        def __getattr__(self, name):
-            return getattr(self._machine, name)
-
+    class PeerWithHeldReports(Wrapper):
         def effects(self):
-            effects = self._machine.effects()
-            held_back.extend(e for e in effects if isinstance(e, Send) and isinstance(e.message, Report))
-            return [e for e in effects if not (isinstance(e, Send) and isinstance(e.message, Report))]
+            other_effects = []
+            for effect in self.wrapped.effects():
+                if isinstance(effect, Send) and isinstance(effect.message, Report):
+                    held_reports.append(effect.message)
+                else:
+                    other_effects.append(effect)
+            return other_effects
 
-    scene = Scene(local_run)
+    def wrap_victim(ordinal, peer):
+        return PeerWithHeldReports(peer) if ordinal == VICTIM else peer
 
-    def silence():
-        node = scene.network._processes[scene.ids[VICTIM]]
-        node.machine = Mute(node.machine)
-
-    scene.network.at(BEFORE_ROSTERS, silence)
-    scene.network.at(45.5, lambda: replies.append(request_of(scene, held_back)))
-    return scene.play(), replies
-
-
-def request_of(scene, held_back):
-    return scene.network.request(scene.learner, held_back[0].message, scene.ids[VICTIM])
+    scene = Scene(local_run, change_peer=wrap_victim)
+    scene.network.run(AFTER_THE_ROUND)
+    scene.network.now = AFTER_THE_ROUND
+    reply = scene.network.reached(scene.learner, held_reports[0], scene.ids[VICTIM])
+    return scene.play(), reply
 
 
 def test_a_report_after_the_round_is_not_accepted(local_run):
-    scene, replies = late_reports(local_run)
-    assert replies == [Refusal("too_late")]
+    scene, reply = deliver_report_late(local_run)
+    assert reply == Refusal("too_late")
     assert VICTIM not in {event.peer for event in scene.facts(Accepted)}
-    assert scene.ends()[VICTIM] == (Outcome.FAILED, Reason.NO_RECEIPT)
+    assert scene.ends()[VICTIM] == Ending(Outcome.FAILED, Reason.NO_RECEIPT)
 
 
 def test_without_the_check_of_phases_a_late_report_is_accepted(local_run, monkeypatch):
     monkeypatch.setattr(Collector, "close", lambda *_: None)
-    scene, replies = late_reports(local_run)
-    assert [type(reply) for reply in replies] == [Receipt]
+    scene, reply = deliver_report_late(local_run)
+    assert isinstance(reply, Receipt)
     assert VICTIM in {event.peer for event in scene.facts(Accepted)}

@@ -40,5 +40,6 @@ def test_an_event_that_is_cut_short_is_refused(event):
 
 
 def test_every_class_of_stored_events_can_be_decoded():
-    classes = {one for one in vars(stored_events).values() if isinstance(one, type) and issubclass(one, events.Event)}
-    assert classes - {events.Event} <= set(stored_events.KINDS)
+    classes = [value for value in vars(stored_events).values() if isinstance(value, type)]
+    event_classes = {kind for kind in classes if issubclass(kind, events.Event)} - {events.Event}
+    assert event_classes <= set(stored_events.KINDS)

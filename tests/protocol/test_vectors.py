@@ -34,20 +34,23 @@ from p2p_labeldp.runtime.effects import Send
 FILE = Path(__file__).parents[2] / "docs/reference/protocol-vectors.json"
 
 
-def in_bytes(value):
+def decode_hex(value):
+    """Returns a JSON value in which all hexadecimal strings are bytes."""
     if isinstance(value, dict):
-        return {name: in_bytes(one) for name, one in value.items()}
+        return {name: decode_hex(item) for name, item in value.items()}
     if isinstance(value, list):
-        return list(map(in_bytes, value))
-    return bytes.fromhex(value) if isinstance(value, str) and re.fullmatch("([0-9a-f]{2})+", value) else value
+        return [decode_hex(item) for item in value]
+    if isinstance(value, str) and re.fullmatch("([0-9a-f]{2})+", value):
+        return bytes.fromhex(value)
+    return value
 
 
-VECTORS = in_bytes(json.loads(FILE.read_text(encoding="utf-8")))
-KEYS = {name: Keys(one["identity"]) for name, one in VECTORS["keys"].items()}
+VECTORS = decode_hex(json.loads(FILE.read_text(encoding="utf-8")))
+KEYS = {name: Keys(vector["identity"]) for name, vector in VECTORS["keys"].items()}
 LEARNER = KEYS["learner"]
 OPENED = manifest.open_manifest(VECTORS["round"]["manifest"], keys=LEARNER, learner=LEARNER.peer_id)
 ROSTER = roster.open_roster(VECTORS["round"]["roster"], keys=LEARNER, opened=OPENED, cluster=0)
-RECORDS = tuple(one["envelope"] for one in VECTORS["envelopes"])
+RECORDS = tuple(vector["envelope"] for vector in VECTORS["envelopes"])
 REPORT = Report(OPENED.round_id, ROSTER.digest, VECTORS["sealed"][1]["sealed"])
 
 
@@ -60,113 +63,126 @@ def test_each_part_is_explained():
 
 
 @pytest.mark.parametrize("name", KEYS)
-def test_keys(name, tmp_path):
-    one, keys = VECTORS["keys"][name], KEYS[name]
-    (tmp_path / "key").write_text(one["key_file"].hex())
-    assert keys_of(str(tmp_path / "key"))[1] == one["id"].hex()
-    assert Secret(one["key_file"]).identity() == one["identity"]
-    assert derive_seed(one["identity"], "ed25519") == one["signing_private"]
-    assert derive_seed(one["identity"], "x25519") == one["sealing_private"]
-    assert (keys.public, keys.sealing_public) == (one["signing_public"], one["sealing_public"])
+def test_all_keys_derive_from_the_key_file(name, tmp_path):
+    vector = VECTORS["keys"][name]
+    keys = KEYS[name]
+    (tmp_path / "key").write_text(vector["key_file"].hex())
+    _, printed_id = keys_of(str(tmp_path / "key"))
+    assert printed_id == vector["id"].hex()
+    assert Secret(vector["key_file"]).identity() == vector["identity"]
+    assert derive_seed(vector["identity"], "ed25519") == vector["signing_private"]
+    assert derive_seed(vector["identity"], "x25519") == vector["sealing_private"]
+    assert keys.public == vector["signing_public"]
+    assert keys.sealing_public == vector["sealing_public"]
 
 
-def test_round():
-    given = VECTORS["round"]
-    assert (OPENED.round_id, ROSTER.digest) == (given["round_id"], given["roster_digest"])
-    assert ROSTER.members == tuple(KEYS[name].peer_id for name in given["members"])
+def test_manifest_and_roster_have_their_digests():
+    section = VECTORS["round"]
+    assert OPENED.round_id == section["round_id"]
+    assert ROSTER.digest == section["roster_digest"]
+    assert ROSTER.members == tuple(KEYS[name].peer_id for name in section["members"])
 
 
-def test_envelopes():
-    for one in VECTORS["envelopes"]:
-        keys, entry = KEYS[one["signer"]], opened_record(one["envelope"])
-        assert (entry.signer, entry.content) == (keys.peer_id, directory.PeerRecord(*one["fields"]))
-        assert keys.sign(directory.KIND, msgspec.msgpack.encode(one["fields"])) == one["envelope"]
+def test_records_open_and_are_signed_to_the_same_bytes():
+    for vector in VECTORS["envelopes"]:
+        keys = KEYS[vector["signer"]]
+        entry = opened_record(vector["envelope"])
+        assert entry.signer == keys.peer_id
+        assert entry.content == directory.PeerRecord(*vector["fields"])
+        assert keys.sign(directory.KIND, msgspec.msgpack.encode(vector["fields"])) == vector["envelope"]
 
 
-def test_sealed():
-    for one, info_of in zip(VECTORS["sealed"], (report.answer_info, report.report_info), strict=True):
-        assert info_of(OPENED.round_id, ROSTER.digest, KEYS[one["peer"]].peer_id) == one["info"]
-        assert KEYS["round"].open(one["sealed"], info=one["info"]) == one["content"]
-        assert one["sealed"].startswith(SealingKey(one["ephemeral_private"]).public)
+def test_the_sealed_label_and_the_report_open():
+    for vector, info_of in zip(VECTORS["sealed"], (report.answer_info, report.report_info), strict=True):
+        assert info_of(OPENED.round_id, ROSTER.digest, KEYS[vector["peer"]].peer_id) == vector["info"]
+        assert KEYS["round"].open(vector["sealed"], info=vector["info"]) == vector["content"]
+        assert vector["sealed"].startswith(SealingKey(vector["ephemeral_private"]).public)
     accepted = report.open_report(REPORT, KEYS["alice"].peer_id, keys=KEYS["round"], dimension=2, num_classes=2)
-    assert (accepted.features, accepted.label) == ((0.5, -2.0), 1)
+    assert accepted.features == (0.5, -2.0)
+    assert accepted.label == 1
 
 
-@pytest.mark.parametrize("one", VECTORS["calls"], ids=lambda one: one["recipient"])
-def test_calls(one, monkeypatch):
-    other = KEYS[one["recipient"]]
-    channel = Channel(keys=KEYS[one["sender"]], roster=ROSTER, other=other.peer_id, public=other.sealing_public)
+@pytest.mark.parametrize("vector", VECTORS["calls"], ids=lambda vector: vector["recipient"])
+def test_calls_and_replies_are_encrypted_to_the_same_bytes(vector, monkeypatch):
+    other = KEYS[vector["recipient"]]
+    channel = Channel(keys=KEYS[vector["sender"]], roster=ROSTER, other=other.peer_id, public=other.sealing_public)
     with monkeypatch.context() as patch:
-        patch.setattr(os, "urandom", lambda _length: one["nonce"])
-        sent = (
-            channel.call(wanted=one["content"] == b"\1") if one["purpose"] == "call" else channel.reply(one["content"])
-        )
-    assert wire.encode(sent) == one["message"]
-    assert one["message"].endswith(ChaCha20Poly1305(one["key"]).encrypt(bytes(12), one["content"], None))
+        patch.setattr(os, "urandom", lambda _length: vector["nonce"])
+        if vector["purpose"] == "call":
+            sent = channel.call(wanted=vector["content"] == b"\1")
+        else:
+            sent = channel.reply(vector["content"])
+    assert wire.encode(sent) == vector["message"]
+    assert vector["message"].endswith(ChaCha20Poly1305(vector["key"]).encrypt(bytes(12), vector["content"], None))
 
 
 def test_letters_pass_through_the_mailbox():
-    given, size = VECTORS["letters"], len(ROSTER.members)
+    section = VECTORS["letters"]
+    size = len(ROSTER.members)
     alice, bob, carol = (ROSTER.places[KEYS[name].peer_id] for name in ("alice", "bob", "carol"))
-    to_bob, to_carol, from_bob = (wire.decode(one["message"]) for one in VECTORS["calls"])
-    assert letters.pack({bob: to_bob.nonce + to_bob.wanted, carol: to_carol.nonce + to_carol.wanted}) == given["calls"]
-    assert letters.pack({alice: from_bob.nonce + from_bob.sealed_label}) == given["answers"]
-    assert wire.decode(given["post"]) == Post(ROSTER.digest, pool.bitmap(1 << alice, size), calls=given["calls"])
+    to_bob, to_carol, from_bob = (wire.decode(vector["message"]) for vector in VECTORS["calls"])
+    assert (
+        letters.pack({bob: to_bob.nonce + to_bob.wanted, carol: to_carol.nonce + to_carol.wanted}) == section["calls"]
+    )
+    assert letters.pack({alice: from_bob.nonce + from_bob.sealed_label}) == section["answers"]
+    assert wire.decode(section["post"]) == Post(ROSTER.digest, pool.bitmap(1 << alice, size), calls=section["calls"])
     mailbox = Mailbox(size)
-    mailbox.keep(Posted(peer="learner", cluster=0, place=alice, calls=given["calls"]))
-    mailbox.keep(Posted(peer="learner", cluster=0, place=bob, answers=given["answers"]))
+    mailbox.keep(Posted(peer="learner", cluster=0, place=alice, calls=section["calls"]))
+    mailbox.keep(Posted(peer="learner", cluster=0, place=bob, answers=section["answers"]))
     mail = mailbox.deliver(PoolReply(0.0), alice, has_answers=1 << alice)
-    assert (mail.answers, wire.encode(mail)) == (given["delivered"], given["mail"])
+    assert mail.answers == section["delivered"]
+    assert wire.encode(mail) == section["mail"]
 
 
 @pytest.mark.parametrize("case", VECTORS["letters"]["malformed"], ids=lambda case: case["about"])
-def test_malformed_letters(case):
+def test_malformed_letters_are_refused(case):
     with pytest.raises(MalformedMessage):
         letters.unpack(case["calls"], len(ROSTER.members), longest=letters.CALL_BYTES)
 
 
-def test_endorsements():
-    given = VECTORS["endorsements"]
-    bits, envelopes = given["pool"], given["envelopes"]
-    assert pool.bitmap(sum(1 << place for place in given["places"]), len(ROSTER.members)) == bits
+def test_endorsements_have_the_same_bytes_and_only_valid_certificates_pass():
+    section = VECTORS["endorsements"]
+    bits = section["pool"]
+    envelopes = section["envelopes"]
+    assert pool.bitmap(sum(1 << place for place in section["places"]), len(ROSTER.members)) == bits
     assert {name: pool.endorse(ROSTER.digest, bits, keys=KEYS[name]) for name in envelopes} == envelopes
-    for one in given["certificates"]:
-        assert (
-            pool.is_certificate([envelopes[name] for name in one["signers"]], ROSTER, bits, keys=LEARNER)
-            == one["valid"]
-        )
+    for vector in section["certificates"]:
+        certificate = [envelopes[name] for name in vector["signers"]]
+        assert pool.is_certificate(certificate, ROSTER, bits, keys=LEARNER) == vector["valid"]
 
 
-def test_gossip():
+def test_the_digests_of_gossip_have_the_same_bytes():
     records = GossipSet()
     for envelope in RECORDS:
         records.add(opened_record(envelope))
     assert [entry.name for entry in records] == VECTORS["gossip"]["names"]
-    for one in VECTORS["gossip"]["exchanges"]:
-        salt = int.from_bytes(one["salt"], "big")
-        assert (records.have(salt), records.root(salt)) == (one["have"], one["root"])
+    for vector in VECTORS["gossip"]["exchanges"]:
+        salt = int.from_bytes(vector["salt"], "big")
+        assert records.have(salt) == vector["have"]
+        assert records.root(salt) == vector["root"]
 
 
-def test_receipt():
-    given = VECTORS["receipt"]
-    assert report.sign_receipt(REPORT, KEYS[given["reporter"]].peer_id, keys=LEARNER) == given["envelope"]
+def test_the_receipt_has_the_same_bytes():
+    section = VECTORS["receipt"]
+    assert report.sign_receipt(REPORT, KEYS[section["reporter"]].peer_id, keys=LEARNER) == section["envelope"]
 
 
 def test_numbers_of_the_roster_check():
-    for one in VECTORS["smallest_pools"]:
-        assert planning.holding_minimum(one["s"], one["tolerated_loss"]) == one["h"]
-    for one in VECTORS["deltas"]:
-        assert divergence(*(one[name] for name in ("s", "n", "x", "y", "f", "epsilon"))) == pytest.approx(
-            one["d"], rel=1e-9
+    for vector in VECTORS["smallest_pools"]:
+        assert planning.holding_minimum(vector["s"], vector["tolerated_loss"]) == vector["h"]
+    for vector in VECTORS["deltas"]:
+        arguments = [vector[name] for name in ("s", "n", "x", "y", "f", "epsilon")]
+        assert divergence(*arguments) == pytest.approx(vector["d"], rel=1e-9)
+    for vector in VECTORS["guarantees"]:
+        assert (
+            roster.fits(vector["s"], vector["h"], vector["f"], vector["epsilon"], 2, Rule.MALICIOUS) == vector["passes"]
         )
-    for one in VECTORS["guarantees"]:
-        assert roster.fits(one["s"], one["h"], one["f"], one["epsilon"], 2, Rule.MALICIOUS) == one["passes"]
 
 
 @pytest.mark.parametrize("case", VECTORS["rosters"]["cases"], ids=lambda case: case["about"])
-def test_rosters(case):
-    given = VECTORS["rosters"]
-    keys = KEYS[given["peer"]]
+def test_a_peer_accepts_only_the_rosters_that_break_no_rule(case):
+    section = VECTORS["rosters"]
+    keys = KEYS[section["peer"]]
     peer = Peer(
         opened=OPENED,
         example=Example(features=(0.5, -2.0), label=0),
@@ -176,13 +192,19 @@ def test_rosters(case):
         address=Address(keys.peer_id, "alice.example", 7401),
         learner=Address(LEARNER.peer_id, "learner.example", 7400),
         contacts=(),
-        policy=Policy(epsilon=given["max_epsilon"]),
-        state_id=given["state"],
+        policy=Policy(epsilon=section["max_epsilon"]),
+        state_id=section["state"],
     )
     peer.start(0.0)
     peer.receive(Push(OPENED.round_id, Topic.DIRECTORY, RECORDS[1:]), KEYS["bob"].peer_id, 0.0)
     peer.wake(60.0)
     peer.wake(75.0)
-    [request] = [one for one in peer.effects() if isinstance(one, Send) and isinstance(one.message, GetRoster)]
+    sends = [effect for effect in peer.effects() if isinstance(effect, Send)]
+    [request] = [send for send in sends if isinstance(send.message, GetRoster)]
     peer.answered(request.send_id, RosterReply(case["envelope"]), 75.0)
-    assert (peer.part is not None, peer.over) == (case["breaks_rule"] is None, case["breaks_rule"] is not None)
+    if case["breaks_rule"] is None:
+        assert peer.part is not None
+        assert not peer.over
+    else:
+        assert peer.part is None
+        assert peer.over

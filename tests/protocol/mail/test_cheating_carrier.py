@@ -1,4 +1,4 @@
-"""A learner that carries the calls sees nothing that depends on a label or a selection, whatever it does with them.
+"""A learner that relays the calls sees nothing that depends on a label or a selection, whatever it does with them.
 
 Each round is run twice, with the same public choices but other labels, flips and selections. Until the first report,
 the learner must see the same times, lengths, reaches and endorsements. This compares virtual times, so it says nothing
@@ -6,6 +6,9 @@ about the time that a processor takes; ``benchmarks/call_timing.py`` measures th
 """
 
 from contextlib import suppress
+from functools import partial, wraps
+from itertools import islice
+from typing import NamedTuple
 
 import pytest
 from msgspec.structs import replace
@@ -13,10 +16,11 @@ from support.bugs.stored_reach import store_the_reach
 from support.rounds.mail_round import MailRound
 from support.rounds.round_setup import ROUND_KEYS
 
+from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Away
 from p2p_labeldp.protocol import letters, pool, report, stored_events, wire
-from p2p_labeldp.protocol.messages import Call, GetPool, Mail, PoolReply, Post, Report
+from p2p_labeldp.protocol.messages import NONCE_BYTES, Call, GetPool, Mail, PoolReply, Post, Report
 from p2p_labeldp.protocol.peer import peer as peer_module
 from p2p_labeldp.protocol.peer.channel import Channel, RoundKey
 from p2p_labeldp.protocol.peer.pool_rule import PoolRule
@@ -24,108 +28,210 @@ from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.roster import reopen
 from p2p_labeldp.protocol.stored_events import JoinedAs, TookPool
 
-SIZE, VICTIM = 7, 0
+SIZE = 7
+VICTIM = 0
 EVERYONE = pool.everyone(SIZE)
+SEALED_LABEL_BYTES = 49
+ROUND_SECONDS = 300
 
 
-def on_letters(change):
-    """Returns a cheat that changes the calls and answers for a peer. After 40 s it is honest, so that peers report."""
+# -- attacks: each gets the round, a recipient and a message, and returns the message that arrives --------------------
 
-    def cheat(played, to, message):
+
+def letter_attack(change):
+    """Makes an attack from a function that changes the calls and the answers for a peer, each by the other's place.
+
+    After 40 seconds the learner is honest, so that peers report.
+    """
+
+    @wraps(change)
+    def attack(played, to, message):
         if not isinstance(message, Mail) or played.network.now > 40:
             return message
-        calls, answers = change(played, to, *(letters.unpack(one, SIZE) for one in (message.calls, message.answers)))
+        calls, answers = change(played, to, letters.unpack(message.calls, SIZE), letters.unpack(message.answers, SIZE))
         return replace(message, calls=letters.pack(calls), answers=letters.pack(answers))
 
-    return cheat
+    return attack
 
 
-def calls_of(played, peer):
-    return next((letters.unpack(post.calls, SIZE) for post in played.sent_by(peer, Post)), {})
+def calls_from(played, caller):
+    """Returns the calls in the caller's first post, by recipient."""
+    posts = played.sent_by(caller, Post)
+    return letters.unpack(posts[0].calls, SIZE) if posts else {}
 
 
-def calls_to(played, peer):
-    return {caller: calls[peer] for caller in range(SIZE) if peer in (calls := calls_of(played, caller))}
+def calls_to(played, recipient):
+    """Returns the calls that were posted for the recipient, by caller."""
+    posted = {caller: calls_from(played, caller) for caller in range(SIZE)}
+    return {caller: calls[recipient] for caller, calls in posted.items() if recipient in calls}
 
 
-def with_a_flipped_bit(found):
-    return {place: one[:16] + bytes([one[16] ^ 1]) + one[17:] for place, one in found.items()}
+def with_first_bit_flipped(by_place):
+    """Flips the bit of each ciphertext that, in a call, says whether the label is wanted."""
+    changed = {}
+    for place, letter in by_place.items():
+        data = bytearray(letter)
+        data[NONCE_BYTES] ^= 1
+        changed[place] = bytes(data)
+    return changed
 
 
-def from_another_member(found):
-    return {(place + 1) % SIZE: one for place, one in found.items()}
+def as_from_next_member(by_place):
+    return {(place + 1) % SIZE: letter for place, letter in by_place.items()}
 
 
-def offering(choose):
-    """Returns a cheat that gives each peer the pool ``choose(peer)``. Every second peer lacks the victim's answer."""
-
-    def cheat(played, to, message):
-        if not isinstance(message, PoolReply):
-            return message
-        if isinstance(message, Mail) and to % 2:
-            answers = letters.unpack(message.answers, SIZE)
-            message = replace(message, answers=letters.pack({by: one for by, one in answers.items() if by != VICTIM}))
-        polls = (played.sent_by(peer, GetPool)[-1:] for peer in range(SIZE) if choose(peer) == choose(to))
-        endorsements = tuple(poll.endorsement for last in polls for poll in last if poll.endorsement)
-        bits = pool.bitmap(choose(to), SIZE) if played.network.now > 30 else b""
-        return replace(message, pool=bits, endorsements=endorsements)
-
-    return cheat
+@letter_attack
+def relay_honestly(_played, _to, calls, answers):
+    return calls, answers
 
 
-CHEATS = {
-    "is honest": on_letters(lambda _r, _to, calls, answers: (calls, answers)),
-    "flips the wanted bit": on_letters(lambda _r, _to, calls, answers: (with_a_flipped_bit(calls), answers)),
-    "flips a bit of the answers": on_letters(lambda _r, to, calls, a: (calls, with_a_flipped_bit(a) if to == 1 else a)),
-    "names another caller": on_letters(lambda _r, _to, calls, answers: (from_another_member(calls), answers)),
-    "names another answerer": on_letters(lambda _r, to, calls, a: (calls, from_another_member(a) if to == 1 else a)),
-    "reflects a peer's calls": on_letters(lambda played, to, _calls, answers: (calls_of(played, to), answers)),
-    "gives calls to another member": on_letters(lambda played, to, _c, a: (calls_to(played, (to + 1) % SIZE), a)),
-    "passes calls as answers": on_letters(lambda _r, to, calls, answers: (calls, calls if to == 1 else answers)),
-    "replays all calls": on_letters(lambda played, to, _calls, answers: (calls_to(played, to), answers)),
-    "delivers one letter at a time": on_letters(lambda _r, _to, *both: [dict([*one.items()][:1]) for one in both]),
-    "withholds the victim's answers": offering(lambda _peer: EVERYONE),
-    "offers two pools": offering(lambda peer: EVERYONE - (peer > 3)),
-}
+@letter_attack
+def flip_the_wanted_bit(_played, _to, calls, answers):
+    return with_first_bit_flipped(calls), answers
 
 
-def opened_reports(played):
-    """Returns the label of each report that the learner can read, also if an honest one would not accept it."""
-    found = {}
+@letter_attack
+def flip_a_bit_of_the_answers(_played, to, calls, answers):
+    if to == 1:
+        answers = with_first_bit_flipped(answers)
+    return calls, answers
+
+
+@letter_attack
+def name_another_caller(_played, _to, calls, answers):
+    return as_from_next_member(calls), answers
+
+
+@letter_attack
+def name_another_answerer(_played, to, calls, answers):
+    if to == 1:
+        answers = as_from_next_member(answers)
+    return calls, answers
+
+
+@letter_attack
+def reflect_calls(played, to, _calls, answers):
+    return calls_from(played, to), answers
+
+
+@letter_attack
+def give_calls_to_another_member(played, to, _calls, answers):
+    return calls_to(played, (to + 1) % SIZE), answers
+
+
+@letter_attack
+def pass_calls_as_answers(_played, to, calls, answers):
+    if to == 1:
+        answers = calls
+    return calls, answers
+
+
+@letter_attack
+def replay_all_calls(played, to, _calls, answers):
+    return calls_to(played, to), answers
+
+
+@letter_attack
+def deliver_one_letter_at_a_time(_played, _to, calls, answers):
+    return dict(islice(calls.items(), 1)), dict(islice(answers.items(), 1))
+
+
+def offer_pools(pools, played, to, message):
+    """Gives each peer its entry of ``pools``, with all endorsements of it. Odd peers lack the victim's answer."""
+    if not isinstance(message, PoolReply):
+        return message
+    if isinstance(message, Mail) and to % 2 == 1:
+        answers = letters.unpack(message.answers, SIZE)
+        answers.pop(VICTIM, None)
+        message = replace(message, answers=letters.pack(answers))
+    endorsements = []
     for peer in range(SIZE):
-        for sent in played.sent_by(peer, Report):
-            with suppress(ProtocolError):
-                found[peer] = report.open_report(
-                    sent, played.ids[peer], keys=ROUND_KEYS, dimension=1, num_classes=2
-                ).label
-    return found
+        polls = played.sent_by(peer, GetPool)
+        if pools[peer] == pools[to] and polls and polls[-1].endorsement:
+            endorsements.append(polls[-1].endorsement)
+    bitmap = pool.bitmap(pools[to], SIZE) if played.network.now > 30 else b""
+    return replace(message, pool=bitmap, endorsements=tuple(endorsements))
 
 
-def view(cheat, *, secret, visits):
-    """Returns what the learner, and the owners of visiting peers, see before the first report."""
-    played = MailRound(SIZE, SIZE if visits else 5, secret=secret)
-    played.change = lambda _sender, to, message: CHEATS[cheat](played, to, message)
+def withhold_the_victims_answers(played, to, message):
+    return offer_pools([EVERYONE] * SIZE, played, to, message)
+
+
+def offer_two_pools(played, to, message):
+    without_victim = EVERYONE & ~(1 << VICTIM)
+    return offer_pools([EVERYONE] * 4 + [without_victim] * 3, played, to, message)
+
+
+ATTACKS = [
+    relay_honestly,
+    flip_the_wanted_bit,
+    flip_a_bit_of_the_answers,
+    name_another_caller,
+    name_another_answerer,
+    reflect_calls,
+    give_calls_to_another_member,
+    pass_calls_as_answers,
+    replay_all_calls,
+    deliver_one_letter_at_a_time,
+    withhold_the_victims_answers,
+    offer_two_pools,
+]
+
+
+# -- what the learner sees --------------------------------------------------------------------------------------------
+
+
+def readable_reports(played):
+    """Returns the label of each report that the learner can read, also if an honest one would not accept it."""
+    labels = {}
+    for sent in played.transmissions(Report):
+        with suppress(ProtocolError):
+            opened = report.open_report(
+                sent.message, played.ids[sent.sender], keys=ROUND_KEYS, dimension=1, num_classes=2
+            )
+            labels[sent.sender] = opened.label
+    return labels
+
+
+def attacked_round(attack, *, secret, visits):
+    """Runs a round of visiting peers, or of online peers of which three restart, and checks its reports."""
+    played = MailRound(SIZE, without_port=SIZE if visits else 5, secret=secret)
+    played.change = lambda _sender, to, message: attack(played, to, message)
     if visits:
-        for turn in range(14 * SIZE):
-            played.network.at(turn, played.start, turn % SIZE, True)
+        for second in range(14 * SIZE):
+            played.network.at(second, partial(played.start, second % SIZE, once=True))
     else:
-        played.play(0)
+        played.play(seconds=0)
         for restarted in (1, 4, 6):
             played.network.at(3.0 + restarted, played.start, restarted)
-    played.wait(300)
-    labels = opened_reports(played)
-    assert len({played.events_of(peer, TookPool)[0].pool for peer in labels}) <= 1
-    assert all(label == played.flipped_label(played.selected(peer)) for peer, label in labels.items())
-    end = min((at for at, _, _, message in played.messages if isinstance(message, Report)), default=300)
-    seen = [(at, *ends, *visible(message)) for at, *ends, message in played.messages if at < end]
-    return seen, [[away for away in played.events_of(peer, Away) if away.at < end] for peer in range(SIZE)]
+    played.wait(ROUND_SECONDS)
+
+    labels = readable_reports(played)
+    pools = {played.events_of(peer, TookPool)[0].pool for peer in labels}
+    assert len(pools) <= 1
+    for peer, label in labels.items():
+        assert label == played.flipped_label(played.selected(peer))
+    return played
 
 
-def visible(message):
-    shown = [type(message), len(wire.encode(message))]
+def view(attack, *, secret, visits):
+    """Returns what the learner, and the owners of visiting peers, see before the first report."""
+    played = attacked_round(attack, secret=secret, visits=visits)
+    end = min((sent.at for sent in played.transmissions(Report)), default=ROUND_SECONDS)
+    messages = [sent._replace(message=visible_parts(sent.message)) for sent in played.messages if sent.at < end]
+    ends_of_visits = [away for peer in range(SIZE) for away in played.events_of(peer, Away) if away.at < end]
+    return messages, ends_of_visits
+
+
+def visible_parts(message):
+    parts = {"kind": type(message), "length": len(wire.encode(message))}
     if isinstance(message, Post):
-        shown += [sorted(letters.unpack(field, SIZE)) for field in (message.calls, message.answers)]
-    return shown + ([message.reach, bool(message.endorsement)] if isinstance(message, GetPool) else [])
+        parts["called"] = sorted(letters.unpack(message.calls, SIZE))
+        parts["answered"] = sorted(letters.unpack(message.answers, SIZE))
+    if isinstance(message, GetPool):
+        parts["reach"] = message.reach
+        parts["has endorsed"] = bool(message.endorsement)
+    return parts
 
 
 @pytest.fixture(autouse=True)
@@ -136,98 +242,150 @@ def _same_public_keys(monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("visits", [False, True], ids=["online", "visits"])
-@pytest.mark.parametrize("cheat", CHEATS)
-def test_the_view_does_not_depend_on_labels_or_selections(cheat, visits):
-    assert view(cheat, secret=0, visits=visits) == view(cheat, secret=1, visits=visits)
+@pytest.mark.parametrize("attack", ATTACKS)
+def test_the_view_does_not_depend_on_labels_or_selections(attack, visits):
+    assert view(attack, secret=0, visits=visits) == view(attack, secret=1, visits=visits)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("visits", [False, True], ids=["online", "visits"])
 def test_the_comparison_finds_a_peer_that_reacts_to_the_wanted_answer(visits, monkeypatch):
-    usual = PoolRule._follow_up
+    follow_up = PoolRule._follow_up
 
-    def follow_up(self, now):
+    def hurry_once_answered(self, now):
         if not self.calls.holding:
-            usual(self, now)
+            follow_up(self, now)
         elif visits:
             self._polls.stop()
             self._end_visit(now)
         else:
             self._polls.poll_soon(now)
 
-    monkeypatch.setattr(PoolRule, "_follow_up", follow_up)
-    cheat = "delivers one letter at a time"
-    assert view(cheat, secret=0, visits=visits) != view(cheat, secret=1, visits=visits)
+    monkeypatch.setattr(PoolRule, "_follow_up", hurry_once_answered)
+    attack = deliver_one_letter_at_a_time
+    assert view(attack, secret=0, visits=visits) != view(attack, secret=1, visits=visits)
 
 
 def test_the_key_of_the_round_opens_no_part_of_a_letter():
     played = MailRound(3).play(60)
     info = report.answer_info(played.opened.round_id, played.learner.rosters[0].digest, played.ids[0])
-    answers = [mail.answers for _, _, to, mail in played.messages if to == 0 and isinstance(mail, Mail)]
-    data = b"".join(answers)
-    assert len(data) >= 2 * 84
-    for start in range(len(data) - 48):
+    answers = b"".join(mail.answers for mail in played.sent_to(0, Mail))
+    assert len(answers) >= 2 * 84  # one from each other member
+    for start in range(len(answers) - SEALED_LABEL_BYTES + 1):
         with pytest.raises(ProtocolError):
-            ROUND_KEYS.open(data[start : start + 49], info=info)
+            ROUND_KEYS.open(answers[start : start + SEALED_LABEL_BYTES], info=info)
+
+
+# -- forward secrecy --------------------------------------------------------------------------------------------------
+
+
+def keys_left_on_disk(played, member):
+    secrets = [event.round_secret for event in played.stores[member].facts() if isinstance(event, JoinedAs)]
+    ephemeral_keys = [RoundKey(played.ids[member], secret) for secret in secrets if secret]
+    return [played.keys[member], *ephemeral_keys]
 
 
 def selections_from_stolen_keys(played):
-    """Opens the stored calls after the round, with all that is left on the members' computers."""
-    roster, found = reopen(played.learner.rosters[0].envelope, keys=ROUND_KEYS), {}
-    for thief in range(SIZE):
-        joined = [event for event in played.stores[thief].facts() if isinstance(event, JoinedAs)]
-        left = [RoundKey(played.ids[thief], event.round_secret) for event in joined if event.round_secret]
-        for keys in (played.keys[thief], *left):
-            for caller, letter in calls_to(played, thief).items():
-                public = played.peers[thief].directory.find(played.ids[caller]).content.sealing_key
-                channel = Channel(keys=keys, roster=roster, other=played.ids[caller], public=public)
+    """Opens the relayed calls after the round, with all that is left on the members' computers."""
+    roster = reopen(played.learner.rosters[0].envelope, keys=ROUND_KEYS)
+    selections = {}
+    for member in range(SIZE):
+        for caller, letter in calls_to(played, member).items():
+            call = Call(roster.digest, nonce=letter[:NONCE_BYTES], wanted=letter[NONCE_BYTES:])
+            caller_record = played.peers[member].directory.find(played.ids[caller]).content
+            for keys in keys_left_on_disk(played, member):
+                channel = Channel(keys=keys, roster=roster, other=played.ids[caller], public=caller_record.sealing_key)
                 with suppress(ProtocolError):
-                    if channel.open_call(Call(roster.digest, letter[:16], letter[16:])) == b"\1":
-                        found[caller] = thief
-    return found
+                    if channel.open_call(call) == b"\1":
+                        selections[caller] = member
+    return selections
 
 
-@pytest.mark.parametrize("fault", [None, "lasting key", "secret is kept"])
-def test_a_key_that_is_stolen_after_the_round_opens_no_stored_letter(fault, monkeypatch):
-    if fault == "lasting key":
-        monkeypatch.setattr(peer_module, "new_round_secret", lambda _choices: b"")
-    elif fault:
-        monkeypatch.setattr(stored_events, "after_round", lambda log: [e for e in log if isinstance(e, JoinedAs)])
+def test_a_key_that_is_stolen_after_the_round_opens_no_stored_letter():
     played = MailRound(SIZE).play(60)
-    others = {peer: played.selected(peer) for peer in range(SIZE) if played.selected(peer) != peer}
     assert len(played.reports) == SIZE
-    assert selections_from_stolen_keys(played) == (others if fault else {})
+    assert selections_from_stolen_keys(played) == {}
 
 
-@pytest.mark.parametrize("stores_its_reach", [False, True])
-def test_a_report_can_hold_any_label_although_the_victims_answer_comes_last(stores_its_reach, monkeypatch):
-    if stores_its_reach:
-        store_the_reach(monkeypatch)
-    played = MailRound(SIZE, mail=600).visit(*range(SIZE), *[*range(1, SIZE)] * 3, VICTIM)
-    labels = opened_reports(played.visit(*[*range(SIZE)] * 3))
+def use_the_long_term_key(patch):
+    patch.setattr(peer_module, "new_round_secret", lambda _choices: b"")
+
+
+def keep_the_ephemeral_secret(patch):
+    patch.setattr(stored_events, "after_round", lambda log: [event for event in log if isinstance(event, JoinedAs)])
+
+
+@pytest.mark.parametrize("plant", [use_the_long_term_key, keep_the_ephemeral_secret])
+def test_without_an_erased_ephemeral_key_the_same_search_finds_all_selections(plant, monkeypatch):
+    plant(monkeypatch)
+    played = MailRound(SIZE).play(60)
+    remote_selections = {peer: played.selected(peer) for peer in range(SIZE) if played.selected(peer) != peer}
+    assert len(played.reports) == SIZE
+    assert selections_from_stolen_keys(played) == remote_selections
+
+
+# -- other ways in which a selection could show -----------------------------------------------------------------------
+
+
+def round_in_which_the_victim_answers_last():
+    played = MailRound(SIZE, mail=600)
+    played.visit(*range(SIZE))
+    played.visit(*range(1, SIZE), times=3)
+    played.visit(VICTIM)
+    played.visit(*range(SIZE), times=3)
+    return played
+
+
+def test_a_report_can_hold_any_label_although_the_victims_answer_comes_last():
+    played = round_in_which_the_victim_answers_last()
+    assert len(readable_reports(played)) == SIZE
+
+
+def test_peers_that_stored_their_reach_would_report_only_their_own_label_or_the_victims(monkeypatch):
+    store_the_reach(monkeypatch)
+    played = round_in_which_the_victim_answers_last()
     exposed = {peer for peer in range(SIZE) if played.selected(peer) in (peer, VICTIM)}
+    reporters = set(readable_reports(played)) - {VICTIM}
     assert len(exposed) < SIZE - 2
-    assert set() < set(labels) - {VICTIM} <= exposed if stores_its_reach else len(labels) == SIZE
+    assert reporters
+    assert reporters <= exposed
+
+
+class Invocation(NamedTuple):
+    arguments: tuple
+    keywords: dict
+    result: object
+
+
+def record_invocations(monkeypatch, owner, name):
+    """Returns a list that gets every invocation of a method from now on."""
+    method = getattr(owner, name)
+    invocations = []
+
+    def record(self, *arguments, **keywords):
+        result = method(self, *arguments, **keywords)
+        invocations.append(Invocation(arguments, keywords, result))
+        return result
+
+    monkeypatch.setattr(owner, name, record)
+    return invocations
 
 
 def test_no_secret_byte_becomes_an_object_that_python_shares(monkeypatch):
     """Python keeps one object for each small number and each single byte. Using it would make an address secret."""
-    shared, seen = [bytes([0]), bytes([1]), 0, 1, False, True], []
+    selections = record_invocations(monkeypatch, Exchange, "selection_byte_for")
+    sent_calls = record_invocations(monkeypatch, Channel, "call")
+    opened_calls = record_invocations(monkeypatch, Channel, "open_call")
+    seals = record_invocations(monkeypatch, Keys, "seal")
+    played = MailRound(4, without_port=2).play(60)
+    assert len(played.reports) == 4
 
-    def watching(owner, name, secrets_in):
-        usual = getattr(owner, name)
-
-        def watched(*arguments, **named):
-            result = usual(*arguments, **named)
-            seen.extend(secrets_in(arguments, named, result))
-            return result
-
-        monkeypatch.setattr(owner, name, watched)
-
-    watching(Exchange, "selection_byte_for", lambda _arguments, _named, result: [result])
-    watching(Channel, "call", lambda _arguments, named, _result: [named["wanted"]])
-    watching(Channel, "open_call", lambda _arguments, _named, result: [result])
-    watching(type(ROUND_KEYS), "seal", lambda arguments, _named, _result: [arguments[2]] * (len(arguments[2]) == 1))
-    assert len(MailRound(4, 2).play(60).reports) == 4
-    assert set(map(bytes, seen)) == {b"\0", b"\1"}
-    assert not [one for one in seen if any(one is common for common in shared)]
+    secrets = [invocation.result for invocation in selections + opened_calls]
+    secrets += [invocation.keywords["wanted"] for invocation in sent_calls]
+    for invocation in seals:
+        _public_key, content = invocation.arguments
+        if len(content) == 1:  # a label, and no report
+            secrets.append(content)
+    assert {bytes(secret) for secret in secrets} == {b"\0", b"\1"}
+    for shared in (bytes([0]), bytes([1]), 0, 1, False, True):
+        assert not any(secret is shared for secret in secrets)

@@ -1,55 +1,78 @@
 """The organiser of a round with mail ends joining before the quorum is there."""
 
+from typing import NamedTuple
+
 import msgspec
 import pytest
 from support.rounds.mail_round import HOUR, MailRound, SparseRound
+from support.rounds.recorded_round import THE_LEARNER
 from support.rounds.round_setup import LEARNER
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Ended, Flipped, Outcome
+from p2p_labeldp.events import Outcome
 from p2p_labeldp.experiment import ignored_settings
 
 pytestmark = pytest.mark.slow
 
 
-def start(played):
-    played.network.act(played.ids[None], played.learner.early_start.start)
-    return played
+class Presence(NamedTuple):
+    present: list[int]
+    silent: list[int]
+
+
+def start_early(played):
+    """Does what the organiser's command to start does."""
+    played.network.act(LEARNER.peer_id, played.learner.early_start.start)
 
 
 def presence(played):
-    seen = played.learner.early_start.presence(played.network.now)
-    return [sorted(played.numbers[peer_id] for peer_id in ids) for ids in (seen.present, seen.silent)]
+    """Returns which peers the learner shows as present and as silent."""
+    ids = played.learner.early_start.presence(played.network.now)
+    return Presence(
+        present=sorted(played.numbers[peer_id] for peer_id in ids.present),
+        silent=sorted(played.numbers[peer_id] for peer_id in ids.silent),
+    )
 
 
 @pytest.mark.parametrize("quorum", [0, 6])
 def test_those_who_have_joined_report_and_a_later_peer_keeps_its_label(quorum):
-    played = start(MailRound(6, quorum=quorum).play(10, peers=range(5)))
+    played = MailRound(6, quorum=quorum)
+    played.play(10, peers=range(5))
+    start_early(played)
     played.play(30, peers=[5])
     assert sorted(played.reports) == [0, 1, 2, 3, 4]
     assert played.learner.complete
-    assert played.events_of(5, Ended)[-1].outcome is Outcome.LATE
-    assert not played.events_of(5, Flipped)
+    assert played.outcome(5) is Outcome.LATE
+    assert not played.has_spent_label(5)
 
 
 def test_a_peer_whose_window_was_closed_is_silent_and_delays_nobody():
     played = MailRound(6).play(10, peers=range(5))
-    played.network.kill(played.ids[0])
-    assert presence(played.wait(15)) == [[1, 2, 3, 4], [0]]
-    assert sorted(start(played).wait(30).reports) == [1, 2, 3, 4]
-    assert played.play(10, peers=[0]).events_of(0, Ended)[-1].outcome is Outcome.LATE
-    assert not played.events_of(0, Flipped)
+    played.kill(0)
+    played.wait(15)
+    assert presence(played) == Presence(present=[1, 2, 3, 4], silent=[0])
+    start_early(played)
+    played.wait(30)
+    assert sorted(played.reports) == [1, 2, 3, 4]
+    played.play(10, peers=[0])
+    assert played.outcome(0) is Outcome.LATE
+    assert not played.has_spent_label(0)
 
 
 def test_a_peer_that_polls_ever_more_slowly_is_never_silent():
     played = MailRound(2, quorum=3).play(2)
-    assert all(presence(played.wait(1)) == [[0, 1], []] for _ in range(300))
+    for _ in range(300):
+        played.wait(1)
+        assert presence(played) == Presence(present=[0, 1], silent=[])
 
 
 def test_a_visitor_is_silent_only_after_the_time_that_it_was_told():
     played = MailRound(3, quorum=4, mail=HOUR, join=4.0 * HOUR).visit(0, 1, 2, 0)
-    assert presence(played.wait(HOUR - 100)) == [[0, 1, 2], []]
-    assert presence(played.visit(1).wait(200)) == [[1], [0, 2]]
+    played.wait(HOUR - 100)
+    assert presence(played) == Presence(present=[0, 1, 2], silent=[])
+    played.visit(1)
+    played.wait(200)
+    assert presence(played) == Presence(present=[1], silent=[0, 2])
 
 
 @pytest.mark.parametrize(
@@ -64,29 +87,38 @@ def test_a_visitor_is_silent_only_after_the_time_that_it_was_told():
 def test_a_start_that_would_harm_the_round_is_refused_and_changes_nothing(terms, coming, refusal):
     played = MailRound(6, join=60.0, **terms).play(10, peers=range(coming))
     with pytest.raises(ConfigurationError, match=refusal):
-        start(played)
-    assert len(played.play(150, peers=range(coming, 6)).reports) == 6
+        start_early(played)
+    played.play(150, peers=range(coming, 6))
+    assert len(played.reports) == 6
 
 
 def test_members_with_a_port_take_the_early_rosters_of_several_clusters():
-    played = start(MailRound(8, 4, clusters=2, quorum=12).play(10))
-    assert len(played.wait(40).reports) == 8
+    played = MailRound(8, without_port=4, clusters=2, quorum=12)
+    played.play(10)
+    start_early(played)
+    played.wait(40)
+    assert len(played.reports) == 8
 
 
 def test_a_start_counts_on_merging_but_not_on_a_single_merged_roster():
     played = SparseRound("00113344").play(10, peers=range(6))
     with pytest.raises(ConfigurationError, match="merging them would leave a single roster"):
-        start(played)
-    start(played.play(10, peers=[6, 7])).restart_learner()
-    assert len(played.wait(60).reports) == 8
+        start_early(played)
+    played.play(10, peers=[6, 7])
+    start_early(played)
+    played.restart_learner()
+    played.wait(60)
+    assert len(played.reports) == 8
 
 
 def test_a_restart_names_the_adversary_only_once_the_rosters_have_another():
-    played = MailRound(3, 0, mail=0)
+    played = MailRound(3, without_port=0, mail=0)
     changed = msgspec.structs.replace(played.terms, adversary="curious")
 
-    def warnings(given):
-        return ignored_settings.warnings(given, played.opened.manifest, played.stores[None].facts(), LEARNER)
+    def warnings(parameters):
+        return ignored_settings.warnings(
+            parameters, played.opened.manifest, played.stores[THE_LEARNER].facts(), LEARNER
+        )
 
     assert not warnings(changed)
     played.play(30)

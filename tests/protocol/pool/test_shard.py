@@ -7,14 +7,12 @@ import pytest
 from msgspec.structs import replace
 from support.network.free_ports import free_ports
 from support.network.own_clock import on_own_clock
-from support.rounds.one_cluster import IDS, KEYS, LAST, NEXT, PARAMETERS, SIZE, FixedChoices
+from support.rounds.one_cluster import IDS, LAST, NEXT, PARAMETERS, SIZE, member_setup
 from support.rounds.round_setup import LEARNER
 from support.rounds.rules import ADVERSARIES
 
-from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Committed, Traffic
 from p2p_labeldp.legacy.unused_learner_functions import serve
-from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Call
@@ -46,11 +44,9 @@ async def reporters_over_sockets(adversary, on_event, selections=NEXT):
     learner_address = await announced_address
     addresses = tuple(Address(IDS[peer], "127.0.0.1", peer_ports[peer]) for peer in range(SIZE))
     setups = [
-        PeerSetup(
-            keys=KEYS[peer],
-            coins=FixedChoices(peer, selections[peer]),
-            example=Example(features=(float(peer),), label=0),
-            label_space=LabelSpace(classes=PARAMETERS.classes),
+        member_setup(
+            peer,
+            selections=selections,
             host=address.host,
             port=address.port,
             learner=learner_address,

@@ -194,6 +194,14 @@ class MailRound(RecordedRound):
         self.kill(THE_LEARNER)
         self.start(THE_LEARNER)
 
+    def drop_all_messages(self, *, start: float, end: float) -> None:
+        """Sets ``change`` so that the whole network is down between these times."""
+
+        def drop_during_outage(_sender: Party, _to: Party, message: Message) -> Message | None:
+            return None if start <= self.network.now < end else message
+
+        self.change = drop_during_outage
+
     def ask_learner(self, peer: int, request: Message) -> Message | None:
         """Delivers a request in the name of a peer at once, and returns the learner's reply."""
         return self.network.reached(LEARNER.peer_id, request, self.ids[peer])

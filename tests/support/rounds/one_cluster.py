@@ -82,6 +82,21 @@ class FixedChoices:
         return 0.5
 
 
+def member_setup(peer: int, *, selections: Sequence[int] = NEXT, label: int = 0, **changes: Any) -> PeerSetup:
+    """Returns the setup of one of the eight peers. ``changes`` replaces its fields."""
+    fields = {
+        "keys": KEYS[peer],
+        "coins": FixedChoices(peer, selections[peer]),
+        "example": Example(features=(float(peer),), label=label),
+        "label_space": LabelSpace(classes=CLASSES),
+        "host": ADDRESSES[peer].host,
+        "port": ADDRESSES[peer].port,
+        "learner": LEARNER_ADDRESS,
+        "contacts": ADDRESSES,
+    }
+    return PeerSetup(**fields | changes)
+
+
 def public_form(event: Event) -> Event | None:
     """Returns what a real peer's program gets of one of its events, or None."""
     exported = stored_events.exported(event)
@@ -191,15 +206,11 @@ class Cluster(RecordedRound):
         self.network.begin(self.peers[party], ADDRESSES[party], store=store)
 
     def setup(self, peer: int) -> PeerSetup:
-        return PeerSetup(
-            keys=KEYS[peer],
-            coins=FixedChoices(peer, self.selections[peer]),
-            example=Example(features=(float(peer),), label=self.labels[peer]),
+        return member_setup(
+            peer,
+            selections=self.selections,
+            label=self.labels[peer],
             label_space=LabelSpace(classes=self.terms.classes),
-            host=ADDRESSES[peer].host,
-            port=1,
-            learner=LEARNER_ADDRESS,
-            contacts=ADDRESSES,
             policy=self.policies.get(peer),
             store=self.stores[peer],
         )

@@ -5,133 +5,136 @@ the learner.
 """
 
 import random
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any
 
-import msgspec
+from msgspec.structs import replace
 
-from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.events import Ended
+from p2p_labeldp.events import Adversary, Ended, Outcome, Reason
 from p2p_labeldp.fault_search.memory_store import MemoryStore
-from p2p_labeldp.network.peer_setup import PeerSetup
-from p2p_labeldp.protocol import manifest as manifests
-from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.runtime.address import Address
-from p2p_labeldp.runtime.virtual.faults import LEARNER
+from p2p_labeldp.runtime.codec import Message
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
-from support.rounds import one_cluster
-from support.rounds.one_cluster import NEXT, SIZE, FixedChoices
+from support.rounds.one_cluster import IDS, PARAMETERS, SIZE, member_setup
+from support.rounds.recorded_round import THE_LEARNER, Kind, Party
+from support.rounds.round_setup import LEARNER_ADDRESS, sign_manifest
 
-__all__ = ["HOUR", "LEARNER", "WaitingRound"]
-
-HOUR, DAY = 3600, 86_400
-ROUND_KEYS = Keys(b"r" * 32)
+DAY = 86_400
 
 
 class WaitingRound:
-    """Only the learner runs at first. Each method returns the round, so that a story can be told in one line."""
+    """Only the learner runs at first.
 
-    def __init__(self, *, quorum=SIZE, adversary="malicious", contacts=()):
-        ends = Deadlines(join=300.0, exchange=330.0, closing=350.0, report=370.0)
-        terms = msgspec.structs.replace(one_cluster.PARAMETERS, deadlines=ends, quorum=quorum, adversary=adversary)
-        self.terms, self._contacts = terms.with_patience(DAY, keep_join=False), contacts
-        self.keys = dict(enumerate(one_cluster.KEYS)) | {LEARNER: one_cluster.LEARNER}
-        manifest = self.terms.manifest(round_key=ROUND_KEYS.sealing_public, opened=0.0)
-        manifest = msgspec.structs.replace(manifest, nonce=manifests.nonce_for(DAY, bytes(16)))
-        self.envelope = manifests.sign(manifest, self.keys[LEARNER])
-        self.opened = manifests.open_manifest(self.envelope, keys=self.keys[LEARNER], learner=self.id(LEARNER))
-        self.addresses = {party: Address(self.id(party), f"host-{party}", 1) for party in self.keys}
-        self.stores, self.machines = {party: MemoryStore() for party in self.keys}, {}
+    Args:
+        contacts: The bootstrap peers that every peer knows.
+    """
+
+    def __init__(
+        self, *, quorum: int = SIZE, adversary: Adversary | None = "malicious", contacts: Sequence[int] = ()
+    ) -> None:
+        deadlines = Deadlines(join=300.0, exchange=330.0, closing=350.0, report=370.0)
+        parameters = replace(PARAMETERS, deadlines=deadlines, quorum=quorum, adversary=adversary)
+        self._manifest = sign_manifest(parameters.with_patience(DAY, keep_join=False))
+        self._adversary = adversary
+        self._contacts = contacts
+        self.opened = self._manifest.opened
+        self.ids = {THE_LEARNER: LEARNER_ADDRESS.peer_id} | dict(enumerate(IDS))
+        self.addresses = [Address(IDS[peer], f"host-{peer}", 1) for peer in range(SIZE)]
+        self.stores = {party: MemoryStore() for party in self.ids}
+        self.peers: dict[int, Peer] = {}
         self.network = VirtualNetwork(rng=random.Random(0))
         self.network.needs_addresses = True
-        self.start(LEARNER)
+        self.start(THE_LEARNER)
 
-    def id(self, party):
-        return self.keys[party].peer_id
+    # -- steps of a test -------------------------------------------------------------------------------------------
 
-    def start(self, *parties):
+    def start(self, *parties: Party) -> None:
         """Starts parties with what they have stored. The learner must be up when a peer starts."""
         for party in parties:
-            if party == LEARNER:
-                self._begin(party, self._learner())
+            if party is THE_LEARNER:
+                self._start_learner()
             else:
-                assert self.network.reached(self.id(LEARNER), self._setup(party).manifest_request(), self.id(party))
-                self._begin(party, self._setup(party).peer(self.opened, fan_out=1))
-        return self
+                self._start_peer(party)
 
-    def _begin(self, party, machine):
-        self.machines[party] = machine
-        self.network.begin(machine, self.addresses[party], store=self.stores[party])
+    def _start_learner(self) -> None:
+        store = self.stores[THE_LEARNER]
+        self.learner = self._manifest.new_learner(self._adversary, store.facts(), fan_out=1)
+        self.network.begin(self.learner, LEARNER_ADDRESS, store=store)
 
-    def _learner(self):
-        return Collector.restore(
-            self.stores[LEARNER].facts(),
-            envelope=self.envelope,
-            opened=self.opened,
-            keys=self.keys[LEARNER],
-            round_keys=ROUND_KEYS,
-            rng=random.Random(0),
-            adversary=self.terms.adversary,
-            fan_out=1,
-        )
+    def _start_peer(self, peer: int) -> None:
+        address = self.addresses[peer]
+        contacts = tuple(self.addresses[contact] for contact in self._contacts)
+        setup = member_setup(peer, host=address.host, port=address.port, contacts=contacts, store=self.stores[peer])
+        reply = self.network.reached(LEARNER_ADDRESS.peer_id, setup.manifest_request(), address.peer_id)
+        assert reply is not None, "the learner is down"
+        self.peers[peer] = setup.peer(self.opened, fan_out=1)
+        self.network.begin(self.peers[peer], address, store=self.stores[peer])
 
-    def _setup(self, peer):
-        return PeerSetup(
-            keys=self.keys[peer],
-            coins=FixedChoices(peer, NEXT[peer]),
-            example=Example(features=(float(peer),), label=0),
-            label_space=LabelSpace(classes=self.terms.classes),
-            host=self.addresses[peer].host,
-            port=self.addresses[peer].port,
-            learner=self.addresses[LEARNER],
-            contacts=tuple(self.addresses[contact] for contact in self._contacts),
-            store=self.stores[peer],
-        )
-
-    def kill(self, *parties):
+    def kill(self, *parties: Party) -> None:
         for party in parties:
-            self.network.kill(self.id(party))
-        return self
+            self.network.kill(self.ids[party])
 
-    def leave(self, *parties):
+    def leave(self, *parties: Party) -> None:
         """Ends the round for parties, as Ctrl-C does. They exit when they have told the others."""
         for party in parties:
-            self.network.close(self.id(party))
-        return self.play(0.1).kill(*parties)
+            self.network.close(self.ids[party])
+        self.wait(0.1)
+        self.kill(*parties)
 
-    def sleep(self, *parties, seconds):
+    def sleep(self, *parties: Party, seconds: float) -> None:
+        """Puts their computers to sleep: requests to them are lost, and their clocks stand still."""
         for party in parties:
-            self.network.sleep(self.id(party), seconds)
-        return self
+            self.network.sleep(self.ids[party], seconds)
 
-    def move(self, *peers):
+    def move(self, *peers: int) -> None:
         """Gives peers another port for their next start."""
         for peer in peers:
-            self.addresses[peer] = Address(self.id(peer), f"host-{peer}", self.addresses[peer].port + 1)
-        return self
+            old = self.addresses[peer]
+            self.addresses[peer] = Address(old.peer_id, old.host, old.port + 1)
 
-    def play(self, seconds):
-        self.network.at(end := self.network.now + seconds, lambda: None)
+    def wait(self, seconds: float) -> None:
+        end = self.network.now + seconds
         self.network.run(end)
-        return self
+        self.network.now = end
 
-    def stored(self, party, kind):
+    @contextmanager
+    def dropping(self, is_dropped: Callable[[Party, Party, Message], bool]) -> Iterator[list[Message]]:
+        """Drops each message for which ``is_dropped(sender, to, message)`` holds. Yields the list of those."""
+        parties = {peer_id: party for party, peer_id in self.ids.items()}
+        dropped = []
+
+        def tap(sender_id: bytes, to_id: bytes, message: Message) -> Message | None:
+            if is_dropped(parties[sender_id], parties[to_id], message):
+                dropped.append(message)
+                return None
+            return message
+
+        self.network.taps.append(tap)
+        yield dropped
+        self.network.taps.remove(tap)
+
+    # -- what happened ---------------------------------------------------------------------------------------------
+
+    def stored_events(self, party: Party, kind: Kind) -> list[Any]:
+        """Returns the events of this kind that the party's state still has."""
         return [event for event in self.stores[party].facts() if isinstance(event, kind)]
 
-    @property
-    def learner(self):
-        return self.machines[LEARNER]
+    def public_events(self, peer: int, kind: Kind) -> list[Any]:
+        return [event for event in self.network.facts if isinstance(event, kind) and event.peer == IDS[peer].hex()]
 
     @property
-    def spent(self):
+    def spent_peers(self) -> list[int]:
+        """The peers that have spent their labels."""
         return [peer for peer in range(SIZE) if self.stores[peer].ledger().rounds("label")]
 
     @property
-    def reported(self):
-        return [peer for peer in range(SIZE) if self.id(peer) in self.learner.reports]
+    def reporters(self) -> list[int]:
+        return [peer for peer in range(SIZE) if IDS[peer] in self.learner.reports]
 
     @property
-    def outcomes(self):
+    def outcomes(self) -> dict[int, Reason | Outcome]:
         """The last reason or outcome of each peer that has one."""
-        peers = {self.id(peer).hex(): peer for peer in range(SIZE)}
-        return {peers[one.peer]: one.reason or one.outcome for one in self.network.facts if isinstance(one, Ended)}
+        return {peer: end.reason or end.outcome for peer in range(SIZE) for end in self.public_events(peer, Ended)}
