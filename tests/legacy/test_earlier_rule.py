@@ -10,7 +10,6 @@ from support.rounds.faulty_peers import Scene
 from support.rounds.hand_driven_exchange import reporting_peer
 from support.rounds.hand_driven_legacy import legacy_committed_peer
 from support.rounds.hand_driven_round import DEADLINES, MEMBERS
-from support.rounds.peer_stages import askers_of, popular
 from support.rounds.rules import RULE_OF_0_2_0
 
 from p2p_labeldp.events import Accepted, Answered, Flipped, Held, Outcome, Reason, Reported
@@ -47,7 +46,9 @@ def test_without_faults_all_peers_report_and_each_asks_one_member(round_of):
 
 @pytest.fixture(scope="module")
 def undisturbed(tolerant):
-    return popular(tolerant)
+    scene = Scene(tolerant).play()
+    member = scene.most_selected_member()
+    return scene, member, scene.peers_that_selected(member)
 
 
 def test_only_peers_that_selected_a_crashed_member_abstain(tolerant, undisturbed):
@@ -59,7 +60,7 @@ def test_only_peers_that_selected_a_crashed_member_abstain(tolerant, undisturbed
     assert {ends[i] for i in askers - {member}} == {(Outcome.ABSTAINED, Reason.MATE_UNREACHABLE)}
     assert {ends[i] for i in range(20) if i not in askers | {member}} == {REPORTED}
     assert set(ends) == set(range(20)) - {member}
-    assert askers - {member} <= askers_of(scene, member)
+    assert askers - {member} <= scene.peers_that_selected(member)
     assert all(len(whom) == 1 for whom in asked(scene).values())
 
 
@@ -97,7 +98,7 @@ def test_a_member_that_is_silent_for_a_while_still_answers_repeated_requests(rou
 
 def test_if_only_one_member_answers_no_peer_reports(round_of):
     run = round_of(seed=1, sizes=(20,))
-    _, hearing, _ = popular(run)
+    hearing = Scene(run).play().most_selected_member()
     deaf = {i: lambda _: True for i in range(20) if i != hearing}
     scene = Scene(run, deaf=deaf).play()
     assert set(scene.ends()) == set(range(20))

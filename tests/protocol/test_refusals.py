@@ -7,33 +7,39 @@ The tests also check that every refusal message in the source is compared.
 import ast
 import inspect
 import re
+from functools import partial
 from unittest import mock
 
+import msgspec
 import pytest
-from support.inputs import earlier_releases, peer_limits, refused_manifests, refused_rosters
-from support.inputs.earlier_releases import SIX_MEMBERS
-from support.rounds import hand_driven_round
-from support.rounds.hand_driven_legacy import legacy_committed_peer, legacy_roster
+from support.inputs import refused_manifests
+from support.inputs.earlier_releases import SIX_MEMBERS, release, release_at_the_flip_of_six
+from support.inputs.peer_limits import limits
+from support.inputs.refused_rosters import bad_rosters
 from support.rounds.hand_driven_round import (
     DEADLINES,
     MEMBERS,
     NEXT_ROUND,
+    ROSTER_TIME,
     Driver,
     committed_peer,
+    example,
     keys,
     open_round,
-    peer_awaiting_roster,
+    peer_arguments,
     peer_given_roster,
-    planned_flip,
+    peer_records,
     record,
+    roster,
+    started_peer,
 )
-from support.rounds.hand_driven_round import peer as party
-from support.rounds.hand_driven_round import roster as signed
+from support.rounds.rules import RULE_OF_0_2_0
 
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.events import Rejected
+from p2p_labeldp.events import Outcome
 from p2p_labeldp.legacy import exchange_phase
-from p2p_labeldp.protocol import admission, letters, roster
+from p2p_labeldp.protocol import admission, letters
+from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.admission import Admission, enrol
 from p2p_labeldp.protocol.manifest import Deadlines, Masking, nonce_for
 from p2p_labeldp.protocol.messages import Contradiction, Done, GetRoster, Push, RosterReply
@@ -44,229 +50,249 @@ from p2p_labeldp.protocol.stored_events import Summed
 from p2p_labeldp.protocol.summing.peer import SummingPeer
 from p2p_labeldp.runtime.address import NOWHERE, Address
 
-ENROLMENT, OTHER = keys(700), keys(701)
-LISTED = {"admission": Admission.ALLOWLIST, "enrolment_key": ENROLMENT.peer_id}
-MASKED = open_round(masking=Masking(colluding_share=0.05, one_group=True))
-HURRIED = open_round(study=False, deadlines=Deadlines(join=16.0, exchange=17.0, closing=32.0, report=40.0))
-MAIL = open_round(mail=10, nonce=nonce_for(80, bytes(16)))
-PINNED = Policy(enrolment_key=ENROLMENT.peer_id)
+ENROLMENT_KEYS = keys(700)
+OTHER_KEYS = keys(701)
+NEEDS_ENROLMENT = Policy(enrolment_key=ENROLMENT_KEYS.peer_id)
+
+MASKED_ROUND = open_round(masking=Masking(colluding_share=0.05, one_group=True))
+HURRIED_ROUND = open_round(study=False, deadlines=Deadlines(join=16.0, exchange=17.0, closing=32.0, report=40.0))
+MAIL_ROUND = open_round(mail=10, nonce=nonce_for(80, bytes(16)))
+FIXED_FLIP_ROUND = open_round(target_epsilon=None, flip_probability=0.2)
+
+MASKED_SUM = Summed(
+    peer=1,
+    label_id="1",
+    round_id=MASKED_ROUND.round_id.hex(),
+    roster="aa",
+    epsilon=1.0,
+    label_space=MASKED_ROUND.label_space.digest,
+    num_classes=2,
+)
 
 
-def joins(label, *, opened=None, **own):
-    """A peer at the start of a round."""
-    if "example" in own:
-        own["example"] = Example(features=own["example"].features, label=label)
-    driver = Driver(party(opened=opened or open_round(), **{"label": label, **own}))
+# A scenario is a function with the keyword ``label``. It leads a peer with that label to a refusal, and returns it.
+
+# -- refusals of a round ----------------------------------------------------------------------------------------------
+
+
+def peer_that_disagrees(manifest_changes, peer_changes, *, label):
+    with_label = Example(features=peer_changes.get("example", example()).features, label=label)
+    return started_peer(opened=open_round(**manifest_changes), **(peer_changes | {"example": with_label}))
+
+
+def peer_with_enrolment(enrolment, *, label, keys_in_manifest=ENROLMENT_KEYS):
+    opened = open_round(admission=Admission.ALLOWLIST, enrolment_key=keys_in_manifest.peer_id)
+    return started_peer(label=label, opened=opened, policy=NEEDS_ENROLMENT, enrolment=enrolment)
+
+
+def peer_in_a_repeated_masked_sum(*, label):
+    arguments = peer_arguments(label=label, opened=MASKED_ROUND, ledger=Ledger([MASKED_SUM]))
+    driver = Driver(SummingPeer(**arguments))
     driver.start()
     return driver
 
 
-def enrolled(label, enrolment):
-    return joins(label, opened=open_round(**LISTED), policy=PINNED, enrolment=enrolment)
+def round_scenarios():
+    with_swapped_classes = release(label_space=LabelSpace(classes=("yes", "no")).digest)
+    scenarios = {
+        "a short exchange phase": partial(started_peer, opened=HURRIED_ROUND, study=False),
+        "another mechanism": partial(started_peer, policy=Policy(mechanism="masked_counts")),
+        "no port in a round without mail": partial(started_peer, address=Address(keys(1).peer_id, *NOWHERE)),
+        "open admission": partial(started_peer, policy=NEEDS_ENROLMENT),
+        "another enrolment key": partial(peer_with_enrolment, b"", keys_in_manifest=OTHER_KEYS),
+        "no enrolment": partial(peer_with_enrolment, b""),
+        "the enrolment of another peer": partial(peer_with_enrolment, enrol(keys(2).peer_id, ENROLMENT_KEYS)),
+        "an enrolment by another key": partial(peer_with_enrolment, enrol(keys(1).peer_id, OTHER_KEYS)),
+        "a malformed enrolment": partial(peer_with_enrolment, ENROLMENT_KEYS.sign(admission.KIND, b"\xc1")),
+        "a label spent in another round": partial(started_peer, opened=NEXT_ROUND, ledger=Ledger([release()])),
+        "a label spent in another label space": partial(started_peer, ledger=Ledger([with_swapped_classes])),
+        "a label spent in a masked sum": partial(started_peer, ledger=Ledger([MASKED_SUM])),
+        "a masked sum that the learner repeats": peer_in_a_repeated_masked_sum,
+    }
+    for rejection, manifest_changes, peer_changes in refused_manifests.DISAGREEMENTS:
+        scenarios[f"manifest: {rejection[:40]}"] = partial(peer_that_disagrees, manifest_changes, peer_changes)
+    return scenarios
 
 
-def lacks_a_record(label):
-    driver = peer_given_roster(signed(), label=label, records=[record(i) for i in (2, 3, 4)])
+# -- refusals of a roster under every rule ----------------------------------------------------------------------------
+
+
+def peer_that_lacks_a_record(adversary, *, label):
+    driver = committed_peer(label=label, records=peer_records((2, 3, 4)), adversary=adversary)
     driver.run(DEADLINES.exchange)
     return driver
 
 
-def two_rosters(label):
-    driver = legacy_committed_peer(label=label)
-    driver.receive(
-        Contradiction(legacy_roster(), legacy_roster(holding_minimum=4)), keys(2).peer_id, DEADLINES.join + 5.0
-    )
+def peer_after_a_masked_sum(adversary, *, label):
+    """The flip alone is within the limit on the local epsilon, but not together with the earlier sum."""
+    ledger = Ledger([msgspec.structs.replace(MASKED_SUM, local_epsilon=9.0)], budget=100.0)
+    return committed_peer(label=label, ledger=ledger, policy=Policy(local_epsilon=10.0), adversary=adversary)
+
+
+def peer_in_a_round_with_a_fixed_flip(adversary, *, label, **roster_changes):
+    envelope = roster(opened=FIXED_FLIP_ROUND, adversary=adversary, **roster_changes)
+    return peer_given_roster(envelope, opened=FIXED_FLIP_ROUND, label=label)
+
+
+def roster_scenarios(adversary):
+    member = partial(committed_peer, adversary=adversary)
+    member_of_six = partial(member, members=SIX_MEMBERS)
+    at_the_same_flip = release_at_the_flip_of_six(adversary=adversary)
+    at_another_flip = release(adversary=adversary)
+    scenarios = {
+        "a record that never comes": partial(peer_that_lacks_a_record, adversary),
+        "a flip that is not the fixed one": partial(
+            peer_in_a_round_with_a_fixed_flip, adversary, flip_probability=0.19
+        ),
+        "a wrong minimum pool size": partial(peer_in_a_round_with_a_fixed_flip, adversary, holding_minimum=4),
+        "a cluster below the peer's own minimum": partial(member, members=(1, 2), policy=Policy(minimum_size=3)),
+        "a limit on delta": partial(member, policy=Policy(delta=1e-6)),
+        "a limit for all releases": partial(peer_after_a_masked_sum, adversary),
+        "a label spent in another roster": partial(member_of_six, ledger=Ledger([at_the_same_flip])),
+        "a label spent at another flip probability": partial(member_of_six, ledger=Ledger([at_another_flip])),
+        "a label that costs the local epsilon by now": partial(
+            member_of_six, ledger=Ledger([at_the_same_flip], another_roster=True), policy=Policy(epsilon=1.0)
+        ),
+    }
+    for view, limit in limits(adversary).items():
+        scenarios[f"limit: {view}"] = partial(member, policy=limit.exceeded)
+    for fault, bad in bad_rosters(adversary).items():
+        scenarios[f"roster: {fault}"] = partial(peer_given_roster, bad.envelope)
+    return scenarios
+
+
+# -- refusals that belong to one rule ---------------------------------------------------------------------------------
+
+
+def peer_shown_two_rosters(*, label):
+    driver = committed_peer(label=label, adversary=RULE_OF_0_2_0)
+    second_roster = roster(holding_minimum=4, adversary=RULE_OF_0_2_0)
+    proof = Contradiction(driver.machine.my.roster.envelope, second_roster)
+    driver.receive(proof, keys(2).peer_id, DEADLINES.join + 5.0)
     return driver
 
 
-def again(label):
-    """The label may be released in another roster, and a limit refuses what this costs."""
-    past = Ledger([earlier_releases.release(flip_probability=planned_flip(SIX_MEMBERS))], another_roster=True)
-    return committed_peer(members=SIX_MEMBERS, label=label, ledger=past, policy=Policy(epsilon=1.0))
-
-
-def spent(label, **changes):
-    return committed_peer(members=SIX_MEMBERS, label=label, ledger=Ledger([earlier_releases.release(**changes)]))
-
-
-def after_a_sum(label):
-    """The flip alone is within the limit on the local epsilon, but not together with an earlier masked sum."""
-    parameters = {"epsilon": 1.0, "local_epsilon": 9.0, "label_space": MASKED.label_space.digest, "num_classes": 2}
-    entry = Summed(peer=1, label_id=party().example.label_id, round_id=MASKED.round_id.hex(), roster="aa", **parameters)
-    return peer_given_roster(
-        signed(), label=label, ledger=Ledger([entry], budget=100.0), policy=Policy(local_epsilon=10.0)
-    )
-
-
-def spent_in_this_roster(label):
-    """The ledger has the release, but the log that would resume the roster is gone."""
-    envelope = signed(adversary="malicious")
-    flip = hand_driven_round.open_roster(envelope).roster.flip_probability
-    return peer_given_roster(envelope, label=label, ledger=Ledger([earlier_releases.release(flip_probability=flip)]))
-
-
-def distrusting(label):
+def peer_that_distrusts_the_learner(*, label):
     """A deployed peer with a limit gets a roster against a curious learner."""
     opened = open_round(study=False)
-    records = [record(i, opened=opened, ordinal=0) for i in MEMBERS[1:]]
-    driver = peer_awaiting_roster(
-        opened=opened, records=records, label=label, study=False, ordinal=0, policy=Policy(epsilon=1.0)
+    return committed_peer(
+        label=label,
+        opened=opened,
+        study=False,
+        ordinal=0,
+        members=sorted(MEMBERS, key=lambda number: keys(number).peer_id),
+        records=peer_records((2, 3, 4, 5), opened=opened, ordinal=0),
+        policy=Policy(epsilon=1.0),
+        adversary="curious",
     )
-    members = sorted(MEMBERS, key=lambda number: keys(number).peer_id)
-    return peer_given_roster(signed(members, opened=opened, adversary="curious"), driver=driver)
 
 
-def summed(label, opened):
-    """The label was in the masked sum of the round ``MASKED``."""
-    parameters = {"epsilon": 1.0, "label_space": MASKED.label_space.digest, "num_classes": 2}
-    entry = Summed(peer=1, label_id=party().example.label_id, round_id=MASKED.round_id.hex(), roster="aa", **parameters)
-    with mock.patch.object(hand_driven_round, "Peer", SummingPeer if opened is MASKED else peer.Peer):
-        return joins(label, opened=opened, ledger=Ledger([entry]))
-
-
-def with_mail(label, *, adversary="malicious", now=DEADLINES.join + 3.2, own=()):
-    """A peer gets the roster of a round with mail, in which member 2 has no port."""
-    driver = joins(label, opened=MAIL)
+def peer_with_mail(*, label, adversary="malicious", now=ROSTER_TIME, own_records=()):
+    """A peer gets the roster of a round with relayed messages, in which member 2 has no open port."""
+    driver = started_peer(label=label, opened=MAIL_ROUND)
     driver.answer(driver.sent(Push)[0], Done(), 0.1)
-    driver.run(DEADLINES.join + 3.2)
-    records = *own, record(2, opened=MAIL, host=NOWHERE[0]), *(record(i, opened=MAIL) for i in MEMBERS[2:])
-    driver.answer(
-        driver.sent(GetRoster)[0], RosterReply(signed(opened=MAIL, adversary=adversary), records=records), now
-    )
+    driver.run(ROSTER_TIME)
+    outbound_only = record(2, opened=MAIL_ROUND, host=NOWHERE[0])
+    records = (*own_records, outbound_only, *peer_records((3, 4, 5), opened=MAIL_ROUND))
+    reply = RosterReply(roster(opened=MAIL_ROUND, adversary=adversary), records=records)
+    driver.answer(driver.sent(GetRoster)[0], reply, now)
     return driver
 
 
-def too_many_for_letters(label):
+def peer_in_a_cluster_too_large_for_mail(*, label):
     with mock.patch.object(letters, "MAX_MEMBERS", len(MEMBERS) - 1):
-        return with_mail(label)
+        return peer_with_mail(label=label)
 
 
-# Each function runs a peer with the given label until it refuses.
-REFUSED = {
-    **{
-        f"manifest: {why[:40]}": lambda label, parameters=terms, own=own: joins(
-            label, opened=open_round(**parameters), **own
-        )
-        for why, terms, own in refused_manifests.DISAGREEMENTS
-    },
-    "a short exchange phase": lambda label: joins(label, opened=HURRIED, study=False),
-    "a limit for all releases": after_a_sum,
-    "another mechanism": lambda label: joins(label, policy=Policy(mechanism="masked_counts")),
-    "a limit on delta": lambda label: peer_given_roster(signed(), label=label, policy=Policy(delta=1e-6)),
-    "open admission": lambda label: joins(label, policy=PINNED),
-    "another enrolment key": lambda label: joins(
-        label, opened=open_round(**{**LISTED, "enrolment_key": OTHER.peer_id}), policy=PINNED
-    ),
-    "no enrolment": lambda label: enrolled(label, b""),
-    "the enrolment of another peer": lambda label: enrolled(label, enrol(keys(2).peer_id, ENROLMENT)),
-    "an enrolment by another key": lambda label: enrolled(label, enrol(keys(1).peer_id, OTHER)),
-    "an enrolment of no form": lambda label: enrolled(label, ENROLMENT.sign(admission.KIND, b"\xc1")),
-    "a label spent in another round": lambda label: joins(
-        label, opened=NEXT_ROUND, ledger=Ledger([earlier_releases.release()])
-    ),
-    "a label spent in another label space": lambda label: joins(
-        label, ledger=Ledger([earlier_releases.release(label_space=LabelSpace(classes=("yes", "no")).digest)])
-    ),
-    "a label spent in another roster": lambda label: spent(label, flip_probability=planned_flip(SIX_MEMBERS)),
-    "a label spent in a masked sum": lambda label: summed(label, open_round()),
-    "a masked sum that the learner repeats": lambda label: summed(label, MASKED),
-    "a label spent at another flip probability": spent,
-    "a label spent in this roster": spent_in_this_roster,
-    "a learner that is not trusted": distrusting,
-    "a label that costs the local epsilon by now": again,
-    **{
-        f"limit: {view}": lambda label, limit=limit: committed_peer(policy=limit.exceeded, label=label)
-        for view, limit in peer_limits.limits().items()
-    },
-    "a cluster below the peer's own minimum": lambda label: peer_given_roster(
-        signed((1, 2), opened=open_round(minimum_size=3)),
-        driver=peer_awaiting_roster(members=(1, 2), label=label, policy=Policy(minimum_size=3)),
-    ),
-    **{
-        f"roster: {why}": lambda label, bad=bad: peer_given_roster(
-            bad.envelope, driver=peer_awaiting_roster(label=label)
-        )
-        for why, bad in refused_rosters.bad_rosters().items()
-    },
-    "a flip that is not the manifest's": lambda label: peer_given_roster(
-        signed(opened=FIXED, flip_probability=0.19), driver=peer_awaiting_roster(opened=FIXED, label=label)
-    ),
-    "a holding minimum that is not its size's": lambda label: peer_given_roster(
-        signed(opened=FIXED, holding_minimum=4), driver=peer_awaiting_roster(opened=FIXED, label=label)
-    ),
-    "no port in a round without mail": lambda label: joins(label, address=Address(keys(1).peer_id, *NOWHERE)),
-    "mail with a curious learner": lambda label: with_mail(label, adversary="curious"),
-    "too little time for visits": lambda label: with_mail(label, now=60.0),
-    "a key that it has erased": lambda label: with_mail(label, own=[record(1, opened=MAIL, sealing_key=bytes(32))]),
-    "too many members for letters": too_many_for_letters,
-    "a record that never comes": lacks_a_record,
-    "two rosters of one cluster": two_rosters,
-}
-FIXED = open_round(target_epsilon=None, flip_probability=0.2)
+def single_rule_scenarios():
+    record_with_erased_key = record(1, opened=MAIL_ROUND, sealing_key=bytes(32))
+    return {
+        "two rosters of one cluster": peer_shown_two_rosters,
+        "a learner that is not trusted": peer_that_distrusts_the_learner,
+        "a label spent in this roster": partial(committed_peer, ledger=Ledger([release()])),
+        "mail with a curious learner": partial(peer_with_mail, adversary="curious"),
+        "too little time for visits": partial(peer_with_mail, now=60.0),
+        "a key that it has erased": partial(peer_with_mail, own_records=[record_with_erased_key]),
+        "too many members for mail": peer_in_a_cluster_too_large_for_mail,
+    }
 
 
-def both(why):
-    return [REFUSED[why](label) for label in (0, 1)]
+# -- the comparison ---------------------------------------------------------------------------------------------------
+
+SCENARIOS = round_scenarios() | roster_scenarios("malicious") | single_rule_scenarios()
 
 
-@pytest.mark.parametrize("why", REFUSED)
-def test_a_refusal_does_not_depend_on_the_label(why):
-    zero, one = both(why)
-    assert (zero.machine.example.label, one.machine.example.label) == (0, 1)
-    assert zero.machine.over
-    assert zero.facts(Rejected)
-    assert zero.end == one.end
-    for driver in (zero, one):
+def assert_same_refusal_with_either_label(scenario):
+    effects_by_label = {}
+    for label in (0, 1):
+        driver = scenario(label=label)
+        assert driver.machine.example.label == label
+        assert driver.end.outcome is not Outcome.REPORTED
+        assert driver.rejections
         driver.run(DEADLINES.report + 10)
         assert driver.label_is_untouched
-    assert zero.effects == one.effects
+        effects_by_label[label] = driver.effects
+    assert effects_by_label[0] == effects_by_label[1], "the effects depend on the label"
 
 
-@pytest.mark.parametrize("why", ["manifest: minimum size 2 below 3", "limit: the local view", "roster: unsorted"])
-def test_the_comparison_finds_a_refusal_that_depends_on_the_label(why, monkeypatch):
-    """Control: one character of a message depends on the label."""
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_a_refusal_does_not_depend_on_the_label(name):
+    assert_same_refusal_with_either_label(SCENARIOS[name])
+
+
+@pytest.mark.parametrize("adversary", ["curious", RULE_OF_0_2_0])
+def test_the_refusal_of_a_roster_does_not_depend_on_the_label_under_the_other_rules(adversary):
+    for scenario in roster_scenarios(adversary).values():
+        assert_same_refusal_with_either_label(scenario)
+
+
+@pytest.mark.parametrize("name", ["manifest: minimum size 2 below 3", "limit: the local view", "roster: unsorted"])
+def test_the_comparison_finds_a_refusal_that_depends_on_the_label(name, monkeypatch):
     refuse = peer.Participant.refuse
 
-    def tells(self, reason, about, now):
+    def refuse_and_leak_the_label(self, reason, about, now):
         refuse(self, reason, about + "." * self.example.label, now)
 
-    monkeypatch.setattr(peer.Participant, "refuse", tells)
-    zero, one = both(why)
-    assert zero.effects != one.effects
+    monkeypatch.setattr(peer.Participant, "refuse", refuse_and_leak_the_label)
+    with pytest.raises(AssertionError, match="the effects depend on the label"):
+        assert_same_refusal_with_either_label(SCENARIOS[name])
 
 
 # -- the list is complete ---------------------------------------------------------------------------------------------
 
-SPEAKS = re.compile("(policy|roster|label spent|not admitted): |the roster's |the learner signed ")
-NEVER_SAID = {  # by a peer in a round, because an earlier check refuses first
-    r"policy:\ .*\ members,\ below\ .*": "the manifest's minimum, which is not below the peer's, is held against first",
-    r"label\ spent:\ .*\ was\ released\ as\ another\ value": "the value is the ledger's own; see test_label_ledger.py",
+REFUSING_MODULES = (policy, peer, join_phase, roster_check, exchange_phase, rosters, label_ledger, admission)
+REFUSAL_START = re.compile("(policy|roster|label spent|not admitted): |the roster's |the learner signed ")
+UNREACHABLE_IN_A_ROUND = {
+    r"policy:\ .*\ members,\ below\ .*",  # the manifest's minimum is checked first, and is at least the peer's
+    r"label\ spent:\ .*\ was\ released\ as\ another\ value",  # a peer takes the value from its ledger
 }
 
 
-def sentences(module):
-    """Returns every refusal message in a module's source as a pattern. Formatted values match anything."""
-    tree = ast.parse(inspect.getsource(module))
-    inside = {id(part) for one in ast.walk(tree) if isinstance(one, ast.JoinedStr) for part in one.values}
-    for node in ast.walk(tree):
-        if isinstance(node, ast.JoinedStr):
-            parts = [part.value if isinstance(part, ast.Constant) else None for part in node.values]
-        elif isinstance(node, ast.Constant) and isinstance(node.value, str) and id(node) not in inside:
-            parts = [node.value]
-        else:
-            continue
-        first = parts[0]
-        if isinstance(first, str) and SPEAKS.match(first) and "\n" not in first and " " in first:
+def string_literals(node):
+    """Yields each string in a syntax tree as a list of parts. None stands for a formatted value."""
+    if isinstance(node, ast.JoinedStr):
+        yield [part.value if isinstance(part, ast.Constant) else None for part in node.values]
+    elif isinstance(node, ast.Constant) and isinstance(node.value, str):
+        yield [node.value]
+    else:
+        for child in ast.iter_child_nodes(node):
+            yield from string_literals(child)
+
+
+def refusal_patterns(module):
+    """Yields a regular expression for each refusal message in a module's source."""
+    for parts in string_literals(ast.parse(inspect.getsource(module))):
+        start = parts[0] or ""
+        if REFUSAL_START.match(start) and "\n" not in start:
             yield "".join(".*" if part is None else re.escape(part) for part in parts)
 
 
 def test_every_refusal_message_is_compared():
-    said = [event.about for why in REFUSED for event in REFUSED[why](0).facts(Rejected)]
-    known = {
-        one
-        for module in (policy, peer, join_phase, roster_check, exchange_phase, roster, label_ledger, admission)
-        for one in sentences(module)
-    }
-    assert len(known) > 20
-    unsaid = {one for one in known if not any(re.fullmatch(f"(policy: )?{one}", about) for about in said)}
-    assert unsaid == set(NEVER_SAID)
+    rejections = [rejection for scenario in SCENARIOS.values() for rejection in scenario(label=0).rejections]
+
+    def has_a_scenario(pattern):
+        return any(re.fullmatch(f"(policy: )?{pattern}", rejection) for rejection in rejections)
+
+    patterns = {pattern for module in REFUSING_MODULES for pattern in refusal_patterns(module)}
+    assert len(patterns) > 20
+    assert {pattern for pattern in patterns if not has_a_scenario(pattern)} == UNREACHABLE_IN_A_ROUND

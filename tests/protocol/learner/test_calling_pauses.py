@@ -8,10 +8,11 @@ from p2p_labeldp.protocol.learner import pools
 from p2p_labeldp.protocol.learner.calling_pauses import CallingPauses
 from p2p_labeldp.protocol.messages import GetPool
 
-USUAL = 18.0
+USUAL = 18.0  # seconds between polls
 
 
-def reach_of(count, size=100):
+def reach_bitmap(count, size=100):
+    """Returns the bitmap by which a poll says that its sender has reached so many members."""
     return pool.bitmap(pool.everyone(count), size)
 
 
@@ -22,27 +23,27 @@ def reach_of(count, size=100):
 )
 def test_the_pause_follows_the_answers_of_a_minute(reached, pause):
     pauses = CallingPauses(100)
-    assert pauses.choose_pause(b"a", reach_of(1), 0.0, usual=USUAL) == USUAL
-    assert pauses.choose_pause(b"a", reach_of(reached), 60.0, usual=USUAL) == pause
+    assert pauses.choose_pause(b"a", reach_bitmap(1), 0.0, usual=USUAL) == USUAL
+    assert pauses.choose_pause(b"a", reach_bitmap(reached), 60.0, usual=USUAL) == pause
 
 
 def test_a_member_that_was_held_up_gets_the_pause_of_its_cluster():
     pauses = CallingPauses(100)
-    pauses.choose_pause(b"a", reach_of(1), 0.0, usual=USUAL)
-    pauses.choose_pause(b"b", reach_of(58), 60.0, usual=USUAL)
-    assert pauses.choose_pause(b"a", reach_of(2), 60.0, usual=USUAL) == 20.0
+    pauses.choose_pause(b"a", reach_bitmap(1), 0.0, usual=USUAL)
+    pauses.choose_pause(b"b", reach_bitmap(58), 60.0, usual=USUAL)
+    assert pauses.choose_pause(b"a", reach_bitmap(2), 60.0, usual=USUAL) == 20.0
 
 
 def test_the_last_calls_get_a_poll_for_every_three_answers():
     pauses = CallingPauses(100)
-    pauses.choose_pause(b"a", reach_of(1), 0.0, usual=USUAL)
-    assert pauses.choose_pause(b"a", reach_of(90), 900.0, usual=USUAL) == 30.0
+    pauses.choose_pause(b"a", reach_bitmap(1), 0.0, usual=USUAL)
+    assert pauses.choose_pause(b"a", reach_bitmap(90), 900.0, usual=USUAL) == 30.0
 
 
 def test_a_reach_that_was_claimed_before_excuses_no_further_silence():
     pauses = CallingPauses(100)
     for now, reached in [(0.0, 1), (60.0, 5), (120.0, 1), (180.0, 5)]:
-        pauses.choose_pause(b"a", reach_of(reached), now, usual=USUAL)
+        pauses.choose_pause(b"a", reach_bitmap(reached), now, usual=USUAL)
     assert pauses.excused_until == 0.0
 
 
@@ -51,7 +52,7 @@ def test_a_cluster_does_not_count_as_waiting_during_the_pause_that_the_learner_a
     learner = Cluster(crash=crash_after_roster(0, 1, 2), quorum=SIZE, patience=86_400).play(200).learner
     assert learner.find_blocking_members(200.0)
 
-    poll = GetPool(learner.rosters[0].digest, reach_of(SIZE - 1, SIZE), b"")
+    poll = GetPool(learner.rosters[0].digest, reach_bitmap(SIZE - 1, SIZE), b"")
     pause = learner.receive(poll, IDS[-1], 200.0).pause
     assert pause > 5 * USUAL
     assert not learner.find_blocking_members(200.0 + pause + 29)

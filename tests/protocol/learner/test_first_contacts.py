@@ -1,5 +1,6 @@
-"""First contacts of the learner: a limited table, with a few requests to each address, that keeps no peer out."""
+"""The learner's table of bootstrap peers has a limited size, tries each address a few times, and keeps no peer out."""
 
+import collections
 import random
 
 from hypothesis import given
@@ -10,83 +11,89 @@ from p2p_labeldp.protocol.learner.first_contacts import IDS_A_PLACE, TRIES, Firs
 from p2p_labeldp.runtime.address import Address
 
 
-def place(number, *, host=None, port=7000):
+def address(number, *, host=None, port=7000):
     return Address(bytes([number // 256, number % 256]) * 16, host or f"peer-{number}", port)
 
 
-def contacts(*places, seed=0):
-    found = FirstContacts(random.Random(seed))
-    for one in places:
-        found.add(one)
-    return found
+def table_with(*addresses, seed=0):
+    table = FirstContacts(random.Random(seed))
+    for entry in addresses:
+        table.add(entry)
+    return table
 
 
 def test_an_address_is_returned_once_until_a_request_to_it_fails():
-    found = contacts(place(1), place(2), place(3))
-    assert set(found.take(2)) | set(found.take(2)) == {place(1), place(2), place(3)}
-    assert found.take(2) == []
-    found.unheard(place(2))
-    assert found.take(2) == [place(2)]
+    table = table_with(address(1), address(2), address(3))
+    taken = table.take(2) + table.take(2)
+    assert set(taken) == {address(1), address(2), address(3)}
+    assert table.take(2) == []
+    table.unheard(address(2))
+    assert table.take(2) == [address(2)]
 
 
 def test_the_latest_address_of_an_id_counts():
-    moved = Address(place(1).peer_id, "elsewhere", 1)
-    assert contacts(place(1), moved).take(9) == [moved]
+    moved = Address(address(1).peer_id, "elsewhere", 1)
+    assert table_with(address(1), moved).take(9) == [moved]
 
 
 def test_an_address_without_replies_is_given_up():
-    found = contacts(place(1))
+    table = table_with(address(1))
     for _ in range(TRIES):
-        assert found.take(1) == [place(1)]
-        found.unheard(place(1))
-    assert found.take(1) == []
-    found.add(place(1))
-    assert found.take(1) == []
-    found.add(place(1, port=7001))
-    assert found.take(1) == [place(1, port=7001)]
+        assert table.take(1) == [address(1)]
+        table.unheard(address(1))
+    assert table.take(1) == []
+    table.add(address(1))
+    assert table.take(1) == []
+    table.add(address(1, port=7001))
+    assert table.take(1) == [address(1, port=7001)]
 
 
 def test_an_address_is_accepted_for_only_a_few_ids():
-    found = contacts(*(place(i, host="bystander") for i in range(50)), place(60))
-    given_out = found.take(99)
-    assert sum(one.host == "bystander" for one in given_out) == IDS_A_PLACE
-    assert place(60) in given_out
+    table = table_with(*(address(number, host="bystander") for number in range(50)), address(60))
+    taken = table.take(99)
+    assert sum(entry.host == "bystander" for entry in taken) == IDS_A_PLACE
+    assert address(60) in taken
 
 
 def test_a_full_table_still_accepts_new_addresses(monkeypatch):
+    """Each of four later addresses evicts the newcomer with probability 1/20, so it stays in about 163 of 200 tables.
+
+    The probability of 120 or fewer is below 1e-6.
+    """
     monkeypatch.setattr(first_contacts, "CAPACITY", 20)
-    kept = 0
-    for seed in range(200):
-        found = contacts(*(place(i) for i in range(200)), place(500), *(place(i) for i in range(200, 204)), seed=seed)
-        assert len(found) == 20
-        kept += place(500) in found.take(20)
-    assert kept > 120  # 163 expected, P(fewer) < 1e-6: each of four later ones pushes it out with probability 1/20
+    earlier = [address(number) for number in range(200)]
+    newcomer = address(500)
+    later = [address(number) for number in range(200, 204)]
+    tables = [table_with(*earlier, newcomer, *later, seed=seed) for seed in range(200)]
+    assert {len(table) for table in tables} == {20}
+    assert sum(newcomer in table.take(20) for table in tables) > 120
 
 
-def test_the_memory_for_tries_is_limited(monkeypatch):
+def test_the_memory_for_failed_attempts_is_limited(monkeypatch):
     monkeypatch.setattr(first_contacts, "CAPACITY", 20)
-    found = contacts()
-    for i in range(100):
-        found.unheard(place(i))
-        assert len(found._failed_attempts) <= 20
-        assert len(found) <= 20
+    table = table_with()
+    for number in range(100):
+        table.unheard(address(number))
+        assert len(table._failed_attempts) <= 20
+        assert len(table) <= 20
 
 
-@given(st.lists(st.tuples(st.sampled_from(["add", "remove", "take", "unheard"]), st.integers(0, 5), st.integers(0, 2))))
+OPERATIONS = st.sampled_from(["add", "remove", "take", "unheard"])
+
+
+@given(st.lists(st.tuples(OPERATIONS, st.integers(0, 5), st.integers(0, 2))))
 def test_the_counts_per_address_match_the_table(steps):
-    found = contacts()
-    for what, number, host in steps:
-        where = place(number, host=f"h{host}")
-        match what:
+    table = table_with()
+    for operation, number, host in steps:
+        peer = address(number, host=f"h{host}")
+        match operation:
             case "add":
-                found.add(where)
+                table.add(peer)
             case "remove":
-                found.remove(where.peer_id)
+                table.remove(peer.peer_id)
             case "take":
-                found.take(host)
+                table.take(host)
             case "unheard":
-                found.unheard(where)
-        counted = {}
-        for one in found._waiting.values():
-            counted[one.host, one.port] = counted.get((one.host, one.port), 0) + 1
-        assert found._ids_at == counted
+                table.unheard(peer)
+        expected = collections.Counter((entry.host, entry.port) for entry in table._waiting.values())
+        assert table._ids_at == dict(expected)

@@ -6,6 +6,7 @@ from dataclasses import replace
 import msgspec
 import pytest
 from support.rounds.faulty_peers import Scene
+from support.rounds.round_setup import REPORTED
 from support.rounds.rules import RULES
 from support.rounds.synthetic_round import make_round
 
@@ -32,173 +33,202 @@ from p2p_labeldp.runtime.address import Address
 
 SIZES = 24, 16
 PEERS = sum(SIZES)
-REPORTED = Outcome.REPORTED, None
-LATEST = Deadlines(join=60.0, exchange=68.0, closing=76.0, report=84.0)
+DEADLINES = Deadlines(join=60.0, exchange=68.0, closing=76.0, report=84.0)
 
 
-def local(*, quorum=PEERS, adversary="curious"):
-    return make_round(seed=1, sizes=SIZES, deadlines=LATEST, quorum=quorum, adversary=adversary)
+def local_round(*, quorum=PEERS, adversary="curious"):
+    return make_round(seed=1, sizes=SIZES, deadlines=DEADLINES, quorum=quorum, adversary=adversary)
 
 
 def signed_at(scene):
     return scene.facts(events.Signed)[0].at
 
 
-def reports(scene):
+def count_reports(scene):
     return sum(end == REPORTED for end in scene.ends().values())
 
 
-def first_cluster(scene):
-    """Returns the ordinals of the members of cluster 0."""
-    return [
-        i
-        for i, cluster in enumerate(scene.collector.opened.clustering.assign(scene.local_round.features))
-        if not cluster
-    ]
+def peers_sent_records(scene):
+    """Returns the ids of the peers to which the learner sent peer records with the roster."""
+    rosters = [delivery for delivery in scene.traffic if isinstance(delivery.request, RosterReply)]
+    return {delivery.to for delivery in rosters if delivery.request.records}
 
 
-def with_records(scene):
-    """Returns the peers to which the learner sent peer records with the roster."""
-    return {to for _, _, to, message, _ in scene.traffic if isinstance(message, RosterReply) and message.records}
+def is_survey(scene, sender, request):
+    """Returns whether the learner asks a peer to compare the hash of its records with the learner's."""
+    return sender == scene.learner and isinstance(request, Digest) and bool(request.root)
+
+
+def surveyed_peers(scene):
+    return {delivery.to for delivery in scene.traffic if is_survey(scene, delivery.sender, delivery.request)}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("adversary", RULES)
 def test_all_peers_know_their_cluster_from_each_other_when_the_rosters_are_signed(adversary):
-    scene = Scene(local(adversary=adversary), fan_out=1).play()
-    assert Counter(one.records for one in scene.facts(events.Gathered)) == {size: size for size in SIZES}
+    scene = Scene(local_round(adversary=adversary), fan_out=1).play()
+    assert Counter(event.records for event in scene.facts(events.Gathered)) == {size: size for size in SIZES}
     assert signed_at(scene) < MAX_PERIODS / 2
-    assert not with_records(scene)
-    assert reports(scene) == PEERS
+    assert not peers_sent_records(scene)
+    assert count_reports(scene) == PEERS
 
 
-@pytest.mark.parametrize(("fan_out", "noticed"), [(1, True), (0, False)])
-def test_members_notice_that_a_roster_leaves_somebody_out_only_after_gossip(fan_out, noticed):
-    scene = Scene(local(), fan_out=fan_out)
-    learner, (victim, *others) = scene.collector, first_cluster(scene)
-    sign = learner._handlers["join"]
+@pytest.mark.parametrize("fan_out", [1, 0])
+def test_members_notice_that_a_roster_leaves_somebody_out_only_after_gossip(fan_out):
+    scene = Scene(local_round(), fan_out=fan_out)
+    learner = scene.collector
+    victim, *others = scene.members_of(0)
+    sign_rosters = learner._handlers["join"]
 
-    def leave_out(now):
+    def sign_without_the_victim(now):
         learner._signer.records.of(0).strike(scene.ids[victim])
-        sign(now)
+        sign_rosters(now)
 
-    learner._handlers["join"] = leave_out
-    ends = scene.play().ends()
-    refused = sum(ends[i] == (Outcome.REFUSED, Reason.ROSTER_MISMATCH) for i in others)
-    assert refused == len(others) if noticed else refused < len(others) / 2
+    learner._handlers["join"] = sign_without_the_victim
+    endings = scene.play().ends()
+    refusing = [member for member in others if endings[member] == (Outcome.REFUSED, Reason.ROSTER_MISMATCH)]
+    if fan_out:
+        assert refusing == others
+    else:
+        assert len(refusing) < len(others) / 2
 
 
 def test_the_learner_asks_only_the_root_of_each_cluster_and_a_sample():
-    scene = Scene(local(), fan_out=1).play()
-    asked = {to for _, sender, to, one, _ in scene.traffic if sender == scene.learner and getattr(one, "root", b"")}
-    assert len(asked) == len(SIZES) * (1 + SAMPLE_SIZE)
+    scene = Scene(local_round(), fan_out=1).play()
+    assert len(surveyed_peers(scene)) == len(SIZES) * (1 + SAMPLE_SIZE)
     assert scene.facts(events.Surveyed)[0].knew_cluster == PEERS
 
 
 def test_a_member_outside_the_sample_counts_only_if_it_accepts_a_roster_without_records():
-    first = Scene(local(), fan_out=1).play()
-    asked = {to for _, sender, to, one, _ in first.traffic if sender == first.learner and getattr(one, "root", b"")}
-    scene, unasked = Scene(local(), fan_out=1), next(i for i, one in enumerate(first.ids) if one not in asked)
-    scene.network.run(signed_at(first) - 0.001)
-    members = scene.peers[unasked].directory.mates
-    members._drop(members.newest(1)[0])
-    assert scene.play().facts(events.Surveyed)[0].knew_cluster == PEERS - 1
-    assert reports(scene) == PEERS
+    undisturbed = Scene(local_round(), fan_out=1).play()
+    sample = surveyed_peers(undisturbed)
+    outside_the_sample = next(peer for peer in range(PEERS) if undisturbed.ids[peer] not in sample)
+
+    scene = Scene(local_round(), fan_out=1)
+    scene.network.run(signed_at(undisturbed) - 0.001)
+    its_records = scene.peers[outside_the_sample].directory.mates
+    (newest,) = its_records.newest(1)
+    its_records._drop(newest)
+    scene.play()
+    assert scene.facts(events.Surveyed)[0].knew_cluster == PEERS - 1
+    assert count_reports(scene) == PEERS
 
 
 @pytest.mark.parametrize(("fan_out", "early"), [(1, True), (0, False)])
 def test_a_cluster_whose_records_do_not_fit_into_one_message_ends_early_after_gossip(fan_out, early, monkeypatch):
     monkeypatch.setattr(peer_discovery, "MAX_EARLY_MEMBERS", 20)
-    scene = Scene(local(), fan_out=fan_out).play()
+    scene = Scene(local_round(), fan_out=fan_out).play()
     assert (signed_at(scene) < MAX_PERIODS / 2) == early
-    assert reports(scene) == PEERS
+    assert count_reports(scene) == PEERS
 
 
-@pytest.mark.parametrize("sizes", [SIZES, (PEERS,)])
-def test_rosters_are_sent_at_the_join_deadline_too_unless_a_member_could_take_them_for_early_ones(sizes):
-    run = make_round(seed=1, sizes=sizes, deadlines=LATEST, quorum=PEERS + 1)
-    scene = Scene(run, fan_out=1)
-    scene.network.taps.append(lambda _sender, _to, message: None if isinstance(message, GetRoster) else message)
-    assert signed_at(scene.play()) == LATEST.join
-    assert reports(scene) == (PEERS if len(sizes) > 1 else 0)
+@pytest.mark.parametrize(("sizes", "reports"), [(SIZES, PEERS), ((PEERS,), 0)])
+def test_rosters_are_sent_at_the_join_deadline_too_unless_a_member_could_take_them_for_early_ones(sizes, reports):
+    def drop_roster_requests(_sender, _to, message):
+        return None if isinstance(message, GetRoster) else message
+
+    scene = Scene(make_round(seed=1, sizes=sizes, deadlines=DEADLINES, quorum=PEERS + 1), fan_out=1)
+    scene.network.taps.append(drop_roster_requests)
+    scene.play()
+    assert signed_at(scene) == DEADLINES.join
+    assert count_reports(scene) == reports
 
 
 def test_a_peer_that_nobody_knows_gets_the_records_from_the_learner_after_a_limited_wait():
-    run = local()
-    members = first_cluster(Scene(run))
-    alone = [[j for j in known if members[0] not in (i, j)] for i, known in enumerate(run.neighbours)]
-    wrong = (Address(bytes(32), "nowhere", 1),)
-    scene = Scene(
-        replace(run, neighbours=alone),
-        fan_out=1,
-        change_setup=lambda _, peer: replace(peer, contacts=peer.contacts or wrong),
-    )
-    scene.play()
+    connected = local_round()
+    members = Scene(connected).members_of(0)
+    isolated = members[0]
+    neighbours = [[peer for peer in known if peer != isolated] for known in connected.neighbours]
+    neighbours[isolated] = []
+
+    def give_a_dead_bootstrap_peer(ordinal, setup):
+        """A peer without any would get addresses from the learner."""
+        if ordinal != isolated:
+            return setup
+        return replace(setup, contacts=(Address(bytes(32), "nowhere", 1),))
+
+    scene = Scene(replace(connected, neighbours=neighbours), fan_out=1, change_setup=give_a_dead_bootstrap_peer).play()
     assert MAX_PERIODS < signed_at(scene) < MAX_PERIODS + 2
-    assert with_records(scene) == {scene.ids[i] for i in members}
-    assert reports(scene) == PEERS
+    assert peers_sent_records(scene) == {scene.ids[member] for member in members}
+    assert count_reports(scene) == PEERS
     assert gossip_spread.of_events(scene.network.facts, fan_out=1).knew_cluster == SIZES[1]
 
 
 @pytest.mark.parametrize("quorum", [PEERS, 0])
-def test_peers_without_first_contacts_get_addresses_from_the_learner_and_records_from_each_other(quorum):
-    scene = Scene(replace(local(quorum=quorum), neighbours=[[]] * PEERS), fan_out=1).play()
-    assert gossip_spread.of_events(scene.network.facts, fan_out=1).knew_cluster == reports(scene) == PEERS
-    offers = [reply for _, _, to, _, reply in scene.traffic if to == scene.learner and isinstance(reply, Offer)]
-    assert all(1 <= len(offer.contacts) <= 2 and not offer.records for offer in offers)
-    assert not quorum or signed_at(scene) < MAX_PERIODS / 2
+def test_peers_without_bootstrap_peers_get_addresses_from_the_learner_and_records_from_each_other(quorum):
+    unconnected = replace(local_round(quorum=quorum), neighbours=[[]] * PEERS)
+    scene = Scene(unconnected, fan_out=1).play()
+    assert gossip_spread.of_events(scene.network.facts, fan_out=1).knew_cluster == PEERS
+    assert count_reports(scene) == PEERS
+    for delivery in scene.traffic:
+        if delivery.to == scene.learner and isinstance(delivery.reply, Offer):
+            assert 1 <= len(delivery.reply.contacts) <= 2
+            assert not delivery.reply.records
+    if quorum:
+        assert signed_at(scene) < MAX_PERIODS / 2
 
 
 def test_the_learner_names_members_only_to_a_member_of_the_same_cluster():
-    scene = Scene(local(), fan_out=1)
+    scene = Scene(local_round(), fan_out=1)
     scene.network.run(2.0)
-    member, start = scene.ids[first_cluster(scene)[0]], scene.collector.opened.round_id
-    for sender, cluster in (bytes(32), 0), (member, 1), (member, 2):
-        digest = Digest(start, Topic.DIRECTORY, cluster, b"", ())
+    stranger = bytes(32)
+    member = scene.ids[scene.members_of(0)[0]]
+    for sender, cluster in (stranger, 0), (member, 1), (member, 2):
+        digest = Digest(scene.collector.opened.round_id, Topic.DIRECTORY, cluster, b"", ())
         assert scene.collector.receive(digest, sender, 2.0) == Refusal("not_yet", retry=True)
 
 
 def test_the_learner_does_not_wait_for_a_member_that_has_crashed():
-    scene = Scene(local(), fan_out=1)
+    scene = Scene(local_round(), fan_out=1)
     scene.lose(3, 3.0)
-    assert signed_at(scene.play()) < MAX_PERIODS / 2
+    scene.play()
+    assert signed_at(scene) < MAX_PERIODS / 2
     assert scene.facts(events.Surveyed)[0].knew_cluster == PEERS - 1
 
 
 def test_a_member_that_always_claims_to_lack_records_only_delays_the_rosters():
-    def lie(machine, message, sender, reply):
-        asked = isinstance(message, Digest) and sender == scene.learner and machine.peer_id == scene.ids[0]
-        return Offer((), b"", differs=True) if asked and message.root else reply
+    def let_peer_0_claim_a_difference(party, request, sender, reply):
+        if party.peer_id == scene.ids[0] and is_survey(scene, sender, request):
+            return Offer((), b"", differs=True)
+        return reply
 
-    scene = Scene(local(), fan_out=1, tamper=lie)
-    assert MAX_PERIODS < signed_at(scene.play()) < MAX_PERIODS + 2
-    assert reports(scene) == PEERS
+    scene = Scene(local_round(), fan_out=1, tamper=let_peer_0_claim_a_difference)
+    scene.play()
+    assert MAX_PERIODS < signed_at(scene) < MAX_PERIODS + 2
+    assert count_reports(scene) == PEERS
 
 
 def test_a_peer_that_comes_after_the_quorum_is_told_that_joining_is_over():
-    scene = Scene(local(), fan_out=1)
+    scene = Scene(local_round(), fan_out=1)
     scene.network.run(2.0)
     assert not scene.facts(events.Signed)
-    assert scene.collector.receive(GetManifest("late", 1), bytes(32), 2.0).elapsed == LATEST.join
+    assert scene.collector.receive(GetManifest("late", 1), bytes(32), 2.0).elapsed == DEADLINES.join
     assert scene.collector.receive(GetManifest("peer-0", 1), scene.ids[0], 2.0).elapsed == 2.0  # after a restart
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("quorum", [PEERS, 0])
 def test_the_learners_own_events_give_nearly_the_result_of_all_events(quorum):
-    recorded = Scene(local(quorum=quorum), fan_out=2).play().network.facts
-    exact = gossip_spread.of_events(recorded, fan_out=2)
-    seen = gossip_spread.of_events([event for event in recorded if event.peer == "learner"], fan_out=2)
-    assert (exact.knew_cluster, exact.members, exact.fan_out) == (PEERS, PEERS, 2)
-    assert msgspec.structs.replace(seen, periods=exact.periods) == exact
-    assert exact.periods <= seen.periods < exact.periods + 1.5 if quorum else seen.periods is None
+    scene = Scene(local_round(quorum=quorum), fan_out=2).play()
+    exact = gossip_spread.of_events(scene.network.facts, fan_out=2)
+    assert exact.knew_cluster == PEERS
+    assert exact.members == PEERS
+    assert exact.fan_out == 2
+
+    learners_events = [event for event in scene.network.facts if event.peer == "learner"]
+    estimate = gossip_spread.of_events(learners_events, fan_out=2)
+    assert msgspec.structs.replace(estimate, periods=exact.periods) == exact
+    if quorum:
+        assert exact.periods <= estimate.periods < exact.periods + 1.5
+    else:
+        assert estimate.periods is None
 
 
 def test_only_a_peer_that_can_read_the_fan_out_gets_it():
-    learner = Scene(local(), fan_out=3).collector
-    new = learner.receive(GetManifest("new", 1, bytes(8)), b"n" * 32, 0.0)
-    old = learner.receive(GetManifest("old", 1), b"o" * 32, 0.0)
-    assert wire.decode(wire.encode(new)).fan_out == 3
-    assert msgspec.msgpack.decode(wire.encode(old)) == ["manifest", learner.envelope, 0.0]
+    learner = Scene(local_round(), fan_out=3).collector
+    reply_to_new_peer = learner.receive(GetManifest("new", 1, bytes(8)), b"n" * 32, 0.0)
+    reply_to_old_peer = learner.receive(GetManifest("old", 1), b"o" * 32, 0.0)
+    assert wire.decode(wire.encode(reply_to_new_peer)).fan_out == 3
+    assert msgspec.msgpack.decode(wire.encode(reply_to_old_peer)) == ["manifest", learner.envelope, 0.0]
     with pytest.raises(MalformedMessage):
         wire.decode(wire.encode(ManifestReply(b"", 0.0, MAX_FAN_OUT + 1)))

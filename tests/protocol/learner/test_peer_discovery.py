@@ -3,201 +3,206 @@
 import pytest
 from support.rounds.hand_driven_round import (
     DEADLINES,
+    EARLY_ROUND,
     MEMBERS,
+    NEXT_ROUND,
     OPENED,
     Driver,
     address,
     collector,
     keys,
     learner_with_roster,
+    manifest_request,
     offer_records,
-    open_round,
     peer_ids,
+    peer_records,
     record,
+    started_learner,
 )
+from support.rounds.rules import RULES
 
 from p2p_labeldp.events import Rejected
 from p2p_labeldp.protocol.gossip.record_set import salted_id, short_id
-from p2p_labeldp.protocol.learner import peer_discovery, peer_records
+from p2p_labeldp.protocol.learner import peer_discovery
 from p2p_labeldp.protocol.learner.peer_discovery import ASKED_A_CLUSTER
-from p2p_labeldp.protocol.messages import Digest, Done, GetManifest, GetRoster, Offer, Push, Refusal, RosterReply, Topic
+from p2p_labeldp.protocol.messages import Digest, Done, GetRoster, Offer, Push, Refusal, RosterReply, Topic
+
+FIRST_BATCH = ASKED_A_CLUSTER * OPENED.clustering.count  # requests in a period while a cluster is unknown
 
 
-def test_learner_requests_records_from_peers_that_requested_the_manifest():
-    driver = Driver(collector())
-    driver.start()
-    at_once = ASKED_A_CLUSTER * OPENED.clustering.count
-    for i in range(1, at_once + 4):
-        driver.receive(GetManifest(f"peer-{i}", 7000), keys(i).peer_id, 0.1)
-    driver.run(1.0)
-    assert len({send.to for send in driver.sent(Digest)}) == at_once
-    driver.run(2.0)
-    assert sorted(send.to.host for send in driver.sent(Digest)) == sorted(f"peer-{i}" for i in range(1, at_once + 4))
-    assert all(send.message.records == () for send in driver.sent(Digest))
+def requests_until(time, learner):
+    """Lets time pass, and returns the requests for records that the learner sends meanwhile."""
+    sent_before = len(learner.sent(Digest))
+    learner.run(time)
+    return learner.sent(Digest)[sent_before:]
+
+
+def join_with_own_record(number, learner):
+    """Lets a peer join ``EARLY_ROUND``, in which peers send their records without being asked."""
+    learner.receive(manifest_request(number), keys(number).peer_id, 1.0)
+    push = Push(EARLY_ROUND.round_id, Topic.DIRECTORY, (record(number, opened=EARLY_ROUND),))
+    assert learner.receive(push, keys(number).peer_id, 1.0) == Done()
+
+
+def test_the_learner_requests_records_from_peers_that_requested_the_manifest():
+    learner = started_learner()
+    peers = range(1, FIRST_BATCH + 4)
+    for number in peers:
+        learner.receive(manifest_request(number), keys(number).peer_id, 0.1)
+    assert len({send.to for send in requests_until(1.0, learner)}) == FIRST_BATCH
+    learner.run(2.0)
+    requests = learner.sent(Digest)
+    assert len(requests) == len(peers)
+    assert {send.to for send in requests} == set(map(address, peers))
+    assert all(send.message.records == () for send in requests)
 
 
 def test_the_learner_asks_more_peers_until_it_has_a_record_of_every_cluster(monkeypatch):
     """With a few requests per period, it would find the last of a hundred clusters too late."""
     monkeypatch.setattr(peer_discovery, "FIRST_CONTACTS_A_TICK", 1)
-    driver = Driver(collector())
-    driver.start()
-    many = ASKED_A_CLUSTER * OPENED.clustering.count
-    for i in range(100, 101 + 3 * many):
-        driver.receive(GetManifest(f"peer-{i}", 7000), keys(i).peer_id, 0.1)
+    learner = started_learner()
+    newcomers = range(100, 101 + 3 * FIRST_BATCH)
+    for number in newcomers:
+        learner.receive(manifest_request(number), keys(number).peer_id, 0.1)
 
-    def strangers(until):
-        before = len(driver.sent(Digest))
-        driver.run(until)
-        return [send for send in driver.sent(Digest)[before:] if len(send.to.host) == len("peer-100")]
+    def requests_to_newcomers(until):
+        return [send for send in requests_until(until, learner) if send.to.peer_id in peer_ids(newcomers)]
 
-    asked = strangers(1.0)
-    assert len(asked) == many
-    driver.answer(asked[0], Offer((record(20, cluster=1), record(21, cluster=2)), b""), 1.1)
-    asked = strangers(2.0)
-    assert len(asked) == many  # of one cluster nobody is known yet
-    driver.answer(asked[0], Offer((record(22, cluster=0),), b""), 2.1)
-    assert len(strangers(3.0)) == 1
+    requests = requests_to_newcomers(until=1.0)
+    assert len(requests) == FIRST_BATCH
+    learner.answer(requests[0], Offer((record(20, cluster=1), record(21, cluster=2)), b""), 1.1)
+    requests = requests_to_newcomers(until=2.0)
+    assert len(requests) == FIRST_BATCH  # it still knows no member of cluster 0
+    learner.answer(requests[0], Offer((record(22, cluster=0),), b""), 2.1)
+    assert len(requests_to_newcomers(until=3.0)) == 1
 
 
 @pytest.mark.parametrize("hub", [3, 5])
 def test_before_the_deadline_the_learner_asks_a_hub_and_another_member(hub, monkeypatch):
     """So a malicious hub cannot keep members out of the roster."""
     monkeypatch.setattr(peer_discovery, "meeting_point", lambda *_: keys(hub).peer_id)
-    others = set()
+    other_members = set()
     for seed in range(10):
-        driver = Driver(collector())
-        driver.machine._signer.discovery._rng.seed(seed)
-        driver.start()
-        offer_records(driver, *(record(i) for i in MEMBERS))
-        driver.run(DEADLINES.join - 0.6)
-        before = len(driver.sent(Digest))
-        driver.run(DEADLINES.join - 0.1)
-        first, second = driver.sent(Digest)[before:]
+        learner = Driver(collector())
+        learner.machine._signer.discovery._rng.seed(seed)
+        learner.start()
+        offer_records(learner, *peer_records(MEMBERS))
+        learner.run(DEADLINES.join - 0.6)
+        first, second = requests_until(DEADLINES.join - 0.1, learner)
         assert first.to == address(hub)
-        others.add(second.to)
-    assert address(hub) not in others
-    assert len(others) > 1
+        other_members.add(second.to)
+    assert address(hub) not in other_members
+    assert len(other_members) > 1
 
 
-def test_a_silent_first_contact_is_asked_again():
-    driver = Driver(collector())
-    driver.start()
-    driver.receive(GetManifest("peer-1", 7000), keys(1).peer_id, 0.1)
-    driver.run(1.0)
-    driver.fail(driver.sent(Digest)[0], "unreachable", 1.1)
-    driver.run(2.0)
-    assert [send.to for send in driver.sent(Digest)] == [address(1)] * 2
-    driver.answer(driver.sent(Digest)[1], Offer((), b""), 2.1)
-    driver.run(5.0)
-    assert len(driver.sent(Digest)) == 2
+def test_a_silent_bootstrap_peer_is_asked_again():
+    learner = started_learner()
+    learner.receive(manifest_request(1), keys(1).peer_id, 0.1)
+    learner.run(1.0)
+    learner.fail(learner.sent(Digest)[0], "unreachable", 1.1)
+    learner.run(2.0)
+    assert [send.to for send in learner.sent(Digest)] == [address(1)] * 2
+    learner.answer(learner.sent(Digest)[1], Offer((), b""), 2.1)
+    learner.run(5.0)
+    assert len(learner.sent(Digest)) == 2
 
 
 def test_a_peer_does_not_send_records_that_the_learner_has():
-    driver = Driver(collector())
-    driver.start()
-    offer_records(driver, record(1), record(2))
-    driver.receive(GetManifest("peer-9", 7000), keys(9).peer_id, 4.0)
-    driver.run(6.0)
-    (send,) = (send for send in driver.sent(Digest) if send.to == address(9))
+    learner = started_learner()
+    offer_records(learner, record(1), record(2))
+    learner.receive(manifest_request(9), keys(9).peer_id, 4.0)
+    learner.run(6.0)
+    (send,) = (send for send in learner.sent(Digest) if send.to == address(9))
     salt = send.message.salt
-    assert send.message.have == b"".join(salted_id(short_id(record(i)), salt) for i in (1, 2))
+    assert send.message.have == b"".join(salted_id(short_id(record(number)), salt) for number in (1, 2))
 
 
 def test_members_are_asked_until_the_deadline_and_less_often_without_new_records():
-    driver = Driver(collector())
-    driver.start()
-    offer_records(driver, *(record(i) for i in MEMBERS))
-    answered = before = len(driver.sent(Digest))
-    while (due := driver.machine.wake_at()) < DEADLINES.join:
-        driver.run(due)
-        for send in driver.sent(Digest)[answered:]:
-            driver.answer(send, Offer((), b""), due + 0.01)
-            answered += 1
-    assert 4 <= answered - before <= 8  # of some fifteen periods, and two at the end
-    before = answered
-    driver.run(DEADLINES.report)
-    assert len(driver.sent(Digest)) == before
+    learner = started_learner()
+    offer_records(learner, *peer_records(MEMBERS))
+    request_count = 0
+    while learner.machine.wake_at() < DEADLINES.join:
+        due = learner.machine.wake_at()
+        for request in requests_until(due, learner):
+            learner.answer(request, Offer((), b""), due + 0.01)
+            request_count += 1
+    assert 4 <= request_count <= 8  # in about fifteen periods, including two just before the deadline
+    assert requests_until(DEADLINES.report, learner) == []
 
 
-def test_joining_ends_when_every_peer_has_sent_its_record_and_rosters_come_with_all_records():
-    opened = open_round(quorum=len(MEMBERS))
-    driver = Driver(collector(opened=opened))
-    driver.start()
-    for i in MEMBERS:
-        assert not driver.sent(RosterReply)
-        own = Push(opened.round_id, Topic.DIRECTORY, (record(i, opened=opened),))
-        assert driver.receive(own, keys(i).peer_id, 1.0) == Done()
-    driver.run(1.0)
-    sent = driver.sent(RosterReply)
-    assert {send.to for send in sent} == {address(i) for i in MEMBERS}
-    assert all(set(send.message.records) == {record(i, opened=opened) for i in MEMBERS} for send in sent)
+@pytest.mark.parametrize("adversary", RULES)
+def test_joining_ends_when_every_peer_has_sent_its_record_and_rosters_come_with_all_records(adversary):
+    learner = started_learner(opened=EARLY_ROUND, adversary=adversary)
+    for member in MEMBERS:
+        assert not learner.sent(RosterReply)
+        join_with_own_record(member, learner)
+    learner.run(1.0)
+    assert learner.machine.rosters[0].adversary == adversary
+    deliveries = learner.sent(RosterReply)
+    assert {send.to for send in deliveries} == set(map(address, MEMBERS))
+    for send in deliveries:
+        assert set(send.message.records) == set(peer_records(MEMBERS, opened=EARLY_ROUND))
 
 
 def test_joining_does_not_end_early_if_the_records_do_not_fit_a_message(monkeypatch):
     monkeypatch.setattr(peer_discovery, "MAX_EARLY_MEMBERS", len(MEMBERS) - 1)
-    opened = open_round(quorum=len(MEMBERS))
-    driver = Driver(collector(opened=opened))
-    driver.start()
-    for i in MEMBERS:
-        driver.receive(Push(opened.round_id, Topic.DIRECTORY, (record(i, opened=opened),)), keys(i).peer_id, 1.0)
-    driver.run(2.0)
-    assert not driver.sent(RosterReply)
+    learner = started_learner(opened=EARLY_ROUND)
+    for member in MEMBERS:
+        join_with_own_record(member, learner)
+    learner.run(2.0)
+    assert not learner.sent(RosterReply)
 
 
 def test_the_learner_takes_one_record_of_its_round_from_a_peer():
-    """Each costs a verification."""
-    driver = Driver(collector())
-    driver.start()
-    both = Push(OPENED.round_id, Topic.DIRECTORY, (record(1), record(2)))
-    assert driver.receive(both, keys(1).peer_id, 1.0) == Refusal("malformed")
-    assert driver.receive(Push(bytes(32), Topic.DIRECTORY, (record(1),)), keys(1).peer_id, 1.0) == Refusal(
-        "another_round"
-    )
-    assert driver.machine.records == 0
+    """Each further record would cost it a verification."""
+    learner = started_learner()
+    two_records = Push(OPENED.round_id, Topic.DIRECTORY, (record(1), record(2)))
+    for_another_round = Push(bytes(32), Topic.DIRECTORY, (record(1),))
+    assert learner.receive(two_records, keys(1).peer_id, 1.0) == Refusal("malformed")
+    assert learner.receive(for_another_round, keys(1).peer_id, 1.0) == Refusal("another_round")
+    assert learner.machine.records == 0
 
 
 def test_invalid_records_are_refused_and_logged_without_an_exception():
-    elsewhere = open_round(nonce=b"\1" * 16)
-    driver = learner_with_roster(record(8, opened=elsewhere), record(9)[:-1], b"", record(7, cluster=9))
-    assert driver.machine.rosters[0].members == peer_ids(MEMBERS)
-    assert set(driver.machine.rosters) == {0}
-    assert len(driver.facts(Rejected)) == 4
+    learner = learner_with_roster(record(8, opened=NEXT_ROUND), record(9)[:-1], b"", record(7, cluster=9))
+    assert learner.machine.rosters[0].members == peer_ids(MEMBERS)
+    assert set(learner.machine.rosters) == {0}
+    assert len(learner.facts(Rejected)) == 4
 
 
-def test_a_peer_with_contradictory_records_is_not_in_the_roster():
-    driver = learner_with_roster(record(3, port=7001))
-    assert driver.machine.rosters[0].members == peer_ids((1, 2, 4, 5))
+def test_an_equivocating_peer_is_not_in_the_roster():
+    learner = learner_with_roster(record(3, port=7001))
+    assert learner.machine.rosters[0].members == peer_ids((1, 2, 4, 5))
 
 
 def test_a_peer_in_two_clusters_is_in_neither_roster_and_both_come_with_the_proof():
-    twice = record(5, cluster=1, sequence=9)
-    driver = learner_with_roster(*(record(i, cluster=1) for i in (10, 11, 12)), twice)
-    assert driver.machine.rosters[0].members == peer_ids((1, 2, 3, 4))
-    assert driver.machine.rosters[1].members == peer_ids((10, 11, 12))
+    second_record = record(5, cluster=1, sequence=9)
+    learner = learner_with_roster(*peer_records((10, 11, 12), cluster=1), second_record)
+    assert learner.machine.rosters[0].members == peer_ids((1, 2, 3, 4))
+    assert learner.machine.rosters[1].members == peer_ids((10, 11, 12))
     for cluster in (0, 1):
-        reply = driver.receive(GetRoster(OPENED.round_id, cluster), keys(1).peer_id, 17.0)
-        assert reply.proofs == (record(5), twice)
+        reply = learner.receive(GetRoster(OPENED.round_id, cluster), keys(1).peer_id, 17.0)
+        assert reply.proofs == (record(5), second_record)
 
 
 def test_peers_beyond_the_limit_on_proofs_are_excluded_too(monkeypatch):
-    monkeypatch.setattr(peer_records, "MAX_PROOFS", 2)
-    driver = learner_with_roster(*(record(i, port=7001) for i in (1, 2, 3)), record(6), record(7))
-    assert driver.machine.rosters[0].members == peer_ids((4, 5, 6, 7))
-    reply = driver.receive(GetRoster(OPENED.round_id, 0), keys(4).peer_id, 17.0)
+    monkeypatch.setattr("p2p_labeldp.protocol.learner.peer_records.MAX_PROOFS", 2)
+    learner = learner_with_roster(*peer_records((1, 2, 3), port=7001), record(6), record(7))
+    assert learner.machine.rosters[0].members == peer_ids((4, 5, 6, 7))
+    reply = learner.receive(GetRoster(OPENED.round_id, 0), keys(4).peer_id, 17.0)
     assert reply.proofs == (record(1), record(1, port=7001), record(2), record(2, port=7001))
 
 
 def test_the_proof_contains_a_contradicted_record_even_if_a_newer_one_replaced_it():
-    driver = learner_with_roster(record(3, sequence=9), record(3, port=7001))
-    reply = driver.receive(GetRoster(OPENED.round_id, 0), keys(1).peer_id, 17.0)
+    learner = learner_with_roster(record(3, sequence=9), record(3, port=7001))
+    reply = learner.receive(GetRoster(OPENED.round_id, 0), keys(1).peer_id, 17.0)
     assert reply.proofs == (record(3), record(3, port=7001))
 
 
 def test_requests_continue_after_the_only_known_member_of_a_cluster_is_excluded():
-    driver = Driver(collector())
-    driver.start()
-    offer_records(driver, record(1), record(1, port=7001), record(2, cluster=1))
-    driver.run(8.0)
-    assert driver.sent(Digest)[-1].to == address(2)
-    driver.run(DEADLINES.join + 1.0)
-    assert 0 not in driver.machine.rosters
+    learner = started_learner()
+    offer_records(learner, record(1), record(1, port=7001), record(2, cluster=1))
+    learner.run(8.0)
+    assert learner.sent(Digest)[-1].to == address(2)
+    learner.run(DEADLINES.join + 1.0)
+    assert 0 not in learner.machine.rosters

@@ -24,10 +24,8 @@ def foreign_assignments(source):
 
 
 def test_an_assignment_to_another_object_is_found():
-    assert foreign_assignments("self._accepted_pool, self._phase.state = None, 1; out.name += 1") == [
-        "out.name",
-        "self._phase.state",
-    ]
+    source = "self._accepted_pool, self._phase.state = None, 1; out.name += 1"
+    assert foreign_assignments(source) == ["out.name", "self._phase.state"]
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,8 @@
 """Each limit of a peer refuses a roster with its own reason and does not depend on the label. Without the limit, the
 same roster is accepted."""
 
+import collections
+import dataclasses
 import math
 from functools import partial
 
@@ -14,13 +16,14 @@ from support.rounds.hand_driven_round import (
     planned_flip,
     roster,
 )
+from support.rounds.round_setup import REPORTED
 from support.rounds.rules import RULES
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Answered, Asked, Committed, Ended, Flipped, Outcome, Reason, Rejected, Reported
+from p2p_labeldp.events import Accepted, Answered, Asked, Committed, Ended, Flipped, Outcome, Reason, Rejected, Reported
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
 from p2p_labeldp.protocol.messages import Ask, Call
@@ -85,11 +88,12 @@ def test_a_limit_takes_the_tolerated_losses_into_account(adversary):
     assert peer_with_limit(between, tolerated_loss=0.05).machine.state is PeerState.EXCHANGING
 
 
-def test_a_roster_below_the_peers_own_minimum_is_refused():
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_roster_below_the_peers_own_minimum_is_refused(adversary):
     policy = Policy(minimum_size=6)
-    judged = {"holding_minimum": 5, "flip_probability": 0.3, "num_classes": 2}
-    assert policy.against_roster(size=5, **judged) == "policy: 5 members, below 6"
-    assert policy.against_roster(size=6, **judged) is None
+    fields = {"holding_minimum": 5, "flip_probability": 0.3, "num_classes": 2, "adversary": adversary}
+    assert policy.against_roster(size=5, **fields) == "policy: 5 members, below 6"
+    assert policy.against_roster(size=6, **fields) is None
 
 
 @pytest.mark.parametrize("adversary", RULES)
@@ -104,40 +108,45 @@ def test_for_a_label_that_was_released_before_limits_apply_to_the_local_epsilon(
 
 @pytest.mark.parametrize("adversary", RULES)
 def test_limits_for_more_classes_use_the_certified_bound(adversary):
-    limited = partial(Policy, trust_learner=adversary != "malicious")
-    judged = {"size": 5, "holding_minimum": 5, "flip_probability": 0.3, "adversary": adversary}
-    bound = planning.roster_epsilon(5, 5, 0.3, 1 / 25, num_classes=3, pool=adversary is not None)
-    assert planning.roster_epsilon(5, 5, 0.3, 1 / 25, pool=adversary is not None) < bound < local_epsilon(0.3, 3)
-    assert limited(epsilon=bound).against_roster(**judged, num_classes=3) is None
-    assert limited(epsilon=0.99 * bound).against_roster(**judged, num_classes=2) is None
-    text = limited(epsilon=0.99 * bound).against_roster(**judged, num_classes=3)
-    assert text == f"policy: epsilon above {0.99 * bound:g} at delta 0.04"
-    assert "with 1 colluding member above" in limited(colluders=1, colluder_epsilon=bound).against_roster(
-        **judged, num_classes=3
-    )
-    assert Policy(epsilon=local_epsilon(0.3, 3)).against_roster(**judged, num_classes=3) is None
-    assert Policy(local_epsilon=local_epsilon(0.3)).against_roster(**judged, num_classes=3) is not None
+    def objection(policy, num_classes=3):
+        return policy.against_roster(
+            size=5, holding_minimum=5, flip_probability=0.3, num_classes=num_classes, adversary=adversary
+        )
+
+    epsilon_of_two = planning.roster_epsilon(5, 5, 0.3, 1 / 25, rule=Rule.of(adversary))
+    epsilon_of_three = planning.roster_epsilon(5, 5, 0.3, 1 / 25, num_classes=3, rule=Rule.of(adversary))
+    assert epsilon_of_two < epsilon_of_three < local_epsilon(0.3, 3)
+
+    policy_with = partial(Policy, trust_learner=adversary != "malicious")
+    too_strict = policy_with(epsilon=0.99 * epsilon_of_three)
+    assert objection(policy_with(epsilon=epsilon_of_three)) is None
+    assert objection(too_strict, num_classes=2) is None
+    assert objection(too_strict) == f"policy: epsilon above {too_strict.epsilon:g} at delta 0.04"
+    assert "with 1 colluding member above" in objection(policy_with(colluders=1, colluder_epsilon=epsilon_of_three))
+    assert objection(Policy(epsilon=local_epsilon(0.3, 3))) is None
+    assert objection(Policy(local_epsilon=local_epsilon(0.3))).startswith("policy: local epsilon")
 
 
 def test_a_roster_is_checked_once_for_all_peers_of_a_process(monkeypatch):
     policies._roster_objection.cache_clear()
-    asked = []
+    checked = []
 
-    def counted(*arguments, **named):
-        asked.append(arguments)
+    def record_check(*arguments, **_options):
+        checked.append(arguments)
         return True
 
-    monkeypatch.setattr(policies.planning, "roster_fits", counted)
-    judged = {"size": 5, "holding_minimum": 5, "flip_probability": 0.123, "num_classes": 2, "adversary": "malicious"}
+    monkeypatch.setattr(policies.planning, "roster_fits", record_check)
+    fields = {"size": 5, "holding_minimum": 5, "flip_probability": 0.123, "num_classes": 2, "adversary": "malicious"}
     for _ in range(10):
-        assert Policy(epsilon=0.5, classes=("a", "b"), learner=bytes(32)).against_roster(**judged) is None
-    assert asked == [(5, 5, 0.123, 0.5, 1 / 25)]
+        assert Policy(epsilon=0.5, classes=("a", "b"), learner=bytes(32)).against_roster(**fields) is None
+    assert checked == [(5, 5, 0.123, 0.5, 1 / 25)]
     policies._roster_objection.cache_clear()
 
 
 def test_explicit_limits_are_not_replaced_by_defaults():
     pinned = Policy().pinned(classes=("a", "b"), learner=b"L")
-    assert (pinned.classes, pinned.learner) == (("a", "b"), b"L")
+    assert pinned.classes == ("a", "b")
+    assert pinned.learner == b"L"
     own = Policy(classes=("c", "d"), learner=b"M")
     assert own.pinned(classes=("a", "b"), learner=b"L") == own
 
@@ -168,43 +177,46 @@ def test_an_impossible_limit_is_rejected_with_its_field(field, options):
 # -- on an engine ---------------------------------------------------------------------------------------------------
 
 
-def with_policy(run, policy):
-    return type(run)(**{name: getattr(run, name) for name in run.__dataclass_fields__} | {"policy": policy})
+def run_with_local_limit(local_round, limit):
+    return virtual.play(dataclasses.replace(local_round, policy=Policy(local_epsilon=limit)))
+
+
+def count_endings(result):
+    return collections.Counter((event.outcome, event.reason) for event in result.facts if isinstance(event, Ended))
 
 
 def test_peers_of_a_local_run_have_its_policy(round_of):
-    """Two clusters, of 5 and 23 peers, with the same target. The larger one has a smaller flip probability, and so a
-    larger local epsilon."""
-    run = round_of(seed=3, sizes=(5, 23), target_epsilon=1.0)
-    free = virtual.play(run)
-    assert {event.outcome for event in free.facts if isinstance(event, Ended)} == {Outcome.REPORTED}
-    small, large = (local_epsilon(found.flip_probability) for found in free.collected.rosters)
-    limited = virtual.play(with_policy(run, Policy(local_epsilon=(small + large) / 2)))
-    ends = [(event.outcome, event.reason) for event in limited.facts if isinstance(event, Ended)]
-    assert sorted(ends, key=str) == sorted([(Outcome.REPORTED, None)] * 5 + [REFUSED] * 23, key=str)
-    assert sum(isinstance(event, Rejected) for event in limited.facts) >= 23
-    strict = virtual.play(with_policy(run, Policy(local_epsilon=small / 2)))
-    assert not [f for f in strict.facts if isinstance(f, Asked | Answered | Reported | Flipped)]
-    assert strict.collected.reports == ()
+    """The larger cluster needs a smaller flip probability for the same target, and so has a larger local epsilon."""
+    local_round = round_of(seed=3, sizes=(5, 23), target_epsilon=1.0)
+    unlimited = virtual.play(local_round)
+    assert count_endings(unlimited) == {REPORTED: 28}
+    small_roster, large_roster = unlimited.collected.rosters
+    small_epsilon = local_epsilon(small_roster.flip_probability)
+    large_epsilon = local_epsilon(large_roster.flip_probability)
+
+    between_both = run_with_local_limit(local_round, (small_epsilon + large_epsilon) / 2)
+    assert count_endings(between_both) == {REPORTED: 5, REFUSED: 23}
+    assert sum(isinstance(event, Rejected) for event in between_both.facts) >= 23
+
+    below_both = run_with_local_limit(local_round, small_epsilon / 2)
+    assert not any(isinstance(event, Asked | Answered | Reported | Flipped) for event in below_both.facts)
+    assert below_both.collected.reports == ()
 
 
 def test_a_satisfied_policy_changes_nothing(round_of):
-    run = round_of(seed=3, sizes=(5, 12))
-    assert virtual.play(with_policy(run, Policy(local_epsilon=9.0))).facts == virtual.play(run).facts
+    local_round = round_of(seed=3, sizes=(5, 12))
+    assert run_with_local_limit(local_round, 9.0).facts == virtual.play(local_round).facts
 
 
 def test_whole_rounds_of_both_labels_are_the_same_when_some_refuse(round_of):
-    def played(label):
+    events_by_label = {}
+    for label in (0, 1):
         labels = [0, 1] * 14
         labels[2] = label
-        run = round_of(seed=5, sizes=(5, 23), labels=labels, target_epsilon=1.0)
-        return virtual.play(with_policy(run, Policy(local_epsilon=2.6)))
-
-    zero, one = played(0), played(1)
-    refused = [event for event in zero.facts if isinstance(event, Ended) and event.reason is Reason.POLICY]
-    assert 0 < len(refused) < 28
-    told = [[event for event in one_of.facts if type(event).__name__ != "Accepted"] for one_of in (zero, one)]
-    assert told[0] == told[1]
+        result = run_with_local_limit(round_of(seed=5, sizes=(5, 23), labels=labels, target_epsilon=1.0), 2.6)
+        assert 0 < count_endings(result)[REFUSED] < 28
+        events_by_label[label] = [event for event in result.facts if not isinstance(event, Accepted)]
+    assert events_by_label[0] == events_by_label[1]
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,8 @@
 reported twice.
 
 The rounds run on the virtual network. Each stored event of a round causes one crash just before it is on disk, and one
-just after it. Of the labels that a peer prepares for probes, only the first and the last do.
+just after it. Of the labels that a peer seals for probes under the rule of 0.2.0, only the first and the last do.
+Those tests are slow, so the last section checks the main cases on a single peer.
 """
 
 import collections
@@ -33,7 +34,8 @@ from support.rounds.hand_driven_round import (
     started_peer,
 )
 from support.rounds.restarting_peers import LEARNER, RestartingRound
-from support.rounds.rules import ADVERSARIES, RULES
+from support.rounds.round_setup import REPORTED
+from support.rounds.rules import ADVERSARIES, RULE_OF_0_2_0, RULES
 from support.suites.any_input import snapshot
 
 from p2p_labeldp.errors import ConfigurationError
@@ -76,175 +78,177 @@ from p2p_labeldp.protocol.stored_events import (
 )
 from p2p_labeldp.runtime.effects import Persist
 
-REPORTED, CRASHED = (Outcome.REPORTED, None), (Outcome.ABSTAINED, Reason.CRASHED)
+CRASHED = (Outcome.ABSTAINED, Reason.CRASHED)
 PEERS = 8
-IN_TIME, SLOW, NEXT_PHASE = 0.3, 2.5, 9.0  # seconds until the restart; phases take eight, the exchange sixteen
+
+# Seconds until the restart. The exchange phase takes sixteen seconds, and each later phase eight.
+AT_ONCE = 0.3
+SLOWLY = 2.5
+A_PHASE_LATER = 9.0
+
+SELECTION_EVENTS = (AskedFor, HeldBox, Cleared, TookPool, ReportedAs)  # the selection and all that depends on it
+EVENTS_AFTER_THE_ROSTER = (*SELECTION_EVENTS, Flipped, SealedFor, AnsweredWith, ReadyWith, EndedIn)
+PEER_EVENTS = (JoinedAs, GatheredThese, CommittedTo, *EVENTS_AFTER_THE_ROSTER)
+
+before_and_after_the_write = pytest.mark.parametrize("before", [True, False])
 
 
 @pytest.fixture(scope="module", params=RULES)
-def local_run(round_of, request):
-    """One cluster of eight that needs six members, under each rule. The exchange is long enough for a restart."""
+def adversary(request):
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def undisturbed(round_of, adversary):
+    """A round of one cluster that needs six of its eight members. Its exchange is long enough for a restart."""
     deadlines = Deadlines(join=16.0, exchange=32.0, closing=40.0, report=48.0)
-    return round_of(seed=5, sizes=(PEERS,), tolerated_loss=0.3, deadlines=deadlines, adversary=request.param)
+    local_round = round_of(seed=5, sizes=(PEERS,), tolerated_loss=0.3, deadlines=deadlines, adversary=adversary)
+    run = RestartingRound(local_round).play()
+    assert run.violations() == []
+    assert set(run.ends().values()) == {REPORTED}
+    return run
+
+
+def crash_at_each(kinds, undisturbed, *, before=False, away=AT_ONCE, **options):
+    """Repeats the round for each stored event of these kinds, with a crash at that event. Yields the finished runs."""
+    skipped = set()
+    for peer in range(PEERS):
+        sealed_for_probes = [event for event in undisturbed.disks[peer].written if isinstance(event, SealedFor)]
+        skipped.update(sealed_for_probes[1:-1])
+    for index, event in enumerate(undisturbed.stored):
+        if isinstance(event, kinds) and event not in skipped:
+            yield RestartingRound(undisturbed.local_round, kill=index, before=before, away=away, **options).play()
 
 
 @pytest.fixture(scope="module")
-def undisturbed(local_run):
-    lives = RestartingRound(local_run).play()
-    assert lives.violations() == []
-    assert set(lives.ends().values()) == {REPORTED}
-    return lives
-
-
-@pytest.fixture(scope="module")
-def deaths(local_run, undisturbed):
-    """Returns one round for each stored event of the kinds, in which this event causes a crash. Tests share the rounds,
-    so they must not change them."""
+def all_crashes(undisturbed):
+    """A function that returns one run for every stored event. Tests share these runs, so they must not change them."""
 
     @functools.cache
-    def of_all(before, away):
-        return list(play(before, away, object))
+    def runs(*, before, away):
+        return list(crash_at_each(object, undisturbed, before=before, away=away))
 
-    stored = undisturbed.stored
-    prepared = [[event for event in stored if isinstance(event, SealedFor) and event.peer == i] for i in range(PEERS)]
-    alike = {event for of_peer in prepared for event in of_peer[1:-1]}
-
-    def play(before, away, kinds, **parameters):
-        for kill, event in enumerate(stored):
-            if isinstance(event, kinds) and event not in alike:
-                yield RestartingRound(local_run, kill=kill, before=before, away=away, **parameters).play()
-
-    def rounds(before, away, kinds=object, **parameters):
-        return play(before, away, kinds, **parameters) if parameters else of_all(before, away)
-
-    return rounds
-
-
-DRAW = (AskedFor, HeldBox, Cleared, TookPool, ReportedAs)  # the draw and all that rests on it
-FROM_EXCHANGE = (*DRAW, Flipped, SealedFor, AnsweredWith, ReadyWith, EndedIn)  # earlier crashes lose no draw or flip
-OF_PEERS = (JoinedAs, GatheredThese, CommittedTo, *FROM_EXCHANGE)
-ALL_WAYS = [(before, away) for before in (True, False) for away in (IN_TIME, SLOW, NEXT_PHASE)]
+    return runs
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("before", "away"), ALL_WAYS)
-def test_after_a_crash_at_any_event_nothing_happens_twice_and_no_accepted_report_is_lost(deaths, before, away):
-    for lives in deaths(before, away):
-        assert lives.violations() == [], (lives.victim, lives.fatal)
-        assert set(lives.ends()) == set(range(PEERS))  # the round ends for every peer
+@before_and_after_the_write
+@pytest.mark.parametrize("away", [AT_ONCE, SLOWLY, A_PHASE_LATER])
+def test_after_a_crash_at_any_event_nothing_happens_twice_and_no_accepted_report_is_lost(all_crashes, before, away):
+    for run in all_crashes(before=before, away=away):
+        assert run.violations() == [], (run.victim, run.fatal)
+        assert set(run.ends()) == set(range(PEERS))  # the round ends for every peer
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("before", [True, False])
-def test_the_stored_events_are_enough_even_with_new_randomness_after_the_restart(deaths, before):
-    for lives in deaths(before, IN_TIME, OF_PEERS, fresh_randomness=True):
-        assert lives.violations() == [], (lives.victim, lives.fatal)
+@before_and_after_the_write
+def test_the_stored_events_are_enough_even_with_new_randomness_after_the_restart(undisturbed, before):
+    for run in crash_at_each(PEER_EVENTS, undisturbed, before=before, fresh_randomness=True):
+        assert run.violations() == [], (run.victim, run.fatal)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("before", [True, False])
-def test_the_randomness_alone_repeats_a_flip_and_a_selection_that_were_not_stored(deaths, before):
-    for lives in deaths(before, IN_TIME, FROM_EXCHANGE, loses=(*DRAW, Flipped)):
-        assert lives.violations() == [], (lives.victim, lives.fatal)
+@before_and_after_the_write
+def test_the_randomness_alone_repeats_a_flip_and_a_selection_that_were_not_stored(undisturbed, before):
+    for run in crash_at_each(EVENTS_AFTER_THE_ROSTER, undisturbed, before=before, loses=(*SELECTION_EVENTS, Flipped)):
+        assert run.violations() == [], (run.victim, run.fatal)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("loses", "found"),
+    ("lost_events", "expected"),
     [
-        (DRAW, "a second member"),
+        (SELECTION_EVENTS, "a second member"),
         ((Flipped,), "flipped its label a second time"),
         ((AcceptedFrom,), "is lost"),
     ],
 )
-def test_lost_events_and_new_randomness_are_detected(local_run, deaths, loses, found):
+def test_lost_events_and_new_randomness_are_detected(undisturbed, adversary, lost_events, expected):
     """Control: without stored events and with new randomness, a restarted peer repeats actions with other results."""
-    seen = [
-        line
-        for lives in deaths(False, IN_TIME, loses, loses=loses, fresh_randomness=True)
-        for line in lives.violations()
-    ]
-    assert any(found in line for line in seen)
-    if loses is DRAW and local_run.terms.adversary is None:
-        assert "an ask left for a second member" in seen
+    runs = crash_at_each(lost_events, undisturbed, loses=lost_events, fresh_randomness=True)
+    violations = [violation for run in runs for violation in run.violations()]
+    assert any(expected in violation for violation in violations)
+    if lost_events is SELECTION_EVENTS and adversary is RULE_OF_0_2_0:
+        assert "an ask left for a second member" in violations
 
 
 @pytest.mark.slow
-def test_a_party_that_restarts_at_once_resumes_the_round(local_run, deaths):
-    """All peers whose selected member restarts in time report."""
-    took_part = collections.defaultdict(collections.Counter)
-    for lives in deaths(False, IN_TIME):
-        ends = lives.ends()
-        if lives.victim == LEARNER:
-            assert set(ends.values()) == {REPORTED}, lives.fatal
+def test_a_party_that_restarts_at_once_resumes_the_round(all_crashes, adversary):
+    endings_after = collections.defaultdict(list)  # of the crashed peers, by the kind of the fatal event
+    for run in all_crashes(before=False, away=AT_ONCE):
+        if run.victim == LEARNER:
+            assert set(run.ends().values()) == {REPORTED}, run.fatal
         else:
-            took_part[type(lives.fatal)][ends[lives.victim]] += 1
-    whole = {REPORTED: PEERS}
-    if local_run.terms.adversary is not None:
-        kinds = JoinedAs, GatheredThese, CommittedTo, Flipped, AskedFor, TookPool, ReportedAs, EndedIn
-        assert took_part == dict.fromkeys(kinds, whole)
-        return
-    for kind in (JoinedAs, GatheredThese, CommittedTo, Cleared, ReportedAs, EndedIn):
-        assert took_part[kind] == whole, kind
-    for kind in (AskedFor, AnsweredWith, HeldBox):  # not all: some restarted too late for repeated requests
-        assert took_part[kind][REPORTED] >= PEERS // 2
-        assert set(took_part[kind]) <= {REPORTED, CRASHED}
+            endings_after[type(run.fatal)].append(run.ends()[run.victim])
+
+    all_report = [REPORTED] * PEERS
+    if adversary is RULE_OF_0_2_0:
+        for kind in (JoinedAs, GatheredThese, CommittedTo, Cleared, ReportedAs, EndedIn):
+            assert endings_after[kind] == all_report, kind
+        for kind in (AskedFor, AnsweredWith, HeldBox):  # some of these peers restart too late for repeated requests
+            assert endings_after[kind].count(REPORTED) >= PEERS // 2
+            assert set(endings_after[kind]) <= {REPORTED, CRASHED}
+    else:
+        kinds = (JoinedAs, GatheredThese, CommittedTo, Flipped, AskedFor, TookPool, ReportedAs, EndedIn)
+        assert endings_after == dict.fromkeys(kinds, all_report)
 
 
 @pytest.mark.slow
-def test_a_restarted_learner_completes_its_round(local_run, deaths):
-    killed = [lives for lives in deaths(False, SLOW) if lives.victim == LEARNER]
-    of_the_pool = {Introduced, Pooled, Settled}
-    of_the_rule = {None: set(), "curious": of_the_pool, "malicious": of_the_pool | {Certified}}[
-        local_run.terms.adversary
-    ]
-    assert {type(lives.fatal) for lives in killed} == {Heard, Rostered, AcceptedFrom, Closed, *of_the_rule}
-    for lives in killed:
-        assert set(lives.ends().values()) == {REPORTED}
-        assert len(lives.collected.reports) == PEERS
+def test_a_restarted_learner_completes_its_round(all_crashes, adversary):
+    learner_events = {Heard, Rostered, AcceptedFrom, Closed}
+    if adversary is not RULE_OF_0_2_0:
+        learner_events |= {Introduced, Pooled, Settled}
+    if adversary == "malicious":
+        learner_events.add(Certified)
+
+    runs = [run for run in all_crashes(before=False, away=SLOWLY) if run.victim == LEARNER]
+    assert {type(run.fatal) for run in runs} == learner_events
+    for run in runs:
+        assert set(run.ends().values()) == {REPORTED}
+        assert len(run.collected.reports) == PEERS
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("before", "fatal"), [(False, Rostered), (True, Rostered), (False, AcceptedFrom)])
-def test_a_restarted_learner_publishes_stored_rosters(deaths, before, fatal):
-    """Once, or twice with the same content."""
-    killed = [lives for lives in deaths(before, IN_TIME) if isinstance(lives.fatal, fatal)]
-    assert killed
-    for lives in killed:
-        (kept,) = (event for event in lives.disks[LEARNER].written if isinstance(event, Rostered))
-        signed = {event for event in lives.network.facts if isinstance(event, Signed)}
-        listed = {event for event in lives.network.facts if isinstance(event, Listed)}
-        assert {(event.cluster, event.size, event.at) for event in signed} == {(0, PEERS, kept.at)}
-        assert {(event.cluster, event.peer, event.at) for event in listed} == {(0, i, kept.at) for i in range(PEERS)}
+def test_a_restarted_learner_publishes_stored_rosters(all_crashes, before, fatal):
+    """It may publish them twice, but only with the same content."""
+    runs = [run for run in all_crashes(before=before, away=AT_ONCE) if isinstance(run.fatal, fatal)]
+    assert runs
+    for run in runs:
+        (stored,) = (event for event in run.disks[LEARNER].written if isinstance(event, Rostered))
+        signed = [event for event in run.network.facts if isinstance(event, Signed)]
+        listed = [event for event in run.network.facts if isinstance(event, Listed)]
+        assert {event.size for event in signed} == {PEERS}
+        assert {event.peer for event in listed} == set(range(PEERS))
+        assert {event.cluster for event in signed + listed} == {0}
+        assert {event.at for event in signed + listed} == {stored.at}
 
 
 @pytest.mark.slow
-def test_a_peer_that_restarts_at_another_address_with_its_clock_set_back_still_gets_its_requests(deaths, undisturbed):
-    asked = {event.mate for event in undisturbed.facts if isinstance(event, AskedFor)}
-    moved = [lives for lives in deaths(False, IN_TIME, CommittedTo, moved=True) if lives.victim in asked]
-    assert moved
-    for lives in moved:
-        assert set(lives.ends().values()) == {REPORTED}
-        assert lives.violations() == []
+def test_a_restarted_learner_can_publish_its_earlier_events_again(all_crashes, undisturbed):
+    def distinct_results(events):
+        return {repr(event) for event in events if isinstance(event, Signed | Listed | Accepted)}
 
-
-@pytest.mark.slow
-def test_a_restarted_learner_can_publish_its_earlier_events_again(deaths, undisturbed):
-    """Together with its later events, these are all events of the round."""
-
-    def told(facts):
-        return {
-            repr(event) for event in facts if isinstance(event, Signed | Listed | Accepted)
-        }  # rosters perhaps twice
-
-    lives = [one for one in deaths(True, IN_TIME) if one.victim == LEARNER]
-    assert {type(one.fatal) for one in lives} >= {Rostered, AcceptedFrom}
-    for one in [undisturbed, *lives]:
-        retold = list(one.machines[LEARNER].retell(one.disks[LEARNER].facts()))
-        assert told(retold) == told(one.network.facts)
-        assert len(told(retold)) == 1 + 2 * PEERS
-        assert [event.id for event in retold if isinstance(event, Opened)] == [one.keys.peer_id.hex()[:SHORT_ID]]
+    runs = [run for run in all_crashes(before=True, away=AT_ONCE) if run.victim == LEARNER]
+    assert {type(run.fatal) for run in runs} >= {Rostered, AcceptedFrom}
+    for run in [undisturbed, *runs]:
+        log = run.disks[LEARNER].facts()
+        republished = list(run.machines[LEARNER].retell(log))
+        assert distinct_results(republished) == distinct_results(run.network.facts)
+        assert len(distinct_results(republished)) == 1 + 2 * PEERS
+        (opened,) = (event for event in republished if isinstance(event, Opened))
+        assert opened.id == run.keys.peer_id.hex()[:SHORT_ID]
     assert list(undisturbed.machines[LEARNER].retell([])) == []
+
+
+@pytest.mark.slow
+def test_a_peer_that_restarts_at_another_address_with_its_clock_set_back_still_gets_its_requests(undisturbed):
+    selected_members = {event.mate for event in undisturbed.facts if isinstance(event, AskedFor)}
+    runs = [run for run in crash_at_each(CommittedTo, undisturbed, moved=True) if run.victim in selected_members]
+    assert runs
+    for run in runs:
+        assert set(run.ends().values()) == {REPORTED}
+        assert run.violations() == []
 
 
 # -- one peer by hand -------------------------------------------------------------------------------------------------

@@ -22,7 +22,7 @@ from p2p_labeldp.runtime.codec import Message
 from p2p_labeldp.runtime.effects import Effect, Send
 from p2p_labeldp.runtime.virtual.network import VirtualParty
 from support.rounds.recorded_round import Kind
-from support.rounds.round_setup import Ending, SignedManifest, sign_manifest
+from support.rounds.round_setup import REPORTED, Ending, SignedManifest, sign_manifest
 
 
 def only_the_label_request(roster: object, *, me: bytes, randomness: object, selected: bytes) -> list[bytes]:
@@ -216,6 +216,19 @@ class Scene:
             assert event.peer not in selections
             selections[event.peer] = event.mate
         return selections
+
+    def peers_that_selected(self, member: int) -> set[int]:
+        return {peer for peer, selected in self.selections().items() if selected == member}
+
+    def most_selected_member(self) -> int:
+        """Returns the peer that most others have selected, and checks that the round had no fault."""
+        assert set(self.ends().values()) == {REPORTED}
+        return max(sorted(self.peers), key=lambda member: len(self.peers_that_selected(member) - {member}))
+
+    def members_of(self, cluster: int) -> list[int]:
+        """Returns the peers whose features belong to this cluster, even before they have started."""
+        clusters = self.collector.opened.clustering.assign(self.local_round.features)
+        return [peer for peer, own_cluster in enumerate(clusters) if own_cluster == cluster]
 
     def deliveries(self) -> list[tuple[object, ...]]:
         """Returns time, sender, recipient, kinds and lengths of all requests and replies, without their content."""

@@ -27,6 +27,7 @@ from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Adversary, Answered, Ended, Flipped, Rejected
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster as rosters
+from p2p_labeldp.protocol import timetable
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.learner.collector import Collector, CollectorState
@@ -35,6 +36,7 @@ from p2p_labeldp.protocol.messages import (
     MAX_RECORD_BYTES,
     STATE_BYTES,
     Ask,
+    Begin,
     Call,
     Digest,
     Done,
@@ -49,6 +51,7 @@ from p2p_labeldp.protocol.messages import (
 )
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.peer import Peer
+from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.effects import Effect, Persist, Send
@@ -120,6 +123,7 @@ def open_round(**changes: Any) -> OpenedManifest:
 
 OPENED = open_round()
 NEXT_ROUND = open_round(nonce=b"\1" * 16)  # of the same learner, with the same parameters
+EARLY_ROUND = open_round(quorum=len(MEMBERS))  # its phases can end before their deadlines
 
 
 def unsigned_record(number: int, *, opened: OpenedManifest = OPENED, **changes: Any) -> PeerRecord:
@@ -180,6 +184,12 @@ def open_roster(envelope: bytes | None = None, *, opened: OpenedManifest = OPENE
 def planned_flip(members: Sequence[int] = MEMBERS, *, adversary: Adversary | None = "malicious") -> float:
     """Returns the flip probability that an honest learner puts into the roster of these members."""
     return rosters.plan_for(len(members), OPENED.manifest, rule=Rule.of(adversary)).flip_probability
+
+
+def signed_timetable(ends: Deadlines, *, opened: OpenedManifest = EARLY_ROUND, signer: Keys = LEARNER) -> Begin:
+    """Returns the message by which the learner announces earlier deadlines."""
+    unsigned = timetable.Timetable(round_id=opened.round_id, ends=ends)
+    return Begin(signer.sign(timetable.KIND, msgspec.msgpack.encode(unsigned)))
 
 
 # -- the driver -------------------------------------------------------------------------------------------------------
@@ -384,6 +394,30 @@ def committed_peer(
     """Returns a peer that has just got an honest roster. It has accepted it, unless its limits or ledger forbid it."""
     envelope = roster(members, opened=opened, adversary=adversary)
     return peer_given_roster(envelope, number=number, members=members, opened=opened, **changes)
+
+
+def peer_awaiting_early_roster(
+    *, witnesses: int = 2, members: Sequence[int] = MEMBERS, opened: OpenedManifest = EARLY_ROUND
+) -> Driver:
+    """Returns a peer that knows ``members``, and that so many ``witnesses`` have told whom they know."""
+    driver = started_peer(opened=opened)
+    driver.push_records(*(record(member, opened=opened) for member in members if member != 1))
+    sent_before = len(driver.sent(Digest))
+    # The peer puts off this first roster, and asks the witnesses.
+    driver.receive(RosterReply(roster(opened=opened)), LEARNER.peer_id, driver.now)
+    questions = driver.sent(Digest)[sent_before:]
+    for question in questions[:witnesses]:
+        driver.answer(question, Offer((), b""), driver.now)
+    return driver
+
+
+def peer_with_early_roster(now: float, *, adversary: Adversary | None = "malicious") -> Driver:
+    """Returns a peer of ``EARLY_ROUND`` that has accepted its roster before the join deadline."""
+    driver = peer_awaiting_early_roster()
+    message = RosterReply(roster(opened=EARLY_ROUND, adversary=adversary))
+    assert driver.receive(message, LEARNER.peer_id, now) == Done()
+    assert driver.machine.state is PeerState.EXCHANGING
+    return driver
 
 
 def restarted_peer(driver: Driver, now: float, *, number: int = 1, **changes: Any) -> Driver:
