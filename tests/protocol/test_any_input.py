@@ -1,4 +1,11 @@
-"""Any input in any state of a peer or learner is legal, or raises and changes nothing. All states are reached."""
+"""Any input in any state of a peer or learner is legal, or raises and changes nothing. All states are reached.
+
+A party of today must also cope with the messages of version 0.2.0. So the first classes send those, and follow the rule
+of that version. Their subclasses add the calls, polls and invariants of today's two rules.
+"""
+
+from functools import partial
+from typing import ClassVar
 
 import msgspec
 import pytest
@@ -6,9 +13,23 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import rule, run_state_machine_as_test
 from support.inputs.any_message import ANY
-from support.rounds import hand_driven_round as little
-from support.rounds.hand_driven_legacy import legacy_committed_peer, legacy_roster
-from support.rounds.hand_driven_round import LEARNER, MEMBERS, OPENED, ROUND, keys, record, roster
+from support.rounds.hand_driven_exchange import pool_bitmap, sealed_label, signed_votes
+from support.rounds.hand_driven_legacy import LEGACY_ROSTER, legacy_roster
+from support.rounds.hand_driven_round import (
+    LEARNER,
+    MEMBERS,
+    OPENED,
+    ROUND,
+    collector,
+    committed_peer,
+    keys,
+    manifest_request,
+    open_roster,
+    peer,
+    peer_records,
+    record,
+    roster,
+)
 from support.rounds.rules import RULE_OF_0_2_0
 from support.suites.any_input import MESSAGE_SENDERS, SETTINGS, AnyInput, careless, snapshot
 
@@ -29,8 +50,8 @@ from p2p_labeldp.events import (
 from p2p_labeldp.legacy import ready_records
 from p2p_labeldp.legacy.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol import pool, report
-from p2p_labeldp.protocol.learner import collector
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool
+from p2p_labeldp.protocol.learner.collector import CollectorState
 from p2p_labeldp.protocol.messages import (
     Answer,
     Ask,
@@ -53,21 +74,19 @@ from p2p_labeldp.protocol.messages import (
     RosterReply,
     Topic,
 )
-from p2p_labeldp.protocol.peer import peer
 from p2p_labeldp.protocol.peer.channel import Channel
-from p2p_labeldp.protocol.report import answer_info
+from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.protocol.stored_events import Certified
 
 # The examples also depend on the constants of all imported modules, so a rare state can need more of them.
 LONGER = settings(SETTINGS, max_examples=400)
 ROUND_IDS = st.sampled_from([OPENED.round_id, OPENED.round_id, OPENED.round_id, bytes(32)])
-ROSTER = little.open_roster(legacy_roster())
-DIGESTS = st.sampled_from([ROSTER.digest, ROSTER.digest, bytes(32)])
+DIGESTS = st.sampled_from([LEGACY_ROSTER.digest, LEGACY_ROSTER.digest, bytes(32)])
 ASK_IDS = st.sampled_from([bytes(16), b"\1" * 16])
 RECORDS = st.lists(
     st.sampled_from(
         [
-            *(record(i) for i in MEMBERS),
+            *peer_records(MEMBERS),
             record(3, port=7001),
             record(3, sequence=2),
             record(4, cluster=1),
@@ -81,25 +100,25 @@ RECORDS = st.lists(
 ).map(tuple)
 
 
-def ready(number, holding):
-    content = ready_records.ReadyRecord(OPENED.round_id, ROSTER.digest, holding)
+def ready_record(number, holding):
+    content = ready_records.ReadyRecord(OPENED.round_id, LEGACY_ROSTER.digest, holding)
     return keys(number).sign(ready_records.KIND, msgspec.msgpack.encode(content))
 
 
-READY = {number: ready(number, True) for number in MEMBERS}
-READIES = st.lists(
-    st.sampled_from([*READY.values(), ready(2, False), ready(9, True)]),
+READY = {number: ready_record(number, holding=True) for number in MEMBERS}
+READY_RECORDS = st.lists(
+    st.sampled_from([*READY.values(), ready_record(2, holding=False), ready_record(9, holding=True)]),
     max_size=4,
 ).map(tuple)
 ROSTERS = st.sampled_from(
     [legacy_roster(), legacy_roster(flip_probability=0.0), legacy_roster((1, 2)), legacy_roster(signer=keys(7)), b""]
 )
-SAID = st.one_of(
+MESSAGES = st.one_of(
     ANY,
     st.builds(Push, ROUND_IDS, st.just(Topic.DIRECTORY), RECORDS),
-    st.builds(Push, ROUND_IDS, st.just(Topic.CLOSING), READIES),
+    st.builds(Push, ROUND_IDS, st.just(Topic.CLOSING), READY_RECORDS),
     st.builds(Digest, ROUND_IDS, st.just(Topic.DIRECTORY), st.integers(0, 2), st.just(b""), RECORDS),
-    st.builds(Digest, ROUND_IDS, st.just(Topic.CLOSING), st.integers(0, 1), st.just(b""), READIES),
+    st.builds(Digest, ROUND_IDS, st.just(Topic.CLOSING), st.integers(0, 1), st.just(b""), READY_RECORDS),
     st.builds(Offer, RECORDS, st.sampled_from([b"", bytes(8), bytes(7)])),
     st.builds(Ask, ROUND_IDS, DIGESTS, ASK_IDS),
     st.builds(RosterReply, ROSTERS, RECORDS),
@@ -108,39 +127,39 @@ SAID = st.one_of(
 )
 
 
-def sealed_answer(asker):
-    """The sealed label of a member for another one."""
-    sealed_label = keys(5).seal(ROUND.sealing_public, b"\1", info=answer_info(OPENED.round_id, ROSTER.digest, asker))
-    return Answer(sealed_label)
+def assert_distinct(values):
+    assert len(set(values)) == len(values)
 
 
 class PeerUnderAnyInput(AnyInput):
     """Peer 1 of five, under the rule of 0.2.0."""
 
-    visited: set = set()  # noqa: RUF012  of all runs
+    visited: ClassVar[set] = set()  # the states that any run has reached
 
     def make(self):
-        self.answers = 0
-        self.furthest = peer.PeerState.JOINING
-        return little.peer()
+        self.furthest = PeerState.JOINING
+        return peer()
 
     def introduce(self):
-        push = Push(OPENED.round_id, Topic.DIRECTORY, tuple(record(i) for i in MEMBERS[1:]))
-        self.step(lambda: self.machine.receive(push, keys(2).peer_id, self.now))
+        push = Push(OPENED.round_id, Topic.DIRECTORY, peer_records(MEMBERS[1:]))
+        self.step(partial(self.machine.receive, push, keys(2).peer_id, self.now))
 
     def messages(self):
-        return SAID
+        return MESSAGES
+
+    def sent_messages(self, kind):
+        return [send.message for send in self.sent if isinstance(send.message, kind)]
 
     def right_reply(self, send):
         match send.message:
             case Digest(topic=Topic.CLOSING):
                 return Offer(tuple(READY.values())[1:], b"")
             case Digest():
-                return Offer(tuple(record(i) for i in MEMBERS), b"")
+                return Offer(peer_records(MEMBERS), b"")
             case GetRoster():
                 return RosterReply(legacy_roster())
             case Ask():
-                return sealed_answer(keys(1).peer_id)
+                return Answer(sealed_label(roster=LEGACY_ROSTER))
             case Report():
                 return Receipt(report.sign_receipt(send.message, keys(1).peer_id, keys=LEARNER))
             case _:
@@ -151,27 +170,26 @@ class PeerUnderAnyInput(AnyInput):
             assert isinstance(message, Ask)
             assert len(reply.box) == 1 + sealing.OVERHEAD_BYTES
             assert self.facts_of(Flipped)  # stored before it was sent
-            assert self.machine.state is peer.PeerState.EXCHANGING
+            assert self.machine.state is PeerState.EXCHANGING
 
     def check(self):
         state = self.machine.state
         self.visited.add(state)
-        assert state.value >= self.furthest.value  # never back
+        assert state.value >= self.furthest.value  # a peer never returns to an earlier state
         self.furthest = state
-        ends = self.facts_of(Ended)
-        assert len(ends) == (state is peer.PeerState.ENDED)
+        assert len(self.facts_of(Ended)) == (1 if state is PeerState.ENDED else 0)
         for kind in (Asked, Flipped, Ready, Committed, Reported):
             assert len(self.facts_of(kind)) <= 1
-        askers = [event.asker for event in self.facts_of(Answered)]
-        assert len(set(askers)) == len(askers)
-        asks = [send for send in self.sent if isinstance(send.message, Ask)]
-        assert len({send.to for send in asks} | {send.message.ask_id for send in asks}) in (
-            0,
-            2,
-        )  # one selected member, one request
-        assert len({send.message for send in self.sent if isinstance(send.message, Report)}) <= 1
-        sealed = any(isinstance(send.message, Report) and send.message.sealed for send in self.sent)
-        assert bool(self.facts_of(Reported)) >= sealed
+        assert_distinct([event.asker for event in self.facts_of(Answered)])
+
+        label_requests = [send for send in self.sent if isinstance(send.message, Ask)]
+        assert len({send.to for send in label_requests}) <= 1
+        assert len({send.message.ask_id for send in label_requests}) <= 1
+
+        reports = set(self.sent_messages(Report))
+        assert len(reports) <= 1
+        if any(message.sealed for message in reports):
+            assert self.facts_of(Reported)  # stored before it was sent
         if self.facts_of(Reported):
             assert self.facts_of(Ready)
         assert all(event.about.isprintable() for event in self.facts_of(Rejected))
@@ -189,25 +207,25 @@ class PeerThatIsAsked(PeerUnderAnyInput):
     """Peer 1 of five, which receives only label requests for its roster."""
 
     def messages(self):
-        return st.just(Ask(OPENED.round_id, ROSTER.digest, bytes(16)))
+        return st.just(Ask(OPENED.round_id, LEGACY_ROSTER.digest, bytes(16)))
 
 
 class CollectorUnderAnyInput(AnyInput):
     """A learner whose cluster has five members, under the rule of 0.2.0."""
 
     adversary = RULE_OF_0_2_0
-    visited: set = set()  # noqa: RUF012  of all runs
+    visited: ClassVar[set] = set()  # the states that any run has reached
 
     def make(self):
-        self.rosters = {}
-        return little.collector(adversary=self.adversary)
+        self.earlier_envelopes = {}
+        return collector(adversary=self.adversary)
 
     def introduce(self):
-        self.step(lambda: self.machine.receive(GetManifest("peer-1", 7000), keys(1).peer_id, self.now))
+        self.step(partial(self.machine.receive, GetManifest("peer-1", 7000), keys(1).peer_id, self.now))
 
     def messages(self):
-        places = (st.builds(kind, st.just("peer-1"), st.integers(1, 5)) for kind in (GetManifest, CallBack))
-        return st.one_of(SAID, *places, self.reports())
+        with_addresses = (st.builds(kind, st.just("peer-1"), st.integers(1, 5)) for kind in (GetManifest, CallBack))
+        return st.one_of(MESSAGES, *with_addresses, self.reports())
 
     def reports(self):
         signed = self.machine.rosters.get(0)
@@ -217,32 +235,32 @@ class CollectorUnderAnyInput(AnyInput):
         return st.builds(self.report_of, st.integers(1, 6), st.integers(0, 2), features)
 
     def report_of(self, reporter, label=1, features=(0.1, 0.2)):
-        opened = little.open_roster(self.machine.rosters[0].envelope)
-        info = answer_info(OPENED.round_id, opened.digest, keys(reporter).peer_id)
-        sealed_label = keys(5).seal(ROUND.sealing_public, bytes([label]), info=info)
-        return report.make(features, sealed_label, roster=opened, keys=keys(reporter), round_key=ROUND.sealing_public)
+        signed = open_roster(self.machine.rosters[0].envelope)
+        sealed = sealed_label(reporter, bytes([label]), roster=signed)
+        return report.make(features, sealed, roster=signed, keys=keys(reporter), round_key=ROUND.sealing_public)
 
     def right_reply(self, send):
-        return Offer(tuple(record(i) for i in MEMBERS), b"")
+        return Offer(peer_records(MEMBERS), b"")
 
     def replied(self, message, reply):
         if isinstance(reply, Receipt):
             assert isinstance(message, Report)
-        assert isinstance(
-            reply, ManifestReply | RosterReply | PoolReply | Receipt | Refusal | Done
-        )  # and no peer record, ever
+        assert isinstance(reply, ManifestReply | RosterReply | PoolReply | Receipt | Refusal | Done)  # never an Offer
 
     def check(self):
-        state = self.machine.state
-        self.visited.add(state)
-        accepted = [event.peer for event in self.facts_of(Accepted)]
-        assert len(set(accepted)) == len(accepted) == len(self.machine.reports)
-        assert set(self.machine.reports) <= {m for r in self.machine.rosters.values() for m in r.members}
-        signed = {cluster: one.envelope for cluster, one in self.machine.rosters.items()}
-        assert not self.rosters or signed == self.rosters  # signed once
-        self.rosters = signed
-        listed = [member for one in self.machine.rosters.values() for member in one.members]
-        assert len(set(listed)) == len(listed)  # no peer is in two rosters
+        self.visited.add(self.machine.state)
+        rosters = self.machine.rosters
+        envelopes = {cluster: signed.envelope for cluster, signed in rosters.items()}
+        if self.earlier_envelopes:
+            assert envelopes == self.earlier_envelopes  # rosters are signed once
+        self.earlier_envelopes = envelopes
+        members = [member for signed in rosters.values() for member in signed.members]
+        assert_distinct(members)  # no peer is in two rosters
+
+        reporters = [event.peer for event in self.facts_of(Accepted)]
+        assert_distinct(reporters)
+        assert len(reporters) == len(self.machine.reports)
+        assert set(self.machine.reports) <= set(members)
         assert all(event.about.isprintable() for event in self.facts_of(Rejected))
 
     @rule(data=st.data(), sender=MESSAGE_SENDERS)
@@ -252,12 +270,13 @@ class CollectorUnderAnyInput(AnyInput):
 
 # -- the agreed pool --------------------------------------------------------------------------------------------------
 
-EVERYONE, WITHOUT_LAST = b"\x1f", b"\x0f"
+EVERYONE = pool_bitmap(MEMBERS)
+WITHOUT_LAST = pool_bitmap(MEMBERS[:-1])
 BITMAPS = st.sampled_from([EVERYONE, EVERYONE, WITHOUT_LAST, b"\0", b"\xff", b"", bytes(2)])
 
 
-def endorsements(digest, bits, signers):
-    return tuple(pool.endorse(digest, bits, keys=keys(signer)) for signer in signers)
+def vote(voter, roster_digest, bitmap):
+    return pool.endorse(roster_digest, bitmap, keys=keys(voter))
 
 
 class PeerWithACuriousLearner(PeerUnderAnyInput):
@@ -266,25 +285,28 @@ class PeerWithACuriousLearner(PeerUnderAnyInput):
     adversary = "curious"
 
     def make(self):
-        self.roster = little.open_roster(roster(adversary=self.adversary))
+        self.roster = open_roster(roster(adversary=self.adversary))
         self.certified = set()  # pools of which the peer was sent a certificate
         return super().make()
 
     def channel(self, member):
         return Channel(keys=keys(member), roster=self.roster, other=keys(1).peer_id, public=keys(1).sealing_public)
 
-    def pool_reply(self, bits, endorsed, signers):
+    def call_reply(self, member, sealed):
+        return self.channel(member).reply(sealed)
+
+    def pool_reply(self, bitmap, endorsed, signers):
         if len(set(signers) & set(MEMBERS)) >= pool.majority(len(MEMBERS)):
             self.certified.add(endorsed)
-        return PoolReply(0.0, bits, endorsements(self.roster.digest, endorsed, signers))
+        return PoolReply(0.0, bitmap, signed_votes(endorsed, signers, self.roster))
 
     def pool_replies(self):
         return st.builds(self.pool_reply, BITMAPS, BITMAPS, st.lists(st.integers(1, 6), max_size=5))
 
     def messages(self):
         sealed_labels = st.sampled_from([b"", bytes(1 + sealing.OVERHEAD_BYTES)])
-        replies = st.builds(lambda member, box: self.channel(member).reply(box), MESSAGE_SENDERS, sealed_labels)
-        return st.one_of(SAID, replies, self.pool_replies(), st.just(RosterReply(self.roster.envelope)))
+        replies = st.builds(self.call_reply, MESSAGE_SENDERS, sealed_labels)
+        return st.one_of(MESSAGES, replies, self.pool_replies(), st.just(RosterReply(self.roster.envelope)))
 
     def right_reply(self, send):
         match send.message:
@@ -292,7 +314,7 @@ class PeerWithACuriousLearner(PeerUnderAnyInput):
                 return RosterReply(self.roster.envelope)
             case Call():
                 member = MEMBERS[self.roster.places[send.to.peer_id]]
-                return self.channel(member).reply(sealed_answer(keys(1).peer_id).box)
+                return self.call_reply(member, sealed_label(roster=self.roster))
             case GetPool() if self.now < 25:
                 return PoolReply(0.0)
             case GetPool():
@@ -318,16 +340,17 @@ class PeerWithACuriousLearner(PeerUnderAnyInput):
         super().check()
         if not self.has_a_pool_roster:
             return
-        sent = [send.message for send in self.sent]
-        pools = [event.pool for event in self.facts_of(Took)]
-        assert len(pools) <= 1
-        assert not any(isinstance(message, Ask) for message in sent)
-        endorsed = {message.endorsement for message in sent if isinstance(message, GetPool)} - {b""}
-        assert endorsed <= {pool.endorse(self.roster.digest, bits, keys=keys(1)) for bits in pools}
-        for message in sent:
-            if isinstance(message, Report):
-                assert pools == [EVERYONE] if message.sealed else pools  # the roster needs all five
-                assert self.adversary == "curious" or pools[0] in self.certified
+        assert not self.sent_messages(Ask)
+        stored_pools = [event.pool for event in self.facts_of(Took)]
+        assert len(stored_pools) <= 1
+        sent_votes = {poll.endorsement for poll in self.sent_messages(GetPool) if poll.endorsement}
+        assert sent_votes <= {vote(1, self.roster.digest, bitmap) for bitmap in stored_pools}
+        for message in self.sent_messages(Report):
+            assert stored_pools
+            if message.sealed:  # otherwise the peer abstains
+                assert stored_pools == [EVERYONE]  # the minimum pool size is five
+            if self.adversary == "malicious":
+                assert stored_pools[0] in self.certified
 
     @rule(wanted=st.booleans(), author=MESSAGE_SENDERS, sender=st.none() | MESSAGE_SENDERS)
     def is_called(self, wanted, author, sender):
@@ -335,10 +358,11 @@ class PeerWithACuriousLearner(PeerUnderAnyInput):
 
     @rule(data=st.data())
     def polls_get_any_pool(self, data):
-        for send_id in [send_id for send_id, send in self.sends.items() if isinstance(send.message, GetPool)]:
+        open_polls = [send_id for send_id, send in self.sends.items() if isinstance(send.message, GetPool)]
+        for send_id in open_polls:
             del self.sends[send_id]
             reply = data.draw(self.pool_replies())
-            self.step(lambda i=send_id, r=reply: self.machine.answered(i, r, self.now))
+            self.step(partial(self.machine.answered, send_id, reply, self.now))
 
 
 class PeerWithAMaliciousLearner(PeerWithACuriousLearner):
@@ -352,8 +376,7 @@ class CuriousCollector(CollectorUnderAnyInput):
 
     def introduce(self):
         for member in MEMBERS:
-            request = GetManifest(f"peer-{member}", 7000, little.state_id(member))
-            self.step(lambda r=request, m=member: self.machine.receive(r, keys(m).peer_id, self.now))
+            self.step(partial(self.machine.receive, manifest_request(member), keys(member).peer_id, self.now))
 
     @property
     def digest(self):
@@ -365,7 +388,7 @@ class CuriousCollector(CollectorUnderAnyInput):
             assert [event.pool for event in self.facts_of(Pooled)] == [reply.pool]  # stored before it was sent
             if reply.endorsements:
                 assert [event.endorsements for event in self.facts_of(Certified)] == [reply.endorsements]
-                opened = little.open_roster(self.machine.rosters[0].envelope)
+                opened = open_roster(self.machine.rosters[0].envelope)
                 assert pool.is_certificate(reply.endorsements, opened, reply.pool, keys=LEARNER)
 
     def check(self):
@@ -377,12 +400,12 @@ class CuriousCollector(CollectorUnderAnyInput):
 
     @rule(reach=BITMAPS, endorsed=BITMAPS, signer=st.none() | MESSAGE_SENDERS, sender=MESSAGE_SENDERS)
     def is_polled(self, reach, endorsed, signer, sender):
-        self.hears(GetPool(self.digest, reach, *endorsements(self.digest, endorsed, [signer or sender])), sender)
+        self.hears(GetPool(self.digest, reach, vote(signer or sender, self.digest, endorsed)), sender)
 
     @rule(times=st.integers(0, 2), reporter=st.sampled_from(MEMBERS))
     def all_members_poll_and_one_reports(self, times, reporter):
         for member in MEMBERS * times:
-            self.hears(GetPool(self.digest, EVERYONE, *endorsements(self.digest, EVERYONE, [member])), member)
+            self.hears(GetPool(self.digest, EVERYONE, vote(member, self.digest, EVERYONE)), member)
         if 0 in self.machine.rosters:
             self.hears(self.report_of(reporter), reporter)
 
@@ -397,28 +420,28 @@ class MaliciousCollector(CuriousCollector):
     adversary = "malicious"
 
 
-CASES = {
-    PeerUnderAnyInput: set(peer.PeerState),
-    PeerWithACuriousLearner: set(peer.PeerState) - {peer.PeerState.CLOSING},  # the pool clears it in the same step
-    PeerWithAMaliciousLearner: set(peer.PeerState),
-    CollectorUnderAnyInput: set(collector.CollectorState),
-    CuriousCollector: {*collector.CollectorState, "accepted"},
-    MaliciousCollector: {*collector.CollectorState, "accepted"},
+REACHABLE_STATES = {
+    PeerUnderAnyInput: set(PeerState),
+    PeerWithACuriousLearner: set(PeerState) - {PeerState.CLOSING},  # the pool clears it in the same step
+    PeerWithAMaliciousLearner: set(PeerState),
+    CollectorUnderAnyInput: set(CollectorState),
+    CuriousCollector: {*CollectorState, "accepted"},
+    MaliciousCollector: {*CollectorState, "accepted"},
 }
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("machine", CASES)
+@pytest.mark.parametrize("machine", REACHABLE_STATES)
 def test_any_input_in_any_state_is_legal_or_raises_and_changes_nothing(machine):
     machine.visited.clear()
     run_state_machine_as_test(machine, settings=SETTINGS)
-    if machine.visited != CASES[machine]:
+    if machine.visited != REACHABLE_STATES[machine]:
         run_state_machine_as_test(machine, settings=LONGER)
-    assert machine.visited == CASES[machine]
+    assert machine.visited == REACHABLE_STATES[machine]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("machine", CASES)
+@pytest.mark.parametrize("machine", REACHABLE_STATES)
 def test_an_illegal_input_that_changes_anything_is_found(machine, monkeypatch):
     """Control."""
     careless(monkeypatch)
@@ -431,17 +454,17 @@ def test_a_peer_that_answers_too_late_is_found(monkeypatch):
     """Control of the conditions that must hold."""
     answer = ExchangePhase.reply
 
-    def any_time(self, message, sender, now):
-        one = self._peer
-        state = one.state
-        if state in (peer.PeerState.CLOSING, peer.PeerState.REPORTING):
-            one.state = peer.PeerState.EXCHANGING
+    def answer_at_any_time(self, message, sender, now):
+        machine = self._peer
+        state = machine.state
+        if state in (PeerState.CLOSING, PeerState.REPORTING):
+            machine.state = PeerState.EXCHANGING
         try:
             return answer(self, message, sender, now)
         finally:
-            one.state = state
+            machine.state = state
 
-    monkeypatch.setattr(ExchangePhase, "reply", any_time)
+    monkeypatch.setattr(ExchangePhase, "reply", answer_at_any_time)
     with pytest.raises(AssertionError):
         run_state_machine_as_test(PeerThatIsAsked, settings=LONGER)
 
@@ -461,17 +484,22 @@ def test_a_learner_that_accepts_a_report_before_the_certificate_is_found(monkeyp
         run_state_machine_as_test(MaliciousCollector, settings=LONGER)
 
 
-def test_a_snapshot_includes_nested_state():
-    one, two = legacy_committed_peer().machine, legacy_committed_peer().machine
-    assert snapshot(one) == snapshot(two)
-    for change in (
-        lambda m: m.part.exchange.requests._given.update({b"a": (b"b", b"c")}),
-        lambda m: m.rng.random(),
-        lambda m: m.set_alarm("calls", 1.0),
-        lambda m: m.directory.mates._refused.add(b"x"),
-        lambda m: m._joining.gossip._other_clusters._asked.add(b"x"),
-        lambda m: m.ledger._releases.update({"x": []}),
-    ):
-        two = legacy_committed_peer().machine
-        change(two)
-        assert snapshot(one) != snapshot(two)
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda machine: machine.part.exchange.requests._given.update({b"a": (b"b", b"c")}),
+        lambda machine: machine.rng.random(),
+        lambda machine: machine.set_alarm("calls", 1.0),
+        lambda machine: machine.directory.mates._refused.add(b"x"),
+        lambda machine: machine._joining.gossip._other_clusters._asked.add(b"x"),
+        lambda machine: machine.ledger._releases.update({"x": []}),
+    ],
+)
+@pytest.mark.parametrize("adversary", ["curious", RULE_OF_0_2_0])
+def test_a_snapshot_includes_nested_state(change, adversary):
+    """Against a malicious learner, two such peers would already differ by the random bytes of their first calls."""
+    unchanged = committed_peer(adversary=adversary).machine
+    changed = committed_peer(adversary=adversary).machine
+    assert snapshot(changed) == snapshot(unchanged)
+    change(changed)
+    assert snapshot(changed) != snapshot(unchanged)

@@ -10,7 +10,8 @@ from functools import partial
 import msgspec
 import pytest
 from support.rounds.faulty_peers import Scene
-from support.rounds.hand_driven_round import keys, peer_awaiting_roster, record
+from support.rounds.hand_driven_round import keys, peer_awaiting_roster, peer_records, record
+from support.rounds.round_setup import REPORTED
 from support.rounds.rules import ADVERSARIES
 
 from p2p_labeldp.crypto import envelope as envelopes
@@ -24,9 +25,9 @@ from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.learner.peer_records import PeerRecords
 from p2p_labeldp.protocol.messages import MAX_RECORD_BYTES, Push, Topic
 
-LIAR = 4
-REPORTED = (Outcome.REPORTED, None)
-SAID_AT = 5.0  # in the join phase, of 16 s
+ATTACKER = 4
+HONEST_PEERS = [peer for peer in range(12) if peer != ATTACKER]
+ATTACK_TIME = 5.0  # the join phase takes 16 s
 
 
 @pytest.fixture(params=ADVERSARIES)
@@ -36,160 +37,139 @@ def round_of(round_of, request):
 
 
 @pytest.fixture
-def local_run(round_of):
+def local_round(round_of):
     """One cluster of twelve, which tolerates the loss of two."""
     return round_of(seed=5, sizes=(12,), tolerated_loss=0.2, minimum_size=6)
 
 
-def content_of(peer):
-    """Returns the content of a running peer's record."""
-    entry = peer.directory.find(peer.keys.peer_id)
-    return entry.content
+def run_attack(local_round, forge, *, at=ATTACK_TIME, to=HONEST_PEERS):
+    """Runs a round in which the attacker sends some peers the records that ``forge`` makes from the running scene."""
+    scene = Scene(local_round)
 
+    def send_forgeries():
+        push = Push(scene.collector.opened.round_id, Topic.DIRECTORY, tuple(forge(scene)))
+        for peer in to:
+            scene.network.request(scene.ids[peer], push, scene.ids[ATTACKER])
 
-def told(local_run, forge, *, at=SAID_AT, to=range(12), **scene_options):
-    """``forge`` creates records from the malicious peer's state. They are sent to the other members."""
-    scene = Scene(local_run, **scene_options)
-
-    def say():
-        records = tuple(forge(scene, scene.peers[LIAR]))
-        for member in to:
-            if member != LIAR and member in scene.peers:
-                message = Push(scene.collector.opened.round_id, Topic.DIRECTORY, records)
-                scene.network.request(scene.ids[member], message, scene.ids[LIAR])
-
-    scene.network.at(at, say)
+    scene.network.at(at, send_forgeries)
     return scene.play()
 
 
-def changed(scene, liar, **changes):
-    """Another record of the malicious peer."""
-    return sign_record(msgspec.structs.replace(content_of(liar), **changes), scene.keys[LIAR])
+def changed_content(scene, **changes):
+    """Returns the content of the attacker's real record, with changes."""
+    entry = scene.peers[ATTACKER].directory.find(scene.ids[ATTACKER])
+    return msgspec.structs.replace(entry.content, **changes)
 
 
-def members(scene):
-    return scene.collector.rosters[0].members
+def further_record(scene, **changes):
+    return sign_record(changed_content(scene, **changes), scene.keys[ATTACKER])
 
 
-def abouts(scene, *, by=None):
-    return {event.about for event in scene.facts(Rejected) if by is None or event.peer == by}
+def roster_members(scene, cluster=0):
+    return scene.collector.rosters[cluster].members
 
 
-def honest_ends(scene):
-    return {end for i, end in scene.ends().items() if i != LIAR}
+def parties_that_logged(text, scene):
+    return {event.peer for event in scene.facts(Rejected) if text in event.about}
 
 
-# -- equivocation ---------------------------------------------------------------------------------------------------
+def honest_endings(scene):
+    endings = scene.ends()
+    return {endings[peer] for peer in scene.peers if peer != ATTACKER}
 
 
-def contradicting(scene, liar):
-    return [changed(scene, liar, port=2)]
+# -- equivocation -----------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("told_to", [[0], range(12)])
-def test_contradictory_records_exclude_their_signer_everywhere_and_the_others_report(local_run, told_to):
+def equivocate(scene):
+    return [further_record(scene, port=2)]
+
+
+@pytest.mark.parametrize("recipients", [[0], HONEST_PEERS])
+def test_an_equivocating_peer_is_excluded_everywhere_and_the_others_report(local_round, recipients):
     """This holds even if only one peer gets the second record: members that have one of the two get the other."""
-    scene = told(local_run, contradicting, to=told_to)
-    assert scene.ids[LIAR] not in members(scene)
-    assert len(members(scene)) == 11
-    assert honest_ends(scene) == {REPORTED}
-    refused_by = {f.peer for f in scene.facts(Rejected) if "two different records" in f.about}
-    assert {"learner", *range(12)} - {LIAR} <= refused_by
+    scene = run_attack(local_round, equivocate, to=recipients)
+    assert scene.ids[ATTACKER] not in roster_members(scene)
+    assert len(roster_members(scene)) == 11
+    assert honest_endings(scene) == {REPORTED}
+    assert parties_that_logged("two different records", scene) >= {"learner", *HONEST_PEERS}
 
 
-def test_without_the_check_for_contradictions_the_signer_stays_in_the_roster(local_run, monkeypatch):
+def test_without_the_check_for_equivocation_the_signer_stays_in_the_roster(local_round, monkeypatch):
     monkeypatch.setattr(GossipSet, "_check_history", lambda *_: None)
-    scene = told(local_run, contradicting, to=range(12))
-    assert scene.ids[LIAR] in members(scene)
-    assert REPORTED in honest_ends(scene)
+    scene = run_attack(local_round, equivocate)
+    assert scene.ids[ATTACKER] in roster_members(scene)
+    assert REPORTED in honest_endings(scene)
 
 
-def in_two_clusters(round_of):
-    """Two clusters, of 5 and 12 peers. The malicious peer is in the larger one, and also sends a record for the smaller
-    one."""
-    local_run = round_of(seed=5, sizes=(5, 12), tolerated_loss=0.2, minimum_size=4)
-    probe = Scene(local_run).play()
-    cluster = {i: peer.cluster for i, peer in probe.peers.items()}
-    assert cluster[LIAR] == 1
-    small = [i for i in cluster if cluster[i] == 0]
-    return local_run, small, [i for i in cluster if cluster[i] == 1]
+def run_attack_on_two_clusters(round_of):
+    """The attacker belongs to cluster 1, which has 12 members, and also sends a record to the 5 of cluster 0."""
+    local_round = round_of(seed=5, sizes=(5, 12), tolerated_loss=0.2, minimum_size=4)
+    small_cluster = Scene(local_round).members_of(0)
+    assert ATTACKER not in small_cluster
 
-
-def a_second_cluster(small):
-    """The record for the small cluster is sent to members that do not know the malicious peer, as most in a large
-    network."""
-
-    def forge(scene, liar):
-        for member in small:
+    def join_the_small_cluster(scene):
+        for member in small_cluster:  # in a large network, they would hardly know the attacker
             scene.peers[member].directory.contacts.clear()
-        return [changed(scene, liar, cluster=0, sequence=7)]
+        return [further_record(scene, cluster=0, sequence=7)]
 
-    return forge
+    return run_attack(local_round, join_the_small_cluster, to=small_cluster)
 
 
 @pytest.mark.slow
 def test_a_peer_with_records_in_two_clusters_is_in_neither_roster(round_of):
-    local_run, small, large = in_two_clusters(round_of)
-    scene = told(local_run, a_second_cluster(small), to=small)
-    rosters = scene.collector.rosters
-    assert all(scene.ids[LIAR] not in roster.members for roster in rosters.values())
-    assert (len(rosters[0].members), len(rosters[1].members)) == (5, 11)
-    assert {scene.ends()[i] for i in small + large if i != LIAR} == {REPORTED}  # the learner's proof reached them all
-    assert "the peer signed records for two clusters" in abouts(scene, by="learner")
-    assert "the peer signed records for two clusters" in {f.about for f in scene.facts(Rejected) if f.peer in large}
+    scene = run_attack_on_two_clusters(round_of)
+    for cluster, size in (0, 5), (1, 11):
+        assert scene.ids[ATTACKER] not in roster_members(scene, cluster)
+        assert len(roster_members(scene, cluster)) == size
+    assert honest_endings(scene) == {REPORTED}  # the learner's proof has reached them all
+    witnesses = parties_that_logged("the peer signed records for two clusters", scene)
+    assert "learner" in witnesses
+    assert witnesses.intersection(scene.members_of(1))
 
 
 def test_without_the_comparison_of_clusters_it_is_in_both_rosters(round_of, monkeypatch):
-    local_run, small, _ = in_two_clusters(round_of)
+    def add_without_comparison(self, entry):
+        records = self._clusters.setdefault(entry.content.cluster, GossipSet())
+        return records.add(entry)
+
     monkeypatch.setattr(Directory, "_check_one_cluster", lambda *_: None)
-
-    def add(self, entry):
-        return self._clusters.setdefault(entry.content.cluster, GossipSet()).add(entry)
-
-    monkeypatch.setattr(PeerRecords, "add", add)
-    scene = told(local_run, a_second_cluster(small), to=small)
-    assert all(scene.ids[LIAR] in roster.members for roster in scene.collector.rosters.values())
+    monkeypatch.setattr(PeerRecords, "add", add_without_comparison)
+    scene = run_attack_on_two_clusters(round_of)
+    assert scene.ids[ATTACKER] in roster_members(scene, cluster=0)
+    assert scene.ids[ATTACKER] in roster_members(scene, cluster=1)
 
 
 def test_without_the_learners_proofs_members_that_know_one_record_refuse_the_roster(round_of, monkeypatch):
     """This is why the roster comes with the proofs."""
-    local_run, small, large = in_two_clusters(round_of)
-    monkeypatch.setattr(PeerRecords, "_proofs", property(lambda _: {}, lambda *_: None), raising=False)
-    scene = told(local_run, a_second_cluster(small), to=small)
-    ends = {scene.ends()[i] for i in small + large if i != LIAR}
-    assert (Outcome.REFUSED, Reason.ROSTER_MISMATCH) in ends
+    always_empty = property(fget=lambda _: {}, fset=lambda *_: None)
+    monkeypatch.setattr(PeerRecords, "_proofs", always_empty, raising=False)
+    scene = run_attack_on_two_clusters(round_of)
+    assert (Outcome.REFUSED, Reason.ROSTER_MISMATCH) in honest_endings(scene)
 
 
-# -- older sequences ------------------------------------------------------------------------------------------------
+# -- older sequence numbers -------------------------------------------------------------------------------------------
 
 
-def older(scene, liar):
-    """First a newer record arrives, as after a restart, then an older one, as from an attacker that replays it."""
-    return [
-        changed(scene, liar, sequence=9, host="after"),
-        changed(scene, liar, sequence=3, host="before"),
-    ]
+def replay_an_older_record(scene):
+    """First a newer record arrives, as after a restart, and then an older one."""
+    return [further_record(scene, sequence=9, host="after"), further_record(scene, sequence=3, host="before")]
 
 
-def hosts_known(scene):
-    """Returns the addresses of the malicious peer that honest peers know."""
-    found = set()
-    for i, peer in scene.peers.items():
-        entry = peer.directory.find(scene.ids[LIAR])
-        if i != LIAR and entry is not None:
-            found.add(entry.content.host)
-    return found
+def known_hosts_of_the_attacker(scene):
+    entries = [scene.peers[peer].directory.find(scene.ids[ATTACKER]) for peer in HONEST_PEERS]
+    return {entry.content.host for entry in entries if entry is not None}
 
 
-def test_a_record_with_an_older_sequence_number_is_refused(local_run):
-    scene = told(local_run, older)
-    assert hosts_known(scene) == {"after"}
-    assert {f.peer for f in scene.facts(Rejected) if "older" in f.about} == set(range(12)) - {LIAR}
-    assert scene.ids[LIAR] in members(scene)
-    assert honest_ends(scene) == {REPORTED}
+def test_a_record_with_an_older_sequence_number_is_refused(local_round):
+    scene = run_attack(local_round, replay_an_older_record)
+    assert known_hosts_of_the_attacker(scene) == {"after"}
+    assert parties_that_logged("older", scene) == set(HONEST_PEERS)
+    assert scene.ids[ATTACKER] in roster_members(scene)
+    assert honest_endings(scene) == {REPORTED}
 
 
-def test_without_the_comparison_of_sequence_numbers_an_older_record_is_accepted(local_run, monkeypatch):
+def test_without_the_comparison_of_sequence_numbers_an_older_record_is_accepted(local_round, monkeypatch):
     add = GossipSet.add
 
     def latest_wins(self, entry):
@@ -201,86 +181,95 @@ def test_without_the_comparison_of_sequence_numbers_an_older_record_is_accepted(
     monkeypatch.setattr(GossipSet, "add", latest_wins)
     monkeypatch.setattr(GossipSet, "knows", lambda *_: False)
     monkeypatch.setattr(PeerDiscovery, "records_for", lambda *_: ())
-    scene = told(local_run, older, at=15.9)  # the last word; gossip would go on swapping them
-    assert "before" in hosts_known(scene)
+    scene = run_attack(local_round, replay_an_older_record, at=15.9)  # so late that gossip cannot swap them again
+    assert "before" in known_hosts_of_the_attacker(scene)
 
 
 # -- expired, oversized, malformed -----------------------------------------------------------------------------------
 
 NOBODY = virtual.transparent_keys(b"nobody")
+DECODABLE_FAULTS = ["expired", "outliving its round", "of another round", "signed for another purpose", "oversized"]
+FAULTS = [*DECODABLE_FAULTS, "malformed", "empty"]
 
 
-def nobodys(_, liar, **changes):
-    """The record of a peer that does not exist."""
-    return NOBODY.sign(KIND, msgspec.msgpack.encode(msgspec.structs.replace(content_of(liar), **changes)))
+def run_with_invalid_record(local_round, fault):
+    """The attacker sends a record of ``NOBODY``, a peer that does not exist, with one of the ``FAULTS``."""
 
+    def forge(scene):
+        def signed(kind=KIND, **changes):
+            return NOBODY.sign(kind, msgspec.msgpack.encode(changed_content(scene, **changes)))
 
-FORGED = {
-    "expired": lambda *there: nobodys(*there, expires=SAID_AT - 1),
-    "outliving its round": lambda *there: nobodys(*there, expires=1e6),
-    "of another round": lambda *there: nobodys(*there, round_id=bytes(32)),
-    "signed for another purpose": lambda *there: NOBODY.sign("ready", nobodys(*there)[32 + len(KIND) + 1 :]),
-    "oversized": lambda *there: nobodys(*there, host="x" * (MAX_RECORD_BYTES + 1)),
-    "malformed": lambda *_: NOBODY.sign(KIND, b"\xc1garbage"),
-    "empty": lambda *_: b"",
-}
+        records = {
+            "expired": signed(expires=ATTACK_TIME - 1),
+            "outliving its round": signed(expires=1e6),
+            "of another round": signed(round_id=bytes(32)),
+            "signed for another purpose": signed(kind="ready"),
+            "oversized": signed(host="x" * (MAX_RECORD_BYTES + 1)),
+            "malformed": NOBODY.sign(KIND, b"\xc1garbage"),
+            "empty": b"",
+        }
+        return [records[fault]]
+
+    return run_attack(local_round, forge)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("why", FORGED)
-def test_a_forged_record_is_refused_and_logged_without_an_exception(local_run, why):
-    scene = told(local_run, lambda *there: [FORGED[why](*there)])
-    usual = Scene(local_run).play()
-    assert NOBODY.peer_id not in members(scene)
-    assert scene.ends() == usual.ends() == dict.fromkeys(range(12), REPORTED)
-    assert {event.peer for event in scene.facts(Rejected)} == set(range(12)) - {LIAR}
-    assert not usual.facts(Rejected)
+@pytest.mark.parametrize("fault", FAULTS)
+def test_a_forged_record_is_refused_and_logged_without_an_exception(local_round, fault):
+    scene = run_with_invalid_record(local_round, fault)
+    undisturbed = Scene(local_round).play()
+    assert NOBODY.peer_id not in roster_members(scene)
+    assert scene.ends() == dict.fromkeys(range(12), REPORTED)
+    assert undisturbed.ends() == scene.ends()
+    assert {event.peer for event in scene.facts(Rejected)} == set(HONEST_PEERS)
+    assert not undisturbed.facts(Rejected)
 
 
-@pytest.mark.parametrize("why", [why for why in FORGED if why not in ("malformed", "empty")])
-def test_without_the_checks_of_records_a_forged_one_counts(local_run, monkeypatch, why):
-    judged = directory.open_record
-    loose = msgspec.defstruct("Loose", [(name, object) for name in PeerRecord.__struct_fields__], array_like=True)
+@pytest.mark.parametrize("fault", DECODABLE_FAULTS)
+def test_without_the_checks_of_records_a_forged_one_counts(local_round, monkeypatch, fault):
+    open_record = directory.open_record
 
-    def unjudged(envelope, **parameters):
+    def open_any_record(envelope, **parameters):
         try:
-            return judged(envelope, **parameters)
+            return open_record(envelope, **parameters)
         except ProtocolError:
-            values = msgspec.msgpack.decode(envelope[32:].partition(b"\0")[2], type=loose)
-            record = PeerRecord(**{name: getattr(values, name) for name in values.__struct_fields__})
-            return Entry(hashlib.sha256(envelope[:32]).digest(), envelope, record)
+            public_key = envelope[:32]  # with simulated keys, the kind and the payload follow it
+            _kind, _, payload = envelope[32:].partition(b"\0")
+            fields = zip(PeerRecord.__struct_fields__, msgspec.msgpack.decode(payload), strict=True)
+            content = PeerRecord(**dict(fields))
+            return Entry(hashlib.sha256(public_key).digest(), envelope, content)
 
-    monkeypatch.setattr(directory, "open_record", unjudged)
-    scene = told(local_run, lambda *there: [FORGED[why](*there)])
+    monkeypatch.setattr(directory, "open_record", open_any_record)
+    scene = run_with_invalid_record(local_round, fault)
     assert all(NOBODY.peer_id in peer.directory.mates for peer in scene.peers.values())
 
 
-@pytest.mark.parametrize("why", FORGED)
-def test_if_refusals_are_not_caught_a_forged_record_stops_its_recipient(local_run, monkeypatch, why):
+@pytest.mark.parametrize("fault", FAULTS)
+def test_if_refusals_are_not_caught_a_forged_record_stops_its_recipient(local_round, monkeypatch, fault):
     monkeypatch.setattr(directory, "ProtocolError", ZeroDivisionError)
     with pytest.raises(ProtocolError):
-        told(local_run, lambda *there: [FORGED[why](*there)])
+        run_with_invalid_record(local_round, fault)
 
 
 # -- ids that don't derive from their key ----------------------------------------------------------------------------
 
 
-def readdressed():
-    """A record of party 3, signed with the key of party 2. Uses real keys."""
+def record_with_swapped_key():
+    """Returns the record and signature of peer 3 with the public key of peer 2. These keys are real."""
     return record(3)[:1] + keys(2).public + record(3)[33:]
 
 
 def test_an_id_cannot_be_claimed_without_its_key():
-    driver = peer_awaiting_roster(records=[record(i) for i in (3, 4, 5)])
-    driver.push_records(readdressed())
+    driver = peer_awaiting_roster(records=peer_records((3, 4, 5)))
+    driver.push_records(record_with_swapped_key())
     assert keys(2).peer_id not in driver.machine.directory.mates
-    assert "signature does not verify" in driver.facts(Rejected)[-1].about
+    assert "signature does not verify" in driver.rejections[-1]
 
 
 def test_without_the_check_of_signatures_an_id_can_be_claimed(monkeypatch):
     monkeypatch.setattr(envelopes, "_verified", OrderedDict())  # keeps forgeries out of the shared cache
     monkeypatch.setattr(directory, "open_entry", open_entry.__wrapped__)
     monkeypatch.setattr(envelopes, "verify", lambda *_: None)
-    driver = peer_awaiting_roster(records=[record(i) for i in (3, 4, 5)])
-    driver.push_records(readdressed())
+    driver = peer_awaiting_roster(records=peer_records((3, 4, 5)))
+    driver.push_records(record_with_swapped_key())
     assert driver.machine.directory.find(keys(2).peer_id).content.host == "peer-3"

@@ -1,7 +1,7 @@
 """With which peers a peer gossips while it joins. The tests drive peer 1 by hand."""
 
 import pytest
-from support.rounds.hand_driven_round import Driver, address, keys, open_round, peer, record
+from support.rounds.hand_driven_round import address, keys, open_round, peer_records, record, started_peer
 
 from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.gossip.dissemination import OVERDUE_PERIODS
@@ -10,143 +10,179 @@ from p2p_labeldp.protocol.gossip.tree import TRIES
 from p2p_labeldp.protocol.manifest import Deadlines, nonce_for
 from p2p_labeldp.protocol.messages import Contact, Digest, Done, Offer, Place, Push
 
-SEEDS = range(1, 9)  # of what peer 1 draws
-LONG = open_round(deadlines=Deadlines(join=100.0, exchange=108.0, closing=116.0, report=124.0))
+LONG_ROUND = open_round(deadlines=Deadlines(join=100.0, exchange=108.0, closing=116.0, report=124.0))
+PATIENT_NONCE = nonce_for(86_400, bytes(16))  # gives a round a day of patience
+EMPTY_OFFER = Offer((), b"")
+
+with_several_seeds = pytest.mark.parametrize("seed", range(1, 9))
 
 
-def by_nearness(numbers, opened=LONG):
-    number_of = {keys(i).peer_id: i for i in numbers}
-    return [number_of[one] for one in nearest_first(number_of, meeting_point(opened.round_id, 0))]
+def by_distance(numbers, opened=LONG_ROUND):
+    """Sorts peers by their distance from the rendezvous point of cluster 0. The nearest member is the root."""
+    number_of = {keys(number).peer_id: number for number in numbers}
+    point = meeting_point(opened.round_id, 0)
+    return [number_of[peer_id] for peer_id in nearest_first(number_of, point)]
 
 
-ORDER = by_nearness(range(1, 200))
-NEARER, FARTHER = ORDER[: ORDER.index(1)], ORDER[ORDER.index(1) + 1 :]
-ROOT, OUTSIDERS = NEARER[0], (300, 301, 302)
+ORDER = by_distance(range(1, 200))
+NEARER = ORDER[: ORDER.index(1)]  # than peer 1
+FARTHER = ORDER[ORDER.index(1) + 1 :]
+ROOT = NEARER[0]
+OUTSIDERS = (300, 301, 302)  # members of another cluster
 
 
-def nothing(_number):
-    return Offer((), b"")
+def referral_to(*members):
+    """Returns the reply of an outsider that knows these members of cluster 0."""
+    contacts = tuple(Contact(keys(member).peer_id, 0, Place(f"peer-{member}", 7000)) for member in members)
+    return Offer((), b"", contacts, cluster=1)
 
 
-def naming(*numbers, cluster=1):
-    """A reply of another cluster's peer that names members of the own cluster."""
-    named = tuple(Contact(keys(i).peer_id, 0, Place(f"peer-{i}", 7000)) for i in numbers)
-    return Offer((), b"", named, cluster=cluster)
+def gossip_partners(
+    *,
+    knows=(),
+    contacts=(),
+    replies=None,
+    other_reply=EMPTY_OFFER,
+    until=OVERDUE_PERIODS - 1.0,
+    opened=LONG_ROUND,
+    **changes,
+):
+    """Returns the peers that peer 1 asks, in order.
 
-
-def asked(*, knows=(), contacts=(), seed=1, reply=nothing, until=OVERDUE_PERIODS - 1.0, opened=LONG, **own):
-    """Returns the peers that peer 1 asks, in order. ``reply`` returns the reply of each one, or None."""
-    driver = Driver(peer(1, contacts=tuple(address(i) for i in contacts), seed=seed, opened=opened, **own))
-    driver.start()
+    Args:
+        knows: The members whose records it has from the start.
+        contacts: Its bootstrap peers.
+        replies: The reply of some peers. None lets each request time out.
+        other_reply: The reply of all other peers.
+    """
+    replies = replies or {}
+    driver = started_peer(contacts=tuple(map(address, contacts)), opened=opened, **changes)
     if opened.manifest.patience:
-        driver.answer(driver.sent(Push)[0], Done(), 0.0)  # the learner registers its record
+        driver.answer(driver.sent(Push)[0], Done(), 0.0)  # the learner confirms its record
     if knows:
-        driver.machine._joining.gossip.exchanges.absorb(tuple(record(i, opened=opened) for i in knows), None, 0.0)
-    asked, now = [], 0.0
+        driver.machine._joining.gossip.exchanges.absorb(peer_records(knows, opened=opened), None, 0.0)
+
+    partners = []
+    now = 0.0
     while now <= until:
-        for send in driver.sent(Digest)[len(asked) :]:
-            asked.append(int(send.to.host.removeprefix("peer-")))
-            offer = reply(asked[-1])
-            driver.fail(send, "timeout", now) if offer is None else driver.answer(send, offer, now)
-        if len(driver.sent(Digest)) == len(asked):
-            now = driver.machine.wake_at()
-            driver.machine.wake(now)
-            driver.settle()
-    return asked
+        for request in driver.open_requests(Digest):
+            partner = int(request.to.host.removeprefix("peer-"))
+            partners.append(partner)
+            reply = replies.get(partner, other_reply)
+            if reply is None:
+                driver.fail(request, "timeout", now)
+            else:
+                driver.answer(request, reply, now)
+        if not driver.open_requests(Digest):
+            now = fire_next_timer(driver)
+    return partners
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+def fire_next_timer(driver):
+    """Returns the time of that timer. Unlike ``Driver.run``, this leaves the gossip requests open."""
+    due = driver.machine.wake_at()
+    driver.machine.wake(due)
+    driver.settle()
+    return due
+
+
+@with_several_seeds
 def test_a_member_passes_its_records_to_the_nearest_member_once_and_is_then_silent(seed):
-    assert asked(knows=[*NEARER[:3], *FARTHER[:5]], contacts=OUTSIDERS, seed=seed) == [ROOT]
+    assert gossip_partners(knows=[*NEARER[:3], *FARTHER[:5]], contacts=OUTSIDERS, seed=seed) == [ROOT]
 
 
 def test_a_root_asks_other_clusters_and_no_member():
-    assert set(asked(knows=FARTHER[:8], contacts=OUTSIDERS, reply=lambda _: naming(), until=1.5)) == set(OUTSIDERS)
+    partners = gossip_partners(knows=FARTHER[:8], contacts=OUTSIDERS, other_reply=referral_to(), until=1.5)
+    assert set(partners) == set(OUTSIDERS)
 
 
 def test_a_root_asks_its_nearest_contact_first_and_stops_searching_when_it_meets_a_nearer_member():
-    def reply(number):
-        return naming(ROOT) if number in OUTSIDERS else Offer((record(ROOT, opened=LONG),), b"")
+    roots_offer = Offer((record(ROOT, opened=LONG_ROUND),), b"")
+    partners = gossip_partners(contacts=OUTSIDERS, replies={ROOT: roots_offer}, other_reply=referral_to(ROOT))
+    nearest_outsider = by_distance(OUTSIDERS)[0]
+    assert partners == [nearest_outsider, ROOT]
 
-    assert asked(contacts=OUTSIDERS, reply=reply) == [by_nearness(OUTSIDERS)[0], ROOT]
 
-
-@pytest.mark.parametrize("seed", SEEDS)
+@with_several_seeds
 def test_a_member_whose_parent_is_silent_asks_random_members_at_once(seed):
-    everybody = asked(knows=[ROOT, *FARTHER[:9]], seed=seed, reply=lambda i: None if i == ROOT else nothing(i))
-    assert everybody[0] == ROOT
-    assert len(set(everybody)) > 2
+    partners = gossip_partners(knows=[ROOT, *FARTHER[:9]], seed=seed, replies={ROOT: None})
+    assert partners[0] == ROOT
+    assert len(set(partners)) > 2
 
 
-def test_a_parent_that_always_asks_for_more_gets_only_a_few_tries():
-    everybody = asked(knows=[ROOT, *FARTHER[:40]], reply=lambda i: Offer((), b"abc" if i == ROOT else b""))
-    assert everybody[:TRIES] == [ROOT] * TRIES
-    assert ROOT not in everybody[TRIES:]
+def test_a_parent_that_always_asks_for_more_gets_only_a_few_attempts():
+    partners = gossip_partners(knows=[ROOT, *FARTHER[:40]], replies={ROOT: Offer((), wanted=b"abc")})
+    assert partners[:TRIES] == [ROOT] * TRIES
+    assert ROOT not in partners[TRIES:]
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@with_several_seeds
 def test_a_member_to_which_nothing_comes_down_asks_random_members(seed):
-    assert len(set(asked(knows=[ROOT, *FARTHER[:9]], seed=seed, until=3.0 * OVERDUE_PERIODS))) > 2
+    partners = gossip_partners(knows=[ROOT, *FARTHER[:9]], seed=seed, until=3.0 * OVERDUE_PERIODS)
+    assert len(set(partners)) > 2
 
 
 def test_near_the_join_deadline_a_member_does_not_wait_for_the_root():
-    short = open_round(deadlines=Deadlines(join=10.0, exchange=18.0, closing=26.0, report=40.0))
-    members = by_nearness(range(1, 30), short)
+    short_round = open_round(deadlines=Deadlines(join=10.0, exchange=18.0, closing=26.0, report=40.0))
+    members = by_distance(range(1, 30), short_round)
     assert members[0] != 1
-    assert len(set(asked(knows=[i for i in members if i != 1], opened=short))) > 1
+    members.remove(1)
+    partners = gossip_partners(knows=members, opened=short_round)
+    assert len(set(partners)) > 1
 
 
 def test_a_named_peer_that_is_a_known_member_by_now_is_not_asked():
-    """A peer names two members, and the first one has the record of the second."""
+    """An outsider names two members, and the first one has the record of the second."""
+    outsider = OUTSIDERS[0]
     first, second = FARTHER[:2]
-
-    def reply(number):
-        both = tuple(record(i, opened=LONG) for i in (first, second))
-        return naming(first, second) if number == 300 else Offer(both, b"")
-
-    assert [i for i in asked(contacts=(300,), reply=reply, until=1.5) if i != 300] == [first]
+    both_records = Offer(peer_records((first, second), opened=LONG_ROUND), b"")
+    replies = {outsider: referral_to(first, second)}
+    partners = gossip_partners(contacts=[outsider], replies=replies, other_reply=both_records, until=1.5)
+    assert [partner for partner in partners if partner != outsider] == [first]
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@with_several_seeds
 def test_a_silent_peer_is_not_asked_again_when_others_name_it(seed):
     """All peers name the one nearest to the rendezvous point, even if it has crashed."""
-    everybody = asked(contacts=OUTSIDERS, seed=seed, reply=lambda number: None if number == 2 else naming(2))
-    assert everybody.count(2) == 1
-    assert set(OUTSIDERS) <= set(everybody)
+    crashed = 2
+    partners = gossip_partners(contacts=OUTSIDERS, seed=seed, replies={crashed: None}, other_reply=referral_to(crashed))
+    assert partners.count(crashed) == 1
+    assert set(OUTSIDERS) <= set(partners)
 
 
 def test_in_the_fallback_of_a_large_cluster_only_some_members_ask_other_clusters(monkeypatch):
     """The smaller the cluster, the more likely there are members that none of them knows."""
+    outsider = OUTSIDERS[0]
+    members = [ROOT, *FARTHER[:40], *NEARER[1:40]]
 
-    def share():
-        members = [ROOT, *FARTHER[:40], *NEARER[1:40]]
-        found = [asked(knows=members, contacts=(300,), seed=seed, reply=lambda _: None) for seed in range(20)]
-        return sum(300 in everybody for everybody in found) / len(found)
+    def asks_the_outsider(seed):
+        return outsider in gossip_partners(knows=members, contacts=[outsider], seed=seed, other_reply=None)
 
-    many = share()
+    with_the_limit = sum(map(asks_the_outsider, range(20)))
     monkeypatch.setattr(dissemination, "SEEKERS", 1000)
-    assert many < share()
+    without_the_limit = sum(map(asks_the_outsider, range(20)))
+    assert with_the_limit < without_the_limit
 
 
 def test_a_peer_has_at_most_two_open_requests():
-    driver = Driver(peer(1, contacts=tuple(map(address, range(20, 30)))))
-    driver.start()
-    while (now := driver.machine.wake_at()) < 15.0:
-        driver.machine.wake(now)
-        driver.settle()
+    driver = started_peer(contacts=tuple(map(address, range(20, 30))))
+    while driver.machine.wake_at() < 15.0:
+        fire_next_timer(driver)
     assert len(driver.sent(Digest)) == 2
 
 
 def test_a_root_whose_search_has_stalled_asks_members_which_may_know_another_root():
-    awaited = open_round(deadlines=LONG.manifest.deadlines, quorum=50, nonce=nonce_for(86_400, bytes(16)))
-    order = by_nearness(range(1, 200), awaited)
-    farther = order[order.index(1) + 1 :][:8]
-    partners = asked(knows=farther, contacts=OUTSIDERS, opened=awaited, until=3.0, fan_out=1)
-    assert set(partners) & set(farther)
+    opened = open_round(deadlines=LONG_ROUND.manifest.deadlines, quorum=50, nonce=PATIENT_NONCE)
+    order = by_distance(range(1, 200), opened)
+    farther = order[order.index(1) + 1 :]
+    members = farther[:8]
+    partners = gossip_partners(knows=members, contacts=OUTSIDERS, opened=opened, until=3.0, fan_out=1)
+    assert set(partners) & set(members)
 
 
 def test_a_lone_peer_keeps_searching_in_each_long_period_of_a_patient_round():
+    period = 18.0
     deadlines = Deadlines(join=7000.0, exchange=7100.0, closing=7200.0, report=7300.0)
-    large = open_round(deadlines=deadlines, quorum=50, gossip_period=18.0, nonce=nonce_for(86_400, bytes(16)))
-    partners = asked(contacts=OUTSIDERS, reply=lambda _: None, opened=large, until=14 * 18.0, fan_out=1)
+    opened = open_round(deadlines=deadlines, quorum=50, gossip_period=period, nonce=PATIENT_NONCE)
+    partners = gossip_partners(contacts=OUTSIDERS, other_reply=None, opened=opened, until=14 * period, fan_out=1)
     assert len(partners) >= 11  # even if every pause has the largest jitter

@@ -9,8 +9,10 @@ from p2p_labeldp.protocol.gossip.rendezvous import MEMBERS_A_HUB, distance, hubs
 
 
 def test_rendezvous_points_differ_by_cluster_and_round():
-    other = bytes(32)
-    assert len({meeting_point(OPENED.round_id, 0), meeting_point(OPENED.round_id, 1), meeting_point(other, 0)}) == 3
+    point = meeting_point(OPENED.round_id, 0)
+    of_another_cluster = meeting_point(OPENED.round_id, 1)
+    of_another_round = meeting_point(bytes(32), 0)
+    assert len({point, of_another_cluster, of_another_round}) == 3
 
 
 def test_distance_is_the_exclusive_or_of_the_first_64_bits():
@@ -20,8 +22,9 @@ def test_distance_is_the_exclusive_or_of_the_first_64_bits():
 
 @pytest.mark.parametrize("size", [1, 2, MEMBERS_A_HUB, MEMBERS_A_HUB + 1, 300])
 def test_there_is_one_hub_for_each_64_members_and_hubs_are_nearest(size):
-    members, point = peer_ids(range(1, size + 1)), meeting_point(OPENED.round_id, 0)
-    found = hubs(members, point)
-    assert len(found) == math.ceil(size / MEMBERS_A_HUB)
-    assert found == sorted(members, key=lambda one: distance(one, point))[: len(found)]
-    assert set(hubs(members[::-1], point)) == set(found)
+    members = peer_ids(range(1, size + 1))
+    point = meeting_point(OPENED.round_id, 0)
+    by_distance = sorted(members, key=lambda member: distance(member, point))
+    nearest = by_distance[: math.ceil(size / MEMBERS_A_HUB)]
+    assert hubs(members, point) == nearest
+    assert set(hubs(members[::-1], point)) == set(nearest)

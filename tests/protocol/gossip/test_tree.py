@@ -1,5 +1,6 @@
 """Records travel up to the root of a cluster and down again, and a root that fails only delays that."""
 
+import itertools
 import math
 from collections import Counter
 
@@ -15,138 +16,154 @@ from p2p_labeldp.protocol.messages import Digest, Offer, RosterReply, Topic
 
 SIZES = 30, 12
 PEERS = sum(SIZES)
-LATEST = Deadlines(join=80.0, exchange=88.0, closing=96.0, report=104.0)
+DEADLINES = Deadlines(join=80.0, exchange=88.0, closing=96.0, report=104.0)
+AFTER_THE_MANIFEST = 1.01  # every peer has got it by then
 
 
-def scene_of(seed=1, sizes=SIZES, **more):
-    return Scene(make_round(seed=seed, sizes=sizes, deadlines=LATEST, quorum=sum(sizes)), fan_out=1, **more)
+def make_scene(seed=1, sizes=SIZES):
+    return Scene(make_round(seed=seed, sizes=sizes, deadlines=DEADLINES, quorum=sum(sizes)), fan_out=1)
 
 
-def members_of(scene):
-    """Returns the numbers of the members of cluster 0, with its root first."""
-    clusters = scene.collector.opened.clustering.assign(scene.local_round.features)
-    ids = [one for one, cluster in zip(scene.ids, clusters, strict=True) if not cluster]
-    return [scene.ids.index(one) for one in nearest_first(ids, meeting_point(scene.collector.opened.round_id, 0))]
+def members_from_the_root(scene):
+    """Returns the members of cluster 0, with its root first."""
+    member_ids = [scene.ids[member] for member in scene.members_of(0)]
+    point = meeting_point(scene.collector.opened.round_id, 0)
+    return [scene.ids.index(peer_id) for peer_id in nearest_first(member_ids, point)]
 
 
-def known(scene, peers):
-    return {len(scene.peers[i].directory.mates) for i in peers}
+def directory_sizes(scene, peers):
+    return {len(scene.peers[peer].directory.mates) for peer in peers}
+
+
+def all_know_each_other(scene, peers):
+    pairs = itertools.product(peers, repeat=2)
+    return all(scene.ids[other] in scene.peers[peer].directory.mates for peer, other in pairs)
 
 
 def handed_down(scene):
-    return [row for row in scene.traffic if isinstance(row[3], Digest) and row[3].root and row[3].records]
+    """Returns the deliveries from a parent to a child. They have records, and the hash of the set (``Digest.root``)."""
+    digests = [delivery for delivery in scene.traffic if isinstance(delivery.request, Digest)]
+    return [delivery for delivery in digests if delivery.request.root and delivery.request.records]
 
 
 def records_from_the_learner(scene):
-    return sum(len(row[3].records) for row in scene.traffic if row[1] == scene.learner and hasattr(row[3], "records"))
+    requests = [delivery.request for delivery in scene.traffic if delivery.sender == scene.learner]
+    return [record for request in requests for record in getattr(request, "records", ())]
 
 
 def test_each_member_but_the_root_gets_the_records_once_and_none_sends_them_more_often_than_it_has_children():
-    scene = scene_of().play()
-    assert Counter(Counter(row[2] for row in handed_down(scene)).values()) == {1: PEERS - len(SIZES)}
-    assert max(Counter(row[1] for row in handed_down(scene)).values()) == tree.MAX_CHILDREN
-    assert Counter(one.records for one in scene.facts(events.Gathered)) == {size: size for size in SIZES}
-    assert records_from_the_learner(scene) == 0
+    scene = make_scene().play()
+    received_by = Counter(delivery.to for delivery in handed_down(scene))
+    sent_by = Counter(delivery.sender for delivery in handed_down(scene))
+    assert len(received_by) == PEERS - len(SIZES)
+    assert set(received_by.values()) == {1}
+    assert max(sent_by.values()) == tree.MAX_CHILDREN
+    assert Counter(event.records for event in scene.facts(events.Gathered)) == {size: size for size in SIZES}
+    assert records_from_the_learner(scene) == []
 
 
 def test_every_member_accepts_its_first_roster_because_two_members_have_told_it_whom_they_know():
-    scene = scene_of().play()
-    assert sum(isinstance(row[3], RosterReply) for row in scene.traffic) == PEERS
+    scene = make_scene().play()
+    assert sum(isinstance(delivery.request, RosterReply) for delivery in scene.traffic) == PEERS
     assert min(len(peer._joining.gossip.told_by) for peer in scene.peers.values()) >= 2
 
 
 def test_members_fetch_a_set_that_is_too_large_to_hand_down(monkeypatch):
     monkeypatch.setattr(tree, "MAX_PUSHED_RECORDS", 5)
     monkeypatch.setattr("p2p_labeldp.protocol.gossip.record_set.MAX_OFFER_RECORDS", 8)
-    scene = scene_of().play()
-    assert {len(row[3].records) for row in handed_down(scene)} == {1}
-    assert known(scene, members_of(scene)) == {SIZES[0]}
-    assert records_from_the_learner(scene) == 0
+    scene = make_scene().play()
+    assert {len(delivery.request.records) for delivery in handed_down(scene)} == {1}
+    assert directory_sizes(scene, members_from_the_root(scene)) == {SIZES[0]}
+    assert records_from_the_learner(scene) == []
 
 
 @pytest.mark.parametrize("when", [1.2, 2.5, 4.0])
 def test_a_crashed_root_only_delays_gossip(when):
-    scene = scene_of()
-    root, *others = members_of(scene)
+    scene = make_scene()
+    root, *others = members_from_the_root(scene)
     scene.lose(root, when)
-    scene.lose_learner(1.01)
-    scene.network.run(LATEST.join)
-    assert all(scene.ids[j] in scene.peers[i].directory.mates for i in others for j in others)
-
-
-def silent_root(scene, root):
-    """The root takes all records, but gives members only its own, and hands none down."""
-
-    def tamper(machine, message, sender, reply):
-        lies = machine.peer_id == scene.ids[root] and sender != scene.learner and isinstance(reply, Offer)
-        own = scene.peers[root]._joining.gossip.own.envelope if lies else b""
-        return Offer((own,) * (own in reply.records), b"", reply.contacts, cluster=reply.cluster) if lies else reply
-
-    scene.tamper = tamper
-    scene.network.taps.append(
-        lambda sender, to, message: None if sender == scene.ids[root] and isinstance(message, Digest) else message
-    )
+    scene.lose_learner(AFTER_THE_MANIFEST)
+    scene.network.run(DEADLINES.join)
+    assert all_know_each_other(scene, others)
 
 
 @pytest.mark.parametrize("defence", [True, False])
 def test_a_root_that_keeps_all_records_only_delays_gossip_without_a_learner(defence, monkeypatch):
     if not defence:
         monkeypatch.setattr(dissemination.PeerGossip, "_next_random_exchange_at", math.inf)
-    scene = scene_of()
-    root, *others = members_of(scene)
-    silent_root(scene, root)
-    scene.lose_learner(1.01)
-    scene.network.run(LATEST.join)
-    assert all(scene.ids[j] in scene.peers[i].directory.mates for i in others for j in others) == defence
+    scene = make_scene()
+    root, *others = members_from_the_root(scene)
+
+    def offer_members_only_the_roots_record(party, _request, sender, reply):
+        if party.peer_id != scene.ids[root] or sender == scene.learner or not isinstance(reply, Offer):
+            return reply
+        own_record = scene.peers[root]._joining.gossip.own.envelope
+        records = (own_record,) if own_record in reply.records else ()
+        return Offer(records, b"", reply.contacts, cluster=reply.cluster)
+
+    def drop_the_roots_gossip(sender, _to, message):
+        return None if sender == scene.ids[root] and isinstance(message, Digest) else message
+
+    scene.tamper = offer_members_only_the_roots_record
+    scene.network.taps.append(drop_the_roots_gossip)
+    scene.lose_learner(AFTER_THE_MANIFEST)
+    scene.network.run(DEADLINES.join)
+    assert all_know_each_other(scene, others) == defence
 
 
 def test_the_learner_notices_a_root_that_hands_nothing_down_and_the_members_still_find_each_other():
-    scene = scene_of()
-    root, *others = members_of(scene)
-    scene.network.taps.append(
-        lambda sender, to, message: (
-            None if sender == scene.ids[root] and isinstance(message, Digest) and message.root else message
-        )
-    )
+    scene = make_scene()
+    root, *others = members_from_the_root(scene)
+
+    def drop_what_the_root_hands_down(sender, _to, message):
+        is_handed_down = sender == scene.ids[root] and isinstance(message, Digest) and message.root
+        return None if is_handed_down else message
+
+    scene.network.taps.append(drop_what_the_root_hands_down)
     scene.play()
-    assert known(scene, others) == {SIZES[0]}
-    assert records_from_the_learner(scene) == 0
+    assert directory_sizes(scene, others) == {SIZES[0]}
+    assert records_from_the_learner(scene) == []
     assert len(scene.facts(events.Accepted)) == PEERS
 
 
-@pytest.mark.parametrize("defence", [True, False])
-def test_witnesses_uncover_a_root_that_hands_down_a_set_without_one_member(defence, monkeypatch):
+@pytest.mark.parametrize(("defence", "known_members"), [(True, 12), (False, 11)])
+def test_witnesses_uncover_a_root_that_hands_down_a_set_without_one_member(defence, known_members, monkeypatch):
     """Only the victim gets the whole set, so that it has no reason to ask anybody but its witness."""
     if not defence:
         monkeypatch.setattr(tree.Tree, "_ask_witness", lambda self, now: None)
     monkeypatch.setattr(dissemination, "WAITING_PERIODS", 1000)
-    scene = scene_of(sizes=(12, 12))
-    root, *others, victim = members_of(scene)
-    scene.lose_learner(1.01)
+    scene = make_scene(sizes=(12, 12))
+    root, *others, victim = members_from_the_root(scene)
+    scene.lose_learner(AFTER_THE_MANIFEST)
     scene.network.run(20.0)
-    for i in others:  # as if the root had never passed on the victim's record
-        members = scene.peers[i].directory.mates
-        if (entry := members.get(scene.ids[victim])) is not None:
-            members._drop(entry)
-    lying = scene.peers[root].directory.mates
-    whole = tuple(entry.envelope for entry in lying)
-    assert len(whole) == 12
-    scene.network.inject(scene.ids[root], scene.ids[victim], _hand_down(scene, lying, whole))
-    lying._drop(lying.get(scene.ids[victim]))
-    for i in others:
-        scene.network.inject(scene.ids[root], scene.ids[i], _hand_down(scene, lying, tuple(e.envelope for e in lying)))
+    roots_records = scene.peers[root].directory.mates
+    assert len(roots_records) == 12
+
+    def forget_the_victim(member):
+        records = scene.peers[member].directory.mates
+        if scene.ids[victim] in records:
+            records._drop(records.get(scene.ids[victim]))
+
+    def hand_down_to(member):
+        envelopes = tuple(entry.envelope for entry in roots_records)
+        round_id = scene.collector.opened.round_id
+        digest = Digest(round_id, Topic.DIRECTORY, 0, b"", envelopes, salt=1, root=roots_records.root(1))
+        scene.network.inject(scene.ids[root], scene.ids[member], digest)
+
+    for member in others:  # as if the root had never passed on the victim's record
+        forget_the_victim(member)
+    hand_down_to(victim)
+    forget_the_victim(root)
+    for member in others:
+        hand_down_to(member)
     scene.lose(root, 20.0)
     scene.network.run(45.0)
-    assert known(scene, others) == ({12} if defence else {11})
-
-
-def _hand_down(scene, members, records):
-    return Digest(scene.collector.opened.round_id, Topic.DIRECTORY, 0, b"", records, 1, None, members.root(1))
+    assert directory_sizes(scene, others) == {known_members}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
 def test_a_single_cluster_gathers_although_nobody_names_members(seed):
-    scene = scene_of(seed=seed, sizes=(60,)).play()
+    scene = make_scene(seed=seed, sizes=(60,)).play()
     assert scene.facts(events.Signed)[0].at < dissemination.WAITING_PERIODS
-    assert records_from_the_learner(scene) == 0
+    assert records_from_the_learner(scene) == []
