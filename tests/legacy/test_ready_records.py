@@ -7,12 +7,12 @@ from functools import lru_cache
 import msgspec
 import pytest
 from support.inputs.damaged_bytes import altered
+from support.rounds.driver import Driver
 from support.rounds.hand_driven_legacy import legacy_committed_peer, legacy_roster
 from support.rounds.hand_driven_round import (
     DEADLINES,
     MEMBERS,
     OPENED,
-    Driver,
     address,
     keys,
     open_roster,

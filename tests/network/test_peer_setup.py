@@ -3,11 +3,11 @@
 from dataclasses import replace
 
 import pytest
+from support.rounds.driver import Driver
 from support.rounds.hand_driven_round import (
     CLASSES,
     LEARNER_ADDRESS,
     OPENED,
-    Driver,
     committed_peer,
     example,
     keys,

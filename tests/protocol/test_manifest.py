@@ -6,11 +6,11 @@ import msgspec
 import pytest
 from support.inputs.damaged_bytes import altered
 from support.inputs.refused_manifests import DISAGREEMENTS
+from support.rounds.driver import Driver
 from support.rounds.hand_driven_round import (
     CLASSES,
     LEARNER,
     OPENED,
-    Driver,
     committed_peer,
     example,
     keys,

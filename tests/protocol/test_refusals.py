@@ -16,12 +16,12 @@ from support.inputs import refused_manifests
 from support.inputs.earlier_releases import SIX_MEMBERS, release, release_at_the_flip_of_six
 from support.inputs.peer_limits import limits
 from support.inputs.refused_rosters import bad_rosters
+from support.rounds.driver import Driver
 from support.rounds.hand_driven_round import (
     DEADLINES,
     MEMBERS,
     NEXT_ROUND,
     ROSTER_TIME,
-    Driver,
     committed_peer,
     example,
     keys,

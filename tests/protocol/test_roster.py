@@ -5,12 +5,12 @@ import math
 import msgspec
 import pytest
 from support.inputs.refused_rosters import MISMATCH, POLICY, bad_rosters
+from support.rounds.driver import Driver
 from support.rounds.hand_driven_round import (
     DEADLINES,
     LEARNER,
     MEMBERS,
     OPENED,
-    Driver,
     address,
     committed_peer,
     keys,

@@ -4,7 +4,8 @@ import asyncio
 from collections import Counter
 
 import pytest
-from support.rounds.hand_driven_round import Driver, address
+from support.rounds.driver import Driver
+from support.rounds.hand_driven_round import address
 from support.soak import retry_storms
 
 from p2p_labeldp.errors import DeadlineExceeded, PeerUnreachable

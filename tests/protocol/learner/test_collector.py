@@ -4,6 +4,7 @@ import random
 
 import msgspec
 import pytest
+from support.rounds.driver import Driver
 from support.rounds.hand_driven_exchange import accepting_learner, agree_on_pool, roster_signed_by, sealed_label
 from support.rounds.hand_driven_round import (
     CLASSES,
@@ -13,7 +14,6 @@ from support.rounds.hand_driven_round import (
     MEMBERS,
     OPENED,
     ROUND,
-    Driver,
     keys,
     learner_with_roster,
     manifest_request,

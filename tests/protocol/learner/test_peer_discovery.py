@@ -1,13 +1,13 @@
 """The learner requests peer records until it knows all peers, and ignores invalid ones."""
 
 import pytest
+from support.rounds.driver import Driver
 from support.rounds.hand_driven_round import (
     DEADLINES,
     EARLY_ROUND,
     MEMBERS,
     NEXT_ROUND,
     OPENED,
-    Driver,
     address,
     collector,
     keys,

@@ -8,6 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from support.inputs.earlier_releases import SIX_MEMBERS, release, release_at_the_flip_of_six
+from support.rounds.driver import Driver
 from support.rounds.hand_driven_exchange import fetch_label
 from support.rounds.hand_driven_round import (
     LEARNER,
@@ -15,7 +16,6 @@ from support.rounds.hand_driven_round import (
     NEXT_ROUND,
     OPENED,
     ROSTER_TIME,
-    Driver,
     committed_peer,
     keys,
     manifest,

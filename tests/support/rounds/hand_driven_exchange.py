@@ -31,13 +31,13 @@ from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import TookPool
+from support.rounds.driver import Driver
 from support.rounds.hand_driven_round import (
     DEADLINES,
     LEARNER,
     LEARNER_ADDRESS,
     MEMBERS,
     ROUND,
-    Driver,
     committed_peer,
     example,
     keys,

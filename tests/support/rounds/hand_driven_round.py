@@ -9,12 +9,13 @@ so that a test names only what is wrong:
     driver = peer_given_roster(roster(flip_probability=0.0))
     assert driver.end == (Outcome.REFUSED, Reason.POLICY)
 
-This module leads a peer or the learner up to the roster. ``hand_driven_exchange`` continues from there.
+This module leads a peer or the learner up to the roster, and returns it inside a ``Driver``. ``hand_driven_exchange``
+continues from there.
 """
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from functools import lru_cache
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -24,7 +25,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ProtocolError
-from p2p_labeldp.events import Adversary, Answered, Ended, Flipped, Rejected
+from p2p_labeldp.events import Adversary, Flipped
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol import timetable
@@ -35,29 +36,20 @@ from p2p_labeldp.protocol.manifest import Deadlines, Manifest, OpenedManifest
 from p2p_labeldp.protocol.messages import (
     MAX_RECORD_BYTES,
     STATE_BYTES,
-    Ask,
     Begin,
-    Call,
     Digest,
     Done,
     GetManifest,
     GetRoster,
-    Message,
     Offer,
-    Probe,
-    Push,
     RosterReply,
-    Topic,
 )
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.runtime.address import Address
-from p2p_labeldp.runtime.effects import Effect, Persist, Send
-from support.rounds.round_setup import Ending
-
-EventT = TypeVar("EventT")
+from support.rounds.driver import Driver
 
 LEARNER = Keys(b"L" * 32)
 ROUND = Keys(b"R" * 32)  # the learner's keys for this round, which open reports and sealed labels
@@ -190,131 +182,6 @@ def signed_timetable(ends: Deadlines, *, opened: OpenedManifest = EARLY_ROUND, s
     """Returns the message by which the learner announces earlier deadlines."""
     unsigned = timetable.Timetable(round_id=opened.round_id, ends=ends)
     return Begin(signer.sign(timetable.KIND, msgspec.msgpack.encode(unsigned)))
-
-
-# -- the driver -------------------------------------------------------------------------------------------------------
-
-
-class Driver:
-    """Takes the place of a state machine's host: it passes inputs to the machine, and keeps all effects in order.
-
-    A request of the machine stays open until the test calls ``answer`` or ``fail``, with two exceptions. The gossip
-    that a peer sends during ``run`` fails at once. And members reply to the probes of the rule of 0.2.0, unless their
-    address is in ``silent``.
-    """
-
-    def __init__(self, machine: Any) -> None:
-        self.machine = machine
-        self.effects: list[Effect] = []
-        self.now = 0.0  # the time of the last input
-        self.silent: Collection[Address] = ()
-        self._closed_requests: set[int] = set()
-
-    def start(self, now: float = 0.0) -> list[Effect]:
-        self.now = now
-        self.machine.start(now)
-        return self.settle()
-
-    def close(self, now: float) -> list[Effect]:
-        self.now = now
-        self.machine.close(now)
-        return self.settle()
-
-    def run(self, until: float) -> None:
-        """Lets time pass, and fires each timer when it is due."""
-        due = self.machine.wake_at()
-        while due is not None and due <= until:
-            self.machine.wake(due)
-            new_effects = self.settle()
-            if isinstance(self.machine, Peer):
-                for gossip in _requests_among(new_effects, Digest):
-                    self.fail(gossip, "unreachable", due)
-            self._reply_to_probes(new_effects, due)
-            due = self.machine.wake_at()
-        self.now = max(self.now, until)
-
-    def await_request(self, kind: type[Message]) -> Send:
-        """Lets time pass until a request of this kind is open, and returns the newest one."""
-        while not self.open_requests(kind):
-            assert not self.machine.over, f"the round has ended without a {kind.__name__}"
-            self.run(self.machine.wake_at())
-        return self.open_requests(kind)[-1]
-
-    def receive(self, message: Message, sender: bytes, now: float) -> Message:
-        """Delivers a request to the machine, and returns its reply."""
-        self.now = now
-        reply = self.machine.receive(message, sender, now)
-        self._reply_to_probes(self.settle(), now)
-        return reply
-
-    def push_records(self, *records: bytes, now: float = 1.0) -> Message:
-        """Delivers peer records, as gossip of a peer outside the cluster."""
-        push = Push(self.machine.opened.round_id, Topic.DIRECTORY, records)
-        return self.receive(push, keys(99).peer_id, now)
-
-    def answer(self, send: Send, reply: Message, now: float) -> list[Effect]:
-        self.now = now
-        self._closed_requests.add(send.send_id)
-        self.machine.answered(send.send_id, reply, now)
-        return self.settle()
-
-    def fail(self, send: Send, reason: str, now: float) -> list[Effect]:
-        self.now = now
-        self._closed_requests.add(send.send_id)
-        self.machine.failed(send.send_id, reason, now)
-        return self.settle()
-
-    def settle(self) -> list[Effect]:
-        """Collects and returns the machine's new effects. A test needs it only after calling the machine directly."""
-        new_effects = self.machine.effects()
-        self.effects += new_effects
-        return new_effects
-
-    def _reply_to_probes(self, effects: list[Effect], now: float) -> None:
-        for probe in _requests_among(effects, Probe):
-            if probe.to not in self.silent:
-                self.answer(probe, Done(), now)
-
-    def sent(self, kind: type[Message]) -> list[Send]:
-        """Returns all requests of this kind that the machine has sent."""
-        return _requests_among(self.effects, kind)
-
-    def open_requests(self, kind: type[Message]) -> list[Send]:
-        """Returns the requests of this kind that have neither got a reply nor failed."""
-        return [send for send in self.sent(kind) if send.send_id not in self._closed_requests]
-
-    def facts(self, kind: type[EventT]) -> list[EventT]:
-        """Returns the events of this kind, whether they were stored or only published."""
-        events = [effect.fact for effect in self.effects if not isinstance(effect, Send)]
-        return [event for event in events if isinstance(event, kind)]
-
-    def persisted(self, kind: type[EventT]) -> list[EventT]:
-        """Returns the stored events of this kind."""
-        events = [effect.fact for effect in self.effects if isinstance(effect, Persist)]
-        return [event for event in events if isinstance(event, kind)]
-
-    @property
-    def rejections(self) -> list[str]:
-        """What the machine has logged about each input that it refused."""
-        return [event.about for event in self.facts(Rejected)]
-
-    @property
-    def end(self) -> Ending:
-        """How the peer has ended. The test fails unless it has ended exactly once."""
-        (ended,) = self.persisted(Ended)
-        assert self.machine.over
-        return Ending(ended.outcome, ended.reason)
-
-    @property
-    def label_is_untouched(self) -> bool:
-        """Whether the peer has neither released its own label nor requested that of a member."""
-        has_released = self.facts(Flipped) or self.facts(Answered)
-        has_requested = self.sent(Call) or self.sent(Ask)
-        return not (has_released or has_requested)
-
-
-def _requests_among(effects: list[Effect], kind: type[Message]) -> list[Send]:
-    return [effect for effect in effects if isinstance(effect, Send) and isinstance(effect.message, kind)]
 
 
 # -- a peer -----------------------------------------------------------------------------------------------------------
