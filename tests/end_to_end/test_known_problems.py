@@ -24,6 +24,7 @@ from support.rounds.faulty_peers import Scene
 from support.rounds.launched_round import MOMENTS, assert_that_a_signal_leaves_no_process, processes_of
 from support.rounds.restarting_peers import LEARNER, RestartingRound
 from support.rounds.round_setup import REPORTED
+from support.rounds.rules import RULE_OF_0_2_0
 from support.rounds.socket_round import SKEW, play
 
 from p2p_labeldp.engines import virtual
@@ -67,9 +68,9 @@ def restarted(study, *, loses):
     return [entry is not None and entry.content.host == "elsewhere-0" for entry in seen]
 
 
-@pytest.fixture(scope="module")
-def twelve(round_of):
-    return round_of(seed=3, sizes=(PEERS,), adversary=None)
+@pytest.fixture(scope="module", params=["malicious", RULE_OF_0_2_0])
+def twelve(round_of, request):
+    return round_of(seed=3, sizes=(PEERS,), adversary=request.param)
 
 
 def test_1_after_a_restart_of_all_peers_one_with_an_older_clock_is_known_within_two_gossip_periods(twelve):
@@ -169,7 +170,7 @@ def test_5_under_the_rule_of_0_2_0_a_repeated_label_request_gets_the_same_bytes(
                 return Refusal("lost", retry=True)  # a broken connection, as the requesting peer sees it
         return reply
 
-    scene = Scene(round_of(seed=5, sizes=(12,), adversary=None), tamper=tamper).play()
+    scene = Scene(round_of(seed=5, sizes=(12,), adversary=RULE_OF_0_2_0), tamper=tamper).play()
     assert len(lost) == 12
     assert all(len(replies) >= 2 and len(set(replies)) == 1 for replies in given.values())
     counts = collections.Counter(type(event) for event in scene.network.facts)
@@ -354,6 +355,7 @@ def cpu_seconds(pid):
 def test_10_a_finished_round_is_not_marked_as_incomplete(twelve):
     assert RestartingRound(twelve).play().collected.complete
     lives = RestartingRound(twelve)
-    lives.network.at(20.0, lambda: lives.machines[LEARNER].close(20.0))
+    before_the_reports = twelve.terms.deadlines.join + 1
+    lives.network.at(before_the_reports, lives.machines[LEARNER].close, before_the_reports)
     lives.network.run(30.0)
     assert not lives.collected.complete

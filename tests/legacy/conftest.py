@@ -3,8 +3,9 @@
 from functools import partial
 
 import pytest
+from support.rounds.rules import RULE_OF_0_2_0
 
 
 @pytest.fixture(scope="session")
 def round_of(round_of):
-    return partial(round_of, adversary=None)
+    return partial(round_of, adversary=RULE_OF_0_2_0)

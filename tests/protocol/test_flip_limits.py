@@ -38,7 +38,8 @@ def min_flip():
     return roster_plan().flip_probability
 
 
-def flip_of_0_5():
+def earlier_flip():
+    """Returns the flip probability that version 0.5.0 planned for the same roster."""
     return earlier_rosters.planned_flip(SIZE, MIN_POOL_SIZE, 1.0, 10)
 
 
@@ -60,7 +61,7 @@ def round_result(**options):
 
 def test_members_without_limits_get_the_fewest_flips():
     assert round_result() == RoundResult(flip=min_flip(), reports=SIZE)
-    assert min_flip() < flip_of_0_5() - 0.1
+    assert min_flip() < earlier_flip() - 0.1
 
 
 def test_a_member_that_sends_no_limits_gets_the_flips_of_version_0_5(monkeypatch):
@@ -71,7 +72,7 @@ def test_a_member_that_sends_no_limits_gets_the_flips_of_version_0_5(monkeypatch
         return msgspec.structs.replace(request, limits=None) if setup.host == "peer-3" else request
 
     monkeypatch.setattr(PeerSetup, "manifest_request", omit_limits_of_peer_3)
-    assert round_result() == RoundResult(flip=flip_of_0_5(), reports=SIZE)
+    assert round_result() == RoundResult(flip=earlier_flip(), reports=SIZE)
 
 
 STRICT = [
@@ -85,7 +86,7 @@ STRICT = [
 def test_a_limit_that_the_earlier_flips_met_is_met_with_fewer_flips_than_those(policy):
     flip, reports = round_result(policies={2: policy})
     assert reports == SIZE
-    assert min_flip() < flip < flip_of_0_5()
+    assert min_flip() < flip < earlier_flip()
     assert local_epsilon(flip, 10) == pytest.approx(policy.colluder_epsilon or policy.local_epsilon, abs=1e-4)
 
 
@@ -111,9 +112,8 @@ def test_the_learner_remembers_the_limits_after_a_restart():
 
 
 def test_a_limit_that_the_earlier_flips_missed_costs_the_others_nothing():
-    assert (
-        chosen_flip(FlipLimits(least_flip=0.89), FlipLimits(epsilon=0.01), FlipLimits(0.7, epsilon=0.01)) == min_flip()
-    )
+    too_strict = [FlipLimits(least_flip=0.89), FlipLimits(epsilon=0.01), FlipLimits(least_flip=0.7, epsilon=0.01)]
+    assert chosen_flip(*too_strict) == min_flip()
 
 
 def test_a_peer_that_distrusts_a_curious_learner_has_its_limit_on_the_local_epsilon():
@@ -124,16 +124,15 @@ def test_a_peer_that_distrusts_a_curious_learner_has_its_limit_on_the_local_epsi
 
 def test_a_limit_on_colluders_that_only_the_earlier_flips_meet_gets_them():
     earlier_bound = earlier_rosters.roster(SIZE, MIN_POOL_SIZE, 10, Rule.MALICIOUS, 1)
-    limit = local_epsilon(flip_of_0_5(), 10) - 0.02
-    assert earlier_bound.fits(flip_of_0_5(), limit, 1 / SIZE**2)
-    assert round_result(policies={2: Policy(colluders=1, colluder_epsilon=limit)}) == RoundResult(
-        flip=flip_of_0_5(), reports=SIZE
-    )
+    limit = local_epsilon(earlier_flip(), 10) - 0.02
+    assert earlier_bound.fits(earlier_flip(), limit, 1 / SIZE**2)
+    result = round_result(policies={2: Policy(colluders=1, colluder_epsilon=limit)})
+    assert result == RoundResult(flip=earlier_flip(), reports=SIZE)
 
 
 def test_limits_cost_the_learner_no_calculation_of_a_roster(monkeypatch):
     plan = roster_plan()
-    max_flip = flip_of_0_5()
+    max_flip = earlier_flip()
     monkeypatch.setattr(ClassRoster, "failing_pool", None)
     many_limits = [FlipLimits(0.0, n / 50, n / 60) for n in range(200)]
     assert chosen_flip(*many_limits, plan=plan) == max_flip
@@ -145,8 +144,8 @@ def test_rosters_that_all_versions_calculate_alike_ignore_limits():
 
 
 def test_a_label_that_is_released_again_keeps_its_flip_probability():
-    ledger = Ledger([release(flip_probability=flip_of_0_5())], another_roster=True)
-    assert chosen_flip(flip_limits.derive_from_policy(Policy(), ledger, "1", num_classes=10)) == flip_of_0_5()
+    ledger = Ledger([release(flip_probability=earlier_flip())], another_roster=True)
+    assert chosen_flip(flip_limits.derive_from_policy(Policy(), ledger, "1", num_classes=10)) == earlier_flip()
 
 
 def test_a_budget_is_a_limit_on_the_local_epsilon():
@@ -185,7 +184,7 @@ def test_manifest_check_expects_the_flips_that_the_peer_will_get(tmp_path, monke
 def test_a_limit_on_colluders_that_no_allowed_flip_meets_raises_no_flips(limit):
     policy = Policy(colluders=1, colluder_epsilon=limit)
     roster = {"size": SIZE, "holding_minimum": MIN_POOL_SIZE, "num_classes": 10, "adversary": "malicious"}
-    assert policy.against_roster(flip_probability=flip_of_0_5(), **roster) is not None
+    assert policy.against_roster(flip_probability=earlier_flip(), **roster) is not None
     assert chosen_flip(flip_limits.derive_from_policy(policy, Ledger(), "label", num_classes=10)) == min_flip()
 
 

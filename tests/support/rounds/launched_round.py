@@ -14,7 +14,7 @@ from p2p_labeldp.protocol.manifest import Deadlines
 from support.commands.forked import Command
 
 SIZES = (5, 9, 12)  # unequal, the first at the minimum
-EARLY = {
+EARLY = {  # parameters with which each phase ends as soon as all peers are done
     "deadlines": Deadlines(join=60.0, exchange=90.0, closing=110.0, report=130.0),
     "gossip_period": 0.4,
     "quorum": sum(SIZES),
