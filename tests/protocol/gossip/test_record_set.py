@@ -132,8 +132,9 @@ def test_a_signer_can_replace_its_record_only_a_limited_number_of_times():
     records = GossipSet()
     for sequence in range(MAX_OLDER + 1):
         assert records.add(entry(1, sequence))
-    with pytest.raises(AuthenticationFailed, match=r"."):
+    with pytest.raises(AuthenticationFailed) as caught:
         records.add(entry(1, MAX_OLDER + 1))
+    assert "records replaced" in caught.value.detail
     assert len(records) == 0
 
 
@@ -141,7 +142,7 @@ def test_a_full_set_refuses_new_signers_but_accepts_updates():
     records = GossipSet(capacity=3)
     for signer in range(3):
         records.add(entry(signer))
-    with pytest.raises(MalformedMessage):
+    with pytest.raises(MalformedMessage, match="records for one cluster"):
         records.add(entry(3))
     assert records.add(entry(0, sequence=1))
     assert {record.signer for record in records} == {entry(signer).signer for signer in range(3)}
@@ -149,7 +150,7 @@ def test_a_full_set_refuses_new_signers_but_accepts_updates():
 
 def test_excluded_signers_count_towards_the_capacity():
     records = merged([entry(1), entry(1, variant=1), entry(2)], into=GossipSet(capacity=2))
-    with pytest.raises(MalformedMessage):
+    with pytest.raises(MalformedMessage, match="records for one cluster"):
         records.add(entry(3))
     assert contents(records) == {entry(2).signer: entry(2).envelope}
 
@@ -168,7 +169,7 @@ def test_a_collision_of_short_ids_removes_no_record(monkeypatch):
     records = GossipSet()
     records.add(good)
     records.add(entry("hostile"))
-    assert records.get(good.signer).envelope == good.envelope
+    assert records.get(good.signer) == good
 
 
 def test_the_memory_for_refused_records_is_limited():

@@ -23,7 +23,7 @@ from support.rounds.hand_driven_round import (
 from support.rounds.rules import RULE_OF_0_2_0, RULES
 
 from p2p_labeldp.events import Outcome, Reason
-from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.protocol.manifest import Deadlines, nonce_for
 from p2p_labeldp.protocol.messages import Ask, Begin, Call, Done, GetRoster, Push, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.state import PeerState
 from p2p_labeldp.protocol.stored_events import TimedBy
@@ -102,10 +102,13 @@ def test_a_roster_need_not_list_whom_the_peer_met_in_the_last_half_period():
     assert not driver.machine.over
 
 
-@pytest.mark.parametrize(("quorum", "reply"), [(5, Done()), (6, Refusal("refused"))])
-def test_with_one_cluster_an_early_roster_has_as_many_members_as_the_quorum(quorum, reply):
+@pytest.mark.parametrize(
+    ("quorum", "patience", "reply"), [(5, 0, Done()), (6, 0, Refusal("refused")), (6, 80, NOT_YET)]
+)
+def test_with_one_cluster_an_early_roster_has_as_many_members_as_the_quorum(quorum, patience, reply):
+    """In a patient round, the peer's clock may have stood still, so it waits for its own join deadline."""
     one_cluster = EARLY_ROUND.manifest.clustering | {"centroids": [[0, 0]], "cluster_of_centroid": [0]}
-    opened = open_round(quorum=quorum, clustering=one_cluster)
+    opened = open_round(quorum=quorum, clustering=one_cluster, nonce=nonce_for(patience, bytes(16)))
     driver = peer_awaiting_early_roster(opened=opened)
     assert reply_to_learner(driver, RosterReply(roster(opened=opened))) == reply
 
@@ -128,6 +131,23 @@ def test_a_peer_confirms_its_roster_again_but_refuses_a_second_one():
     assert reply_to_learner(driver, EARLY_ROSTER) == Done()
     assert reply_to_learner(driver, second) == Refusal("second_roster")
     assert driver.machine.my.roster.envelope == EARLY_ROSTER.roster
+
+
+def test_a_peer_that_knows_other_members_does_not_believe_that_it_is_alone():
+    driver = peer_awaiting_early_roster()
+    assert reply_to_learner(driver, Refusal("no_roster")) == Refusal("not_alone")
+    assert driver.machine.state is PeerState.JOINING
+
+
+def test_a_peer_shows_its_roster_to_a_member_that_names_its_round_and_cluster():
+    def reply_to_member(driver, round_id=EARLY_ROUND.round_id, cluster=0):
+        return driver.receive(GetRoster(round_id, cluster), keys(2).peer_id, NOW)
+
+    driver = peer_with_early_roster(NOW)
+    assert reply_to_member(driver) == EARLY_ROSTER
+    assert reply_to_member(driver, round_id=bytes(32)) == Refusal("another_round")
+    assert reply_to_member(driver, cluster=1) == Refusal("no_roster", retry=True)
+    assert reply_to_member(peer_awaiting_early_roster()) == Refusal("no_roster", retry=True)
 
 
 # -- timetables -------------------------------------------------------------------------------------------------------
@@ -184,6 +204,12 @@ def test_a_peer_refuses_a_timetable_after_it_has_called_a_member(adversary):
     begin = signed_timetable(Deadlines(join=now, exchange=now + 1.5, closing=now + 3, report=now + 4))
     assert reply_to_learner(driver, begin, now) == Refusal("too_late")
     assert not driver.persisted(TimedBy)
+
+
+def test_a_peer_that_has_ended_without_a_roster_refuses_a_timetable():
+    driver = peer_awaiting_early_roster()
+    driver.close(NOW)
+    assert reply_to_learner(driver, BEGIN) == Refusal("too_late")
 
 
 def test_a_peer_keeps_its_first_timetable():

@@ -36,6 +36,7 @@ from p2p_labeldp.protocol.messages import Call, Digest, Refusal, Topic
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.peer import Peer, PeerState
 from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.stored_events import Summed
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.effects import Persist
@@ -290,6 +291,44 @@ def test_a_second_release_is_refused_and_leaves_the_ledger_as_it_was(change, err
         ledger.enter(release(**change))
     assert not ledger.enter(release())
     assert ledger.enter(release(label_id="another", **change))
+
+
+def masked_sum(**changes):
+    """Returns a release of the label in a masked sum of the next round."""
+    fields = {
+        "peer": 1,
+        "label_id": LABEL_ID,
+        "round_id": NEXT_ROUND.round_id.hex(),
+        "roster": "aa",
+        "epsilon": 1.0,
+        "local_epsilon": 3.0,
+        "label_space": OPENED.label_space.digest,
+        "num_classes": 2,
+    }
+    return Summed(**(fields | changes))
+
+
+def test_after_a_masked_sum_a_peer_joins_another_round_only_with_a_budget():
+    make_peer = partial(started_peer, ledger=Ledger([masked_sum()]))
+    assert_refused_with_either_label(make_peer, "label spent: '1' was released in a masked sum")
+    assert make_peer(ledger=Ledger([masked_sum()], budget=100.0)).machine.state is PeerState.JOINING
+
+
+@pytest.mark.parametrize("label_id", [LABEL_ID, "another"])
+def test_a_round_has_one_masked_sum_whatever_the_label_and_the_budget(label_id):
+    ledger = Ledger(budget=100.0)
+    assert ledger.enter(masked_sum())
+    assert not ledger.enter(masked_sum())
+    with pytest.raises(LabelAlreadyReleased, match="masked sum of the same round"):
+        ledger.enter(masked_sum(label_id=label_id, roster="bb"))
+
+
+@pytest.mark.parametrize(("budget", "error"), [(None, "was released"), (1.99, "1.99")])
+def test_a_second_masked_sum_needs_a_budget_for_both(budget, error):
+    second = masked_sum(round_id=bytes(32).hex())
+    assert Ledger([masked_sum()], budget=2.0).enter(second)
+    with pytest.raises(LabelAlreadyReleased, match=error):
+        Ledger([masked_sum()], budget=budget).enter(second)
 
 
 @st.composite
