@@ -108,6 +108,16 @@ class SiteCalls:
         for place in self._hurry:
             self._out.clear_alarm(f"call {place}")
 
+    def erase(self) -> None:
+        """Stops calling, and forgets the selections, all labels and the keys of the channels. ``reach`` stays."""
+        self.stop()
+        self._selected = ()
+        self._selected_sites.fill(0)
+        self._selected_rows.fill(0)
+        self._labels.clear()
+        self._sealed_labels = dict.fromkeys(self._sealed_labels, b"")
+        self._channels.clear()
+
     def _rows_wanted_from(self, site: int) -> bytearray:
         elsewhere = (self._selected_sites != site).view(np.uint8)
         return bytearray((self._selected_rows | elsewhere * np.uint8(NOBODY)).data)  # ``NOBODY`` has all bits set

@@ -275,7 +275,7 @@ class SiteMachine(StateMachine):
         """Stores the outcome of each row, and then the site's. After a crash between them, the site does both again."""
         self._transition("end")
         self._polls.stop()
-        self.calls.stop()
+        self._erase_secrets()
         reported = 0
         for row, (member, sealed) in enumerate(zip(self._members, self._sealed, strict=True)):
             receipt = receipts[row] if row < len(receipts) else b""
@@ -290,3 +290,9 @@ class SiteMachine(StateMachine):
             reason=Reason.NO_RECEIPT if reported < sum(map(bool, self._sealed)) else reason,
         )
         self.persist(self.outcome)
+
+    def _erase_secrets(self) -> None:
+        self.calls.erase()
+        self._selected = []
+        for member in self._members:
+            member.exchange.erase()

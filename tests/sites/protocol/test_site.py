@@ -216,6 +216,21 @@ def test_a_site_that_has_left_its_round_erases_its_log_and_answers_no_call(site)
     assert site.machine.receive(caller.call_to(0).message, caller.id, site.now) == Refusal("too_late")
 
 
+def test_a_site_that_has_left_its_round_keeps_no_selection_and_no_sealed_label_in_memory(site):
+    calls = site.machine.calls
+    reached_sites = calls.reach
+    site.show(NO_SITES, voters=(1, 2, 3))
+    assert not site.machine._selected
+    assert all(member.exchange.selected is None for member in site.machine._members)
+    assert not calls._selected
+    assert not calls._selected_sites.any()
+    assert not calls._selected_rows.any()
+    assert not calls._labels
+    assert not calls._channels
+    assert not any(calls._sealed_labels.values())
+    assert calls.reach == reached_sites
+
+
 def test_a_site_does_not_enter_a_round_again_that_it_has_left(site):
     site.show(NO_SITES, voters=(1, 2, 3))
     site.start()
