@@ -25,6 +25,7 @@ from p2p_labeldp.cli import keygen, shard
 from p2p_labeldp.cli.dialogue import earlier_answers, own_folder
 from p2p_labeldp.data import row_order
 from p2p_labeldp.data.labels import Example
+from p2p_labeldp.deployment import files
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent
 from p2p_labeldp.network import key_state
 from p2p_labeldp.network.store import Store
@@ -196,6 +197,12 @@ def test_a_key_that_a_python_function_creates_is_on_disk(disk, tmp_path):
     with pytest.warns(UserWarning, match="key"):
         parties.secret_in(key)
     assert disk.has_file(key)
+
+
+def test_the_keys_of_a_deployment_are_on_disk(disk, tmp_path):
+    out = tmp_path / "deployment"
+    files.write(str(out), public={}, secret={"secrets/shard-0.json": "keys"})
+    assert disk.has_file(out / "secrets" / "shard-0.json")
 
 
 def test_the_secret_that_decides_which_rows_are_held_out_is_on_disk(disk, state_directory):

@@ -12,6 +12,7 @@ from typing import Any
 import numpy as np
 import yaml
 
+from p2p_labeldp import durable_files
 from p2p_labeldp.config import Config
 from p2p_labeldp.data import row_order, user_tables
 from p2p_labeldp.errors import ConfigurationError, refusing_path
@@ -33,14 +34,16 @@ def write(out: str, *, public: Mapping[str, str], secret: Mapping[str, str]) -> 
     """Writes texts into the new or empty directory ``out``, by relative path. ``secret`` is for the owner only."""
     directory = Path(out)
     with refusing_path(out, "written", field="--out"):
-        directory.mkdir(parents=True, exist_ok=True)
+        durable_files.create_directory(directory)
         if any(directory.iterdir()):
             raise ConfigurationError(f"{out!r} is not empty; choose a new directory", field="--out")
         for name, text in secret.items():
             file = directory / name
-            file.parent.mkdir(mode=0o700, exist_ok=True)
+            durable_files.create_directory(file.parent, mode=0o700)
             with os.fdopen(os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as opened:
                 opened.write(text.encode())
+            durable_files.sync(file)  # with new keys, the peers would release their labels again
+            durable_files.sync_name(file)
             if file.parent != directory:
                 # The subdirectory (0o700) protects this secret, and the file itself must be readable. Docker mounts it
                 # with its owner and mode, and under rootless Docker the container's user is never that owner.
