@@ -75,12 +75,12 @@ class TwoClassRoster:
         if self.size > LARGEST_BLOCKS:
             return self.bound(flip_probability, epsilon, RARE / self.size**2)
         if self.size > EXACT_SIZE:
-            return self._search_min_epsilon(flip_probability, epsilon, local)
+            return self._search_min_delta(flip_probability, epsilon, local)
         worst = self.worst_pool(flip_probability, epsilon)
         added = added_delta(self.size, self.holding, flip_probability, epsilon, case=self.case)
         return min(local, self.hit * local + (1 - self.hit) * worst + added)
 
-    def _search_min_epsilon(self, flip_probability: float, epsilon: float, local: float) -> float:
+    def _search_min_delta(self, flip_probability: float, epsilon: float, local: float) -> float:
         usual = usual_delta(self.size)
         low, high = (0.0, usual) if self.fits(flip_probability, epsilon, usual) else (usual, local)
         low = max(low, LEAST_DELTA)
