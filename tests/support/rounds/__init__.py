@@ -5,6 +5,7 @@ them opens a socket or waits for a real clock.
 
 1. ``hand_driven_round``, continued by ``hand_driven_exchange``, has one real peer or learner, and the test acts as all
    other parties. Use it to see what a party does with one input, such as a wrong roster. A test takes milliseconds.
+   With ``hand_driven_secrets``, the test also chooses whom the peer selects.
 2. ``one_cluster.Cluster`` runs eight peers and their learner, with the selections, lost messages and crashes that the
    test chooses. Use it for claims about a whole cluster, or about what the learner can observe.
 3. ``mail_round.MailRound`` does the same for outbound-only peers, whose calls the learner relays.

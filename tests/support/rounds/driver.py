@@ -28,6 +28,7 @@ class Driver:
         self.machine = machine
         self.effects: list[Effect] = []
         self.now = 0.0  # the time of the last input
+        self._send_times: dict[int, float] = {}
         self.silent: Collection[Address] = ()
         self._closed_requests: set[int] = set()
 
@@ -45,6 +46,7 @@ class Driver:
         """Lets time pass, and fires each timer when it is due."""
         due = self.machine.wake_at()
         while due is not None and due <= until:
+            self.now = max(self.now, due)
             self.machine.wake(due)
             new_effects = self.settle()
             if isinstance(self.machine, Peer):
@@ -89,6 +91,8 @@ class Driver:
         """Collects and returns the machine's new effects. A test needs it only after calling the machine directly."""
         new_effects = self.machine.effects()
         self.effects += new_effects
+        for request in _requests_among(new_effects, Message):
+            self._send_times[request.send_id] = self.now
         return new_effects
 
     def _reply_to_probes(self, effects: list[Effect], now: float) -> None:
@@ -99,6 +103,10 @@ class Driver:
     def sent(self, kind: type[Message]) -> list[Send]:
         """Returns all requests of this kind that the machine has sent."""
         return _requests_among(self.effects, kind)
+
+    def sent_at(self, request: Send) -> float:
+        """Returns the time at which the machine sent a request."""
+        return self._send_times[request.send_id]
 
     def open_requests(self, kind: type[Message]) -> list[Send]:
         """Returns the requests of this kind that have neither got a reply nor failed."""

@@ -64,10 +64,10 @@ PARAMETERS = RoundParameters(
 class FixedChoices:
     """Replaces the randomness of a deployed peer, so that it selects a given member and does not flip its label."""
 
-    def __init__(self, number: int, selected: int) -> None:
+    def __init__(self, number: int, selected: int, *, size: int = SIZE) -> None:
         self._number = number
         evenly_spaced_words = range(2**60, 2**64, 2**60 + 1)
-        self._word = next(word for word in evenly_spaced_words if mate_index(word, SIZE) == selected)
+        self._word = next(word for word in evenly_spaced_words if mate_index(word, size) == selected)
 
     def flip_word(self, **_: object) -> int:
         return 2**64 - 1

@@ -1,0 +1,29 @@
+"""The conditions on a roster that depend on what this peer knows. ``test_roster.py`` has those of the roster alone."""
+
+import pytest
+from support.rounds.hand_driven_round import MEMBERS, committed_peer, peer_given_roster, roster, state_id
+from support.rounds.hand_driven_secrets import outbound_peer_that_selected
+
+from p2p_labeldp.events import Outcome, Reason
+from p2p_labeldp.protocol import letters
+from p2p_labeldp.protocol.peer.phase import PeerState
+
+
+def test_a_peer_with_a_new_state_file_refuses_its_old_roster_because_it_may_have_voted():
+    driver = committed_peer(state_id=state_id(2))
+    assert driver.end == (Outcome.REFUSED, Reason.ROSTER_MISMATCH)
+    assert driver.rejections == ["roster: it was signed for another state file of this peer"]
+    assert driver.label_is_untouched
+
+
+def test_a_peer_keeps_its_label_while_it_lacks_the_signed_record_of_a_member():
+    driver = peer_given_roster(roster((*MEMBERS, 6)))
+    assert driver.machine.state is PeerState.COMMITTING
+    assert driver.label_is_untouched
+
+
+@pytest.mark.parametrize(("limit", "state"), [(5, PeerState.EXCHANGING), (4, PeerState.ENDED)])
+def test_a_roster_with_relayed_calls_has_a_maximum_size(monkeypatch, limit, state):
+    monkeypatch.setattr(letters, "MAX_MEMBERS", limit)
+    driver = outbound_peer_that_selected(3)
+    assert driver.machine.state is state
