@@ -1,4 +1,4 @@
-"""Warns a Python caller of features, groups and row orders that reveal labels.
+"""Warns a Python caller of features, cluster assignments (``groups``) and row orders that reveal labels.
 
 The checks read the true labels, so their sentences go through ``warnings`` only. No result stores them.
 """

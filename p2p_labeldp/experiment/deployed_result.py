@@ -1,4 +1,8 @@
-"""Trains on the reports that a deployed learner has collected, and states their guarantee."""
+"""Trains on the reports that a deployed learner has collected, and states their guarantee.
+
+The result has *views*, which are the guarantees against each adversary. Its *reading* is the schema by which table
+rows become features, its *question* is the name of the label, and its *basis* has the inputs of the signed statement.
+"""
 
 from __future__ import annotations
 
@@ -39,10 +43,11 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
     name = prepared.config.learner.model
     if training.is_judged_by_auc(prepared):
         verdict = training.held_out_verdict(prepared, model, noisy, noisy.flips or {}, is_deployed=True)
-    open_to_all = admission.is_open_to_all(prepared.study.terms.enrolment_key, learner=keys.peer_id)
+    round_parameters = prepared.study.terms
+    open_to_all = admission.is_open_to_all(round_parameters.enrolment_key, learner=keys.peer_id)
     traffic = [event for event in events if isinstance(event, Traffic)]
-    gossip = gossip_spread.of_events(events, fan_out=prepared.study.terms.fan_out)
-    if prepared.study.terms.mail and gossip is not None and not gossip.knew_cluster:
+    gossip = gossip_spread.of_events(events, fan_out=round_parameters.fan_out)
+    if round_parameters.mail and gossip is not None and not gossip.knew_cluster:
         gossip = None  # outbound-only peers do not gossip, so nothing has failed
     classes = prepared.split.label_space.classes
     shares = (
@@ -92,9 +97,8 @@ def _without_refused_rosters(
         envelopes = tuple((cluster, envelope) for cluster, envelope in evidence.rosters if cluster not in refused)
         evidence = msgspec.structs.replace(evidence, rosters=envelopes)
     rosters = tuple(roster for roster in collected.rosters if roster.cluster not in refused)
-    kept = [
-        event for event in events if not (isinstance(event, Signed | Listed | Settled) and event.cluster in refused)
-    ]
+    about_roster_or_pool = (Signed, Listed, Settled)
+    kept = [event for event in events if not (isinstance(event, about_roster_or_pool) and event.cluster in refused)]
     return msgspec.structs.replace(collected, rosters=rosters, evidence=evidence), kept
 
 
@@ -115,7 +119,7 @@ def learn_from_sites(
     clusters = round_guarantees.of_clusters(collected.rosters, settings, len(classes))
     views = round_guarantees.of_views(collected.rosters, clusters, settings, len(classes))
     name = settings.learner.model
-    method = training.method_for_table(settings.learner, len(classes))
+    method = training.method_for_table(settings.learner, len(classes))  # the value of `learner.method`
     with convergence.watched() as fits:
         model = training.fit_reports(
             noisy, name, label_space=classes, risks=method == "risk", means=method == "means", with_many_classes=True

@@ -8,10 +8,10 @@ the second.
 
 A *group* is a set of members whose noise shares are added up. Without ``one_group`` each cluster is a group. With it,
 all clusters are one, and each member adds a share to the counts of all clusters. Malicious peers choose their cluster
-by stating features, so together they could nearly fill a small cluster. In one group they remain a small share.
+by stating features, so together they could nearly fill a small cluster. In one group they remain a small fraction.
 
-The learner decides who is in a group, so a share of the group is a number that it can make small. ``colluders`` is a
-lower limit for this number, which holds for a group of any size.
+The learner decides who is in a group, so it can make the fraction ``colluding_share`` a small number of members.
+``colluders`` is a lower limit for this corruption threshold, which holds for a group of any size.
 
 ``release`` computes the sums directly, because the masks do not change them. ``protocol.summing`` has the protocol.
 """
@@ -108,6 +108,7 @@ class Group:
                 field="one_group",
                 code=TOO_LARGE_FOR_PEERS,
             )
+        # A *dealer* is a member that has secret-shared the keys of its masks, so that a quorum can recover them.
         # Members send their vectors before they compare any list, so the learner can give one member a list of dealers
         # of its own. If that list could avoid all members of a quorum, the quorum would reveal the mask keys of all the
         # others on it, and so uncover this member's vector. With quorum <= minimum, each list has an honest member of
@@ -227,6 +228,7 @@ class MaskedCounts:
         drawn = np.empty(len(labels), dtype=np.int64)
         for cluster, members in enumerate(by_cluster):
             drawn[members] = drawn_labels(counts[cluster].tolist(), size=len(members), cluster=cluster)
+        # The labels are not flipped, so training needs no bias correction.
         return Released(labels=drawn, distributions=nearest_distributions(counts, sizes), correction=0.0, counts=counts)
 
     def vector(self, label: int, *, row: int, length: int, group: Group, words: ShareWords) -> npt.NDArray[np.int64]:
@@ -256,12 +258,12 @@ class MaskedCounts:
         with probability at most 2^rho e^(-b / (2 scale)).
         """
 
-        def reach(numbers: int) -> float:
+        def tail_bound(numbers: int) -> float:
             shape = numbers * group.size / group.honest
             return 2 * float(self.noise_scale) * (shape * math.log(2) + math.log(4 * counts.size / FALSE_ALARM))
 
-        within = (counts >= -reach(1)) & (counts <= sizes[:, None] + reach(1))
-        return bool(within.all() and (abs(counts.sum(axis=1) - sizes) <= reach(self.numbers)).all())
+        within = (counts >= -tail_bound(1)) & (counts <= sizes[:, None] + tail_bound(1))
+        return bool(within.all() and (abs(counts.sum(axis=1) - sizes) <= tail_bound(self.numbers)).all())
 
     def _noise(self, clusters: Labels, sizes: list[int], words: ShareWords) -> npt.NDArray[np.int64]:
         """Returns the sum of all members' shares for each count, shape (C, K), or (C, 1) with two classes."""
@@ -275,9 +277,9 @@ class MaskedCounts:
         for start in range(0, len(clusters), step):
             own = clusters[start : start + step]
             block = words.of(start, len(own), width)
-            for shares in np.unique(honest[own]).tolist():
-                members = np.flatnonzero(honest[own] == shares)
-                share = self._shares(shares, block[members], members + start, words)
+            for honest_count in np.unique(honest[own]).tolist():
+                members = np.flatnonzero(honest[own] == honest_count)
+                share = self._shares(honest_count, block[members], members + start, words)
                 if one_group:
                     noise += share.sum(axis=0).reshape(noise.shape)
                 else:
@@ -329,8 +331,8 @@ def drawn_labels(counts: Sequence[int], *, size: int, cluster: int) -> list[int]
 
     This uses only released numbers, so the generator is public. Anyone can draw the same labels again.
     """
-    [shares] = nearest_distributions(np.array([counts]), np.array([size])).tolist()
-    return random.Random(cluster).choices(range(len(counts)), weights=shares, k=size)  # noqa: S311  hides nothing
+    [weights] = nearest_distributions(np.array([counts]), np.array([size])).tolist()
+    return random.Random(cluster).choices(range(len(counts)), weights=weights, k=size)  # noqa: S311  hides nothing
 
 
 def nearest_distributions(counts: npt.NDArray[np.int64], sizes: npt.NDArray[np.int64]) -> npt.NDArray[np.float64]:
@@ -354,7 +356,7 @@ def _exact(share: float) -> Fraction:
 KIND = Kind(
     key="masked_counts",
     name="masked counts",
-    trusted="nobody",
+    trusted="nobody",  # there is no trusted curator; the next line has the corruption threshold
     against="the learner with 5 % of a group",
     releases="noisy label counts of clusters",
     create=MaskedCounts.calibrated,

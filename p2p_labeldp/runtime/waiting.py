@@ -1,6 +1,6 @@
 """Failure detection and backoff in a round with a grace period: how long parties wait, and how they keep that cheap.
 
-A label can be released only once. If a cluster gave up because some of its members, or the learner, were suspended for
+By default, a label is used once. If a cluster gave up because some of its members, or the learner, were suspended for
 a few minutes, all its labels would be spent for nothing. So a manifest can have a grace period, its *patience*: a
 number of seconds by which the round may outlast its deadlines. The code calls such a round *patient*. Phases then end
 when they are done, and only that hard limit ends the round.

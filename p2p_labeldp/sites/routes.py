@@ -2,6 +2,7 @@
 
 The only addresses that are called are the invitation's relays and those in the site list. The name of a site is
 resolved once for each call, and the call goes to the very IP address that was checked, which prevents DNS rebinding.
+Here a call is any request. A ``Place`` is a host and a port, and ``Direct`` is the result of a direct connection.
 """
 
 import asyncio
@@ -136,13 +137,14 @@ class Routes:
         replies: dict[bytes, bytes] = {}
         published = False
         while True:
-            request = Fetch(self._sites().number, relay.take_batch(replies))
+            list_version = self._sites().number
+            request = Fetch(list_version, relay.take_batch(replies))
             replies.clear()  # those that did not fit are requested again
             try:
                 mail = await client.ask(request, Mail, timeout=relay.FETCH_SECONDS + ANSWER_SECONDS)
             except FAILURES as exc:
                 if published := isinstance(exc, Declined) and not published:
-                    with suppress(*FAILURES):
+                    with suppress(*FAILURES):  # the relay may lack the current site list, so it is uploaded
                         await client.ask(Listed(self._sites().envelope), Listed)
                         self.relay_faults.pop(client.route, None)
                 else:
@@ -151,10 +153,10 @@ class Routes:
                 continue
             published = False
             self.relay_faults.pop(client.route, None)
-            for ticket, sealed in mail.letters:
-                replies[ticket] = b""  # the sender of a refused message need not wait
+            for request_id, sealed in mail.letters:
+                replies[request_id] = b""  # the sender of a refused message need not wait
                 with suppress(RemoteProtocolError):
-                    replies[ticket] = self.receive(sealed)
+                    replies[request_id] = self.receive(sealed)
 
 
 def _result_of(error: Exception) -> Direct:

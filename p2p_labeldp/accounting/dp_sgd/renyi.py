@@ -12,7 +12,7 @@ For other orders, the trapezoidal rule computes the equivalent integral over x ~
 The integrand is analytic up to |Im x| = pi z^2, so the error falls as e^(-2 pi^2 z^2 / h) with the step h.
 
 We avoid dp-accounting here, because its series for fractional orders can fail to converge. It also sums integer orders
-in a loop and stops at order 1024, so it cannot prove an epsilon below log(1/delta)/1024.
+in a loop and stops at order 1024, so it cannot prove a very small epsilon.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ The peer checks its roster against these limits like any other peer. This module
 so that nobody types in vain. The learner uses it too, to offer the dialogue only for a round that meets them.
 
 There is no limit on the local epsilon, because one that protects would refuse ordinary clusters. The person is told
-instead what an organiser with an ally can learn.
+instead what the learner's operator can find out with the help of one malicious member.
 """
 
 from __future__ import annotations
@@ -30,12 +30,15 @@ MINIMUM_SIZE = DIALOGUE_MINIMUM_SIZE
 def missing_settings(
     round_: Manifest | RoundParameters, *, epsilon: float = EPSILON, minimum_size: int = MINIMUM_SIZE
 ) -> list[str]:
-    """Returns the options that the learner needs, so that its round fits an outbound-only peer and these limits."""
+    """Returns the options that the learner needs, so that its round fits an outbound-only peer and these limits.
+
+    A limit that is missed gets the dialogue's default as its remedy, because every person accepts that value.
+    """
     settings = []
     if round_.masking is not None:
         settings.append("--set mechanism.kind=resampling")
     if not round_.mail:
-        settings.append("--set exchange.mail=120")
+        settings.append("--set exchange.mail=120")  # the learner relays, and waits 120 s for an absent peer
     if round_.target_epsilon is None or round_.target_epsilon > epsilon:
         settings.append(f"--epsilon {EPSILON:g}")
     if round_.minimum_size < minimum_size:

@@ -1,8 +1,8 @@
 """A reachability check: the learner connects back to each deployed peer that asks, to test its announced address.
 
-An attacker can name any address, and could use the learner as a reflector for a denial of service. Therefore few calls
+An attacker can name any address, and could use the learner as a reflector for a denial of service. Therefore few probes
 are in flight at once, the next one is chosen at random, and one address gets only a few in each gossip period. A failed
-call is not retried: the peer asks again.
+probe is not retried: the peer asks again. The code names a probe a *call-back*, or call; it requests no label.
 """
 
 import collections
@@ -27,15 +27,15 @@ class CallBacks:
     ) -> None:
         self._out = machine
         self._on_reached = reached
-        self._call = Push(round_id, Topic.DIRECTORY, ())  # it changes nothing at the peer
-        self._waiting = FirstContacts(rng)
+        self._call = Push(round_id, Topic.DIRECTORY, ())  # gossip without membership records changes nothing
+        self._waiting = FirstContacts(rng)  # a bounded queue of addresses that are not confirmed yet
         self._calls_this_period: collections.Counter[tuple[str, int]] = collections.Counter()
         self._open_calls = 0
 
     def add(self, address: Address, now: float) -> None:
         """Calls ``address`` as soon as the limits allow it."""
         endpoint = (address.host, address.port)
-        if self._calls_this_period[endpoint] >= IDS_A_PLACE:
+        if self._calls_this_period[endpoint] >= IDS_A_PLACE:  # one for each id that may claim an endpoint
             return
         if self._waiting.add(address):
             self._calls_this_period[endpoint] += 1

@@ -19,8 +19,8 @@ s (s - 1) calls in a cluster of s members.
 An **honest-but-curious** learner follows the protocol and does not watch the network, so a peer calls only the selected
 member. A peer that selected itself would need no call at all, but that would open a leak. Suppose that A's network is
 broken, so that all its calls fail. It could then report only if it had selected itself, and its report would reveal its
-own flipped label. So a peer that selected itself sends dummy requests to a few random members. It needs their answers
-just as another peer needs the answer of its selected member.
+own flipped label. So a peer that selected itself sends dummy requests to a few random members, its *decoys*. It needs
+their answers just as another peer needs the answer of its selected member.
 
 If one of two members is outbound-only, the learner relays their calls and answers (``correspondence``). They are made
 and checked here all the same. Only a roster against a malicious learner allows that.

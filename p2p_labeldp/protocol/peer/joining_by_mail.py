@@ -51,6 +51,7 @@ class JoiningByMail:
             request = GetRoster(round_id, self._context.cluster)
         else:
             request = Push(round_id, Topic.DIRECTORY, (self._record,))
+        # There is no backoff while a person is waiting at the terminal.
         grown_pause = 0.0 if self._context.is_attended else waiting.idle_backoff(now - self._started_at)
         self._peer.set_alarm(ALARM, now + max(waiting.PAUSE_SECONDS, grown_pause), self._ask)
         learner = self._context.learner
@@ -81,5 +82,5 @@ class JoiningByMail:
         self._peer.clear_alarm(ALARM)
         self._joining.end_early(now)
         self._joining.take_roster(reply, "", now)
-        if self._peer.phase.state is PeerState.COMMITTING:  # a record is missing, and no gossip will bring it
+        if self._peer.phase.state is PeerState.COMMITTING:  # the roster check lacks a record, and no gossip brings it
             self._joining.on_no_roster(now)
