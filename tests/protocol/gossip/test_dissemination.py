@@ -1,17 +1,26 @@
 """With which peers a peer gossips while it joins. The tests drive peer 1 by hand."""
 
 import pytest
-from support.rounds.hand_driven_round import address, keys, open_round, peer_records, record, started_peer
+from support.inputs.round_variants import PATIENT_NONCE
+from support.rounds.hand_driven_round import (
+    NEXT_ROUND,
+    OPENED,
+    address,
+    keys,
+    open_round,
+    peer_records,
+    record,
+    started_peer,
+)
 
 from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.gossip.dissemination import OVERDUE_PERIODS
 from p2p_labeldp.protocol.gossip.rendezvous import meeting_point, nearest_first
 from p2p_labeldp.protocol.gossip.tree import TRIES
-from p2p_labeldp.protocol.manifest import Deadlines, nonce_for
-from p2p_labeldp.protocol.messages import Contact, Digest, Done, Offer, Place, Push
+from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.protocol.messages import Contact, Digest, Done, Offer, Place, Push, Refusal, Topic
 
 LONG_ROUND = open_round(deadlines=Deadlines(join=100.0, exchange=108.0, closing=116.0, report=124.0))
-PATIENT_NONCE = nonce_for(86_400, bytes(16))  # gives a round a day of patience
 EMPTY_OFFER = Offer((), b"")
 
 with_several_seeds = pytest.mark.parametrize("seed", range(1, 9))
@@ -186,3 +195,18 @@ def test_a_lone_peer_keeps_searching_in_each_long_period_of_a_patient_round():
     opened = open_round(deadlines=deadlines, quorum=50, gossip_period=period, nonce=PATIENT_NONCE)
     partners = gossip_partners(contacts=OUTSIDERS, other_reply=None, opened=opened, until=14 * period, fan_out=1)
     assert len(partners) >= 11  # even if every pause has the largest jitter
+
+
+@pytest.mark.parametrize(("kind", "fields"), [(Digest, {"cluster": 0, "have": b""}), (Push, {})])
+def test_gossip_of_another_round_is_refused_even_if_its_records_are_valid(kind, fields):
+    driver = started_peer()
+    sender = keys(2).peer_id
+
+    def reply_to_gossip_of(opened):
+        message = kind(opened.round_id, Topic.DIRECTORY, records=(record(2),), **fields)
+        return driver.receive(message, sender, 1.0)
+
+    assert reply_to_gossip_of(NEXT_ROUND) == Refusal("another_round")
+    assert driver.machine.directory.find(sender) is None
+    assert not isinstance(reply_to_gossip_of(OPENED), Refusal)
+    assert driver.machine.directory.find(sender) is not None

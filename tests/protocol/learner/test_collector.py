@@ -4,6 +4,7 @@ import random
 
 import msgspec
 import pytest
+from support.inputs.round_variants import RELAYED_ROUND
 from support.rounds.driver import Driver
 from support.rounds.hand_driven_exchange import accepting_learner, agree_on_pool, roster_signed_by, sealed_label
 from support.rounds.hand_driven_round import (
@@ -127,6 +128,18 @@ def test_rosters_are_sent_only_after_the_join_deadline():
     assert isinstance(first_reply, RosterReply)
     assert learner.receive(request, keys(2).peer_id, DEADLINES.closing + 1) == first_reply
     assert learner.receive(GetRoster(bytes(32), 0), keys(1).peer_id, 20.0) == Refusal("another_round")
+
+
+def test_with_relaying_only_its_members_get_a_roster():
+    learner = learner_with_roster(opened=RELAYED_ROUND)
+    request = GetRoster(RELAYED_ROUND.round_id, 0)
+    assert isinstance(learner.receive(request, keys(1).peer_id, learner.now), RosterReply)
+    assert learner.receive(request, keys(9).peer_id, learner.now) == Refusal("too_late")
+
+
+def test_no_roster_is_sent_after_the_round(learner):
+    learner.close(NOW)
+    assert learner.receive(GetRoster(OPENED.round_id, 0), keys(1).peer_id, NOW) == Refusal("too_late")
 
 
 def test_a_record_after_the_deadline_changes_nothing():

@@ -1,19 +1,25 @@
 """The learner requests peer records until it knows all peers, and ignores invalid ones."""
 
+import random
+
 import pytest
+from support.inputs.round_variants import MASKED_ROUND, PATIENT_NONCE, RELAYED_ROUND, join
 from support.rounds.driver import Driver
 from support.rounds.hand_driven_round import (
     DEADLINES,
     EARLY_ROUND,
+    LEARNER,
     MEMBERS,
     NEXT_ROUND,
     OPENED,
+    ROUND,
     address,
     collector,
     keys,
     learner_with_roster,
     manifest_request,
     offer_records,
+    open_round,
     peer_ids,
     peer_records,
     record,
@@ -21,11 +27,18 @@ from support.rounds.hand_driven_round import (
 )
 from support.rounds.rules import RULES
 
+from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.events import Rejected
 from p2p_labeldp.protocol.gossip.record_set import salted_id, short_id
 from p2p_labeldp.protocol.learner import peer_discovery
+from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.first_contacts import IDS_A_PLACE
 from p2p_labeldp.protocol.learner.peer_discovery import ASKED_A_CLUSTER
-from p2p_labeldp.protocol.messages import Digest, Done, GetRoster, Offer, Push, Refusal, RosterReply, Topic
+from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.protocol.messages import Digest, Done, GetManifest, GetRoster, Offer, Push, Refusal, RosterReply, Topic
+from p2p_labeldp.protocol.stored_events import Heard, Recorded
+from p2p_labeldp.runtime.address import NOWHERE
+from p2p_labeldp.runtime.waiting import GONE_SECONDS
 
 FIRST_BATCH = ASKED_A_CLUSTER * OPENED.clustering.count  # requests in a period while a cluster is unknown
 
@@ -37,11 +50,12 @@ def requests_until(time, learner):
     return learner.sent(Digest)[sent_before:]
 
 
-def join_with_own_record(number, learner):
-    """Lets a peer join ``EARLY_ROUND``, in which peers send their records without being asked."""
-    learner.receive(manifest_request(number), keys(number).peer_id, 1.0)
-    push = Push(EARLY_ROUND.round_id, Topic.DIRECTORY, (record(number, opened=EARLY_ROUND),))
-    assert learner.receive(push, keys(number).peer_id, 1.0) == Done()
+def custom_learner(opened, **options):
+    """Returns a learner that has not started, with further options of ``Collector``."""
+    machine = Collector(
+        envelope=b"manifest", opened=opened, keys=LEARNER, round_keys=ROUND, rng=random.Random(1), **options
+    )
+    return Driver(machine)
 
 
 def test_the_learner_requests_records_from_peers_that_requested_the_manifest():
@@ -95,6 +109,21 @@ def test_before_the_deadline_the_learner_asks_a_hub_and_another_member(hub, monk
     assert len(other_members) > 1
 
 
+def test_an_outbound_only_peer_is_not_asked_for_records():
+    learner = started_learner(opened=RELAYED_ROUND)
+    learner.receive(GetManifest(*NOWHERE), keys(1).peer_id, 0.1)
+    learner.receive(manifest_request(2), keys(2).peer_id, 0.1)
+    assert {send.to for send in requests_until(5.0, learner)} == {address(2)}
+
+
+def test_only_a_limited_number_of_ids_is_stored_for_one_address():
+    learner = started_learner()
+    for number in range(1, IDS_A_PLACE + 2):
+        learner.receive(GetManifest("shared-host", 7000), keys(number).peer_id, 0.1)
+    learner.run(2.0)
+    assert sum(len(event.addresses) for event in learner.persisted(Heard)) == IDS_A_PLACE
+
+
 def test_a_silent_bootstrap_peer_is_asked_again():
     learner = started_learner()
     learner.receive(manifest_request(1), keys(1).peer_id, 0.1)
@@ -135,7 +164,7 @@ def test_joining_ends_when_every_peer_has_sent_its_record_and_rosters_come_with_
     learner = started_learner(opened=EARLY_ROUND, adversary=adversary)
     for member in MEMBERS:
         assert not learner.sent(RosterReply)
-        join_with_own_record(member, learner)
+        assert join(learner, member) == Done()
     learner.run(1.0)
     assert learner.machine.rosters[0].adversary == adversary
     deliveries = learner.sent(RosterReply)
@@ -148,9 +177,60 @@ def test_joining_does_not_end_early_if_the_records_do_not_fit_a_message(monkeypa
     monkeypatch.setattr(peer_discovery, "MAX_EARLY_MEMBERS", len(MEMBERS) - 1)
     learner = started_learner(opened=EARLY_ROUND)
     for member in MEMBERS:
-        join_with_own_record(member, learner)
+        assert join(learner, member) == Done()
     learner.run(2.0)
     assert not learner.sent(RosterReply)
+
+
+@pytest.mark.parametrize(("ends_joining", "clusters", "signs"), [(True, 2, True), (False, 2, False), (True, 1, False)])
+def test_joining_can_end_without_the_quorum_after_a_long_silence(ends_joining, clusters, signs):
+    """The members of a single cluster would refuse an early roster that lacks the quorum."""
+    centroids = [[10 * cluster, 0] for cluster in range(clusters)]
+    clustering = Clustering(mean=[0, 0], scale=[1, 1], centroids=centroids, cluster_of_centroid=list(range(clusters)))
+    opened = open_round(
+        clustering=clustering.to_payload(),
+        deadlines=Deadlines(join=7000.0, exchange=7100.0, closing=7200.0, report=7300.0),
+        gossip_period=30.0,
+        quorum=len(MEMBERS) + 1,
+        nonce=PATIENT_NONCE,
+    )
+    learner = custom_learner(opened, ends_joining=ends_joining)
+    learner.start()
+    for member in MEMBERS:
+        assert join(learner, member) == Done()
+    learner.run(GONE_SECONDS - 1)
+    assert not learner.machine.rosters
+    learner.run(2 * GONE_SECONDS)
+    assert bool(learner.machine.rosters) is signs
+
+    join(learner, 1)  # every record makes the learner decide again, even one that it knows
+    learner.run(learner.now + 1)
+    assert bool(learner.machine.rosters) is signs
+
+
+def test_a_full_group_of_a_masked_sum_takes_records_only_from_its_members(monkeypatch):
+    monkeypatch.setattr(peer_discovery, "MAX_GROUP", len(MEMBERS))
+    learner = started_learner(opened=MASKED_ROUND, adversary=None)
+    for member in MEMBERS:
+        assert join(learner, member) == Done()
+    assert join(learner, 6) == Refusal("too_late")
+    assert join(learner, 5, sequence=1) == Done()
+    assert learner.machine.records == len(MEMBERS)
+
+
+def test_an_empty_push_of_a_rostered_member_is_ignored():
+    learner = learner_with_roster(opened=RELAYED_ROUND)
+    empty_push = Push(RELAYED_ROUND.round_id, Topic.DIRECTORY, ())
+    assert learner.receive(empty_push, keys(1).peer_id, learner.now) == Done()
+
+
+def test_a_learner_whose_log_has_rosters_but_no_records_takes_a_members_record_again():
+    learner = learner_with_roster(opened=RELAYED_ROUND)
+    log = [event for event in learner.persisted(object) if not isinstance(event, Recorded)]
+    restarted = custom_learner(RELAYED_ROUND, log=log)
+    restarted.start(learner.now)
+    assert join(restarted, 1) == Done()
+    assert restarted.machine.records == 1
 
 
 def test_the_learner_takes_one_record_of_its_round_from_a_peer():

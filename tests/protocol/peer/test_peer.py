@@ -12,24 +12,32 @@ from support.rounds.faulty_peers import Scene, Wrapper
 from support.rounds.hand_driven_exchange import RUNNING_STATES, peer_in_state
 from support.rounds.hand_driven_round import (
     DEADLINES,
+    NEXT_ROUND,
     OPENED,
+    ROSTER_TIME,
     committed_peer,
     keys,
     open_round,
+    peer_arguments,
     peer_awaiting_roster,
     peer_given_roster,
     peer_records,
     record,
+    restarted_peer,
     roster,
     started_peer,
 )
 from support.rounds.round_setup import REPORTED
 from support.rounds.rules import ADVERSARIES, RULE_OF_0_2_0, RULES
 
+from p2p_labeldp.data.labels import Example
+from p2p_labeldp.errors import ConfigurationError, LocalProtocolError
 from p2p_labeldp.events import Accepted, Committed, Ended, Flipped, Gathered, Outcome, Reason, Rejected
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import Ask, Call, Digest, Done, GetManifest, PoolReply, Receipt, Refusal, RosterReply
-from p2p_labeldp.protocol.peer.peer import PeerState
+from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.peer import Peer, PeerState
+from p2p_labeldp.protocol.peer.policy import Policy
 
 BEFORE_ROSTERS = 15.99  # the learner has all records, and signs the rosters at 16 s
 NOT_IN_POOL = (Outcome.ABSTAINED, Reason.NOT_IN_POOL)
@@ -259,3 +267,47 @@ def test_a_bootstrap_peer_that_has_no_round_yet_is_asked_again_and_one_that_refu
     scene = Scene(star, change_peer=delay_peer_0).play()
     all_have_reported = set(scene.ends().values()) == {REPORTED}
     assert all_have_reported is retry
+
+
+# -- checks at a start or restart --------------------------------------------------------------------------------------
+
+
+def test_a_peer_starts_only_once():
+    driver = started_peer()
+    with pytest.raises(LocalProtocolError, match="has already joined the round"):
+        driver.start(1.0)
+
+
+@pytest.mark.parametrize(
+    ("changes", "conflict"),
+    [
+        ({"policy": Policy(minimum_size=4)}, "minimum size 3 below 4"),
+        ({"policy": Policy(enrolment_key=keys(7).peer_id)}, "^--enrolment: "),
+        ({"example": Example(features=(10.0, 0.0), label=0, label_id="1")}, "belong to cluster 1 instead of 0"),
+    ],
+)
+def test_a_peer_cannot_restart_with_options_with_which_it_would_not_have_joined(changes, conflict):
+    driver = started_peer()
+    assert not restarted_peer(driver, 1.0).machine.over
+    with pytest.raises(ConfigurationError, match=conflict):
+        restarted_peer(driver, 1.0, **changes)
+
+
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_peer_cannot_restart_with_a_limit_that_its_accepted_roster_exceeds(adversary):
+    driver = committed_peer(adversary=adversary)
+    assert not restarted_peer(driver, ROSTER_TIME, policy=Policy(epsilon=1.0)).machine.over
+    with pytest.raises(ConfigurationError, match=r"does not fit its options: epsilon above 0\.99"):
+        restarted_peer(driver, ROSTER_TIME, policy=Policy(epsilon=0.99))
+
+
+def test_a_peer_that_releases_its_label_again_cannot_restart_without_that_permission():
+    releases = committed_peer().persisted(Flipped)
+    driver = started_peer(opened=NEXT_ROUND, ledger=Ledger(releases, another_roster=True))
+
+    def restored_with(ledger):
+        return Peer.restore(driver.persisted(object), **peer_arguments(opened=NEXT_ROUND, ledger=ledger))
+
+    assert not restored_with(Ledger(releases, another_roster=True)).over
+    with pytest.raises(ConfigurationError, match=r"does not fit its options: .*released"):
+        restored_with(Ledger(releases))

@@ -19,11 +19,12 @@ from support.rounds.hand_driven_round import (
 from support.rounds.round_setup import REPORTED
 from support.rounds.rules import RULES
 
-from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting import masked_sums, planning
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Answered, Asked, Committed, Ended, Flipped, Outcome, Reason, Rejected, Reported
+from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
 from p2p_labeldp.protocol.messages import Ask, Call
@@ -127,6 +128,27 @@ def test_limits_for_more_classes_use_the_certified_bound(adversary):
     assert objection(Policy(local_epsilon=local_epsilon(0.3))).startswith("policy: local epsilon")
 
 
+@pytest.mark.parametrize(
+    ("field", "colluders", "is_local", "name"),
+    [
+        ("epsilon", None, False, "epsilon"),
+        ("local_epsilon", None, True, "local epsilon"),
+        ("colluder_epsilon", 2, False, "epsilon with 2 colluding members"),
+        ("colluder_epsilon", 3, True, "epsilon with 3 colluding members"),  # more than the group tolerates
+    ],
+)
+def test_a_masked_sum_can_reach_a_limit_but_not_exceed_it(field, colluders, is_local, name):
+    mechanism = MaskedCounts.calibrated(num_classes=2, epsilon=1.0)
+    group = Group(20, least_colluders=2)
+    epsilon = masked_sums.local_epsilon(mechanism, group) if is_local else mechanism.epsilon
+
+    def objection(limit):
+        return Policy(colluders=colluders, **{field: limit}).against_sum(mechanism, group)
+
+    assert objection(epsilon) is None
+    assert objection(0.99 * epsilon) == f"policy: {name} {epsilon:.6g} above {0.99 * epsilon:g}"
+
+
 def test_a_roster_is_checked_once_for_all_peers_of_a_process(monkeypatch):
     policies._roster_objection.cache_clear()
     checked = []
@@ -161,15 +183,24 @@ def test_explicit_limits_are_not_replaced_by_defaults():
         ("local_epsilon", {"local_epsilon": -1.0}),
         ("colluders", {"colluders": -1}),
         ("colluders", {"colluders": True}),
+        ("colluders", {"colluders": -1, "colluder_epsilon": 1.0}),
+        ("colluders", {"colluders": True, "colluder_epsilon": 1.0}),
         ("colluders", {"colluders": 2}),
         ("colluders", {"colluders": 2, "epsilon": 1.0}),
         ("colluder_epsilon", {"colluder_epsilon": 1.0}),
         ("colluder_epsilon", {"colluder_epsilon": math.nan, "colluders": 1}),
         ("minimum_size", {"minimum_size": 1}),
+        ("minimum_size", {"minimum_size": True}),
+        ("delta", {"delta": -0.001}),
+        ("delta", {"delta": 1.001}),
+        ("delta", {"delta": math.nan}),
+        ("delta", {"delta": True}),
+        ("mechanism", {"mechanism": "shuffling"}),
     ],
 )
 def test_an_impossible_limit_is_rejected_with_its_field(field, options):
-    Policy(epsilon=0.0, local_epsilon=0.0, colluders=0, colluder_epsilon=0.0, minimum_size=2)
+    Policy(epsilon=0.0, local_epsilon=0.0, colluders=0, colluder_epsilon=0.0, minimum_size=2, delta=0.0)
+    Policy(delta=1.0, mechanism="resampling")
     with pytest.raises(ConfigurationError, match=rf"^{field}: "):
         Policy(**options)
 

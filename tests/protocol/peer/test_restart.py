@@ -10,6 +10,7 @@ import collections
 import functools
 
 import pytest
+from support.inputs.round_variants import RELAYED_ROUND
 from support.rounds.hand_driven_exchange import (
     answer_poll,
     fetch_label,
@@ -24,8 +25,10 @@ from support.rounds.hand_driven_round import (
     NEXT_ROUND,
     OPENED,
     ROSTER_TIME,
+    address,
     committed_peer,
     example,
+    keys,
     peer_awaiting_roster,
     peer_given_roster,
     peer_records,
@@ -76,6 +79,7 @@ from p2p_labeldp.protocol.stored_events import (
     SealedFor,
     TookPool,
 )
+from p2p_labeldp.runtime.address import NOWHERE, Address
 from p2p_labeldp.runtime.effects import Persist
 
 CRASHED = (Outcome.ABSTAINED, Reason.CRASHED)
@@ -254,6 +258,7 @@ def test_a_peer_that_restarts_at_another_address_with_its_clock_set_back_still_g
 # -- one peer by hand -------------------------------------------------------------------------------------------------
 
 RESTART_TIME = DEADLINES.join + 4.0
+WITHOUT_A_PORT = Address(keys(1).peer_id, *NOWHERE)
 OTHER_SEEDS = range(2, 8)  # with new randomness, only the stored events can make a peer repeat its choices
 
 
@@ -355,6 +360,17 @@ def test_a_peer_cannot_restart_with_another_example_in_the_same_round(adversary)
     driver = committed_peer(adversary=adversary)
     with pytest.raises(ConfigurationError, match="label id: '9' given; the peer is in a round with '1'"):
         restarted_peer(driver, RESTART_TIME, example=example(9))
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "advice"),
+    [(WITHOUT_A_PORT, address(1), "leave out this option"), (address(1), WITHOUT_A_PORT, "give this option")],
+)
+def test_a_peer_cannot_gain_or_lose_its_port_at_a_restart(before, after, advice):
+    driver = started_peer(opened=RELAYED_ROUND, address=before)
+    assert not restarted_peer(driver, 1.0, opened=RELAYED_ROUND, address=before).machine.over
+    with pytest.raises(ConfigurationError, match=f"^--listen: .*{advice}"):
+        restarted_peer(driver, 1.0, opened=RELAYED_ROUND, address=after)
 
 
 def test_a_peer_that_restarts_in_the_last_two_periods_without_stored_members_abstains():
