@@ -6,7 +6,7 @@ import msgspec
 import pytest
 from support.inputs.damaged_bytes import altered
 from support.inputs.refused_manifests import DISAGREEMENTS
-from support.rounds.driver import Driver
+from support.inputs.round_variants import MASKING, PATIENT_NONCE
 from support.rounds.hand_driven_round import (
     CLASSES,
     LEARNER,
@@ -17,26 +17,29 @@ from support.rounds.hand_driven_round import (
     manifest,
     open_round,
     peer,
+    started_peer,
 )
 
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
-from p2p_labeldp.events import Outcome, Reason, Rejected
+from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import manifest as manifests
-from p2p_labeldp.protocol.manifest import Deadlines, open_manifest, sign
+from p2p_labeldp.protocol.admission import Admission
+from p2p_labeldp.protocol.letters import VISITS
+from p2p_labeldp.protocol.manifest import Deadlines, nonce_for, open_manifest, sign
 from p2p_labeldp.protocol.messages import Ask, Digest, Offer, Refusal, Topic
 
 
-def opened(envelope):
+def open_as_peer(envelope):
     return open_manifest(envelope, keys=keys(1), learner=LEARNER.peer_id)
 
 
 def test_a_signed_manifest_opens_to_what_was_signed():
-    found = opened(sign(manifest(), LEARNER))
-    assert found.manifest == manifest()
-    assert found.learner == LEARNER.peer_id
-    assert found.label_space == LabelSpace(classes=CLASSES)
-    assert found.clustering.count == 3
+    opened = open_as_peer(sign(manifest(), LEARNER))
+    assert opened.manifest == manifest()
+    assert opened.learner == LEARNER.peer_id
+    assert opened.label_space == LabelSpace(classes=CLASSES)
+    assert opened.clustering.count == 3
 
 
 def test_another_manifest_is_another_round():
@@ -47,14 +50,14 @@ def test_another_manifest_is_another_round():
 
 def test_a_manifest_with_another_signer_is_refused():
     with pytest.raises(AuthenticationFailed):
-        opened(sign(manifest(), keys(7)))
+        open_as_peer(sign(manifest(), keys(7)))
 
 
 def test_a_manifest_changed_after_signing_is_refused():
     envelope = sign(manifest(), LEARNER)
-    for at in (40, 97, 200, len(envelope) - 1):
+    for position in (40, 97, 200, len(envelope) - 1):
         with pytest.raises((AuthenticationFailed, MalformedMessage)):
-            opened(altered(envelope, at))
+            open_as_peer(altered(envelope, position))
 
 
 IMPOSSIBLE = {
@@ -63,89 +66,115 @@ IMPOSSIBLE = {
     "a class twice": {"classes": ("a", "a")},
     "no clustering": {"clustering": {}},
     "a clustering with an unknown field": {"clustering": {**manifest().clustering, "more": 1}},
-    "a clustering with infinite centroids": {"clustering": {**manifest().clustering, "mean": [math.inf, 0.0]}},
+    "a clustering with an infinite mean": {"clustering": {**manifest().clustering, "mean": [math.inf, 0.0]}},
     "a ragged clustering": {"clustering": {**manifest().clustering, "centroids": [[0.0], [0.0, 1.0]]}},
     "a minimum size of one": {"minimum_size": 1},
-    "a loss of everybody": {"tolerated_loss": 1.0},
+    "a tolerated loss of all members": {"tolerated_loss": 1.0},
     "a loss that is not a number": {"tolerated_loss": math.nan},
-    "a period of no time": {"gossip_period": 0.0},
+    "a period of zero": {"gossip_period": 0.0},
     "a period below the clock's step": {"gossip_period": 1e-300},
-    "an endless period": {"gossip_period": math.inf},
+    "an infinite period": {"gossip_period": math.inf},
     "a period that is not a number": {"gossip_period": math.nan},
     "a short key": {"round_key": bytes(31)},
-    "a key that shares no secret": {"round_key": bytes(32)},
-    "another key that shares none": {"round_key": b"\1" + bytes(31)},
-    "an opening at no time": {"opened": math.nan},
-    "an opening before all times": {"opened": -1.0},
-    "an opening that never comes": {"opened": math.inf},
+    "a key of low order": {"round_key": bytes(32)},
+    "another key of low order": {"round_key": b"\1" + bytes(31)},
+    "an opening time that is not a number": {"opened": math.nan},
+    "a negative opening time": {"opened": -1.0},
+    "an infinite opening time": {"opened": math.inf},
     "an opening after the year 9999": {"opened": 1e12},
 }
 
 
-@pytest.mark.parametrize("why", IMPOSSIBLE)
-def test_a_signed_manifest_with_impossible_values_is_refused(why):
-    opened(sign(manifest(), LEARNER))
+@pytest.mark.parametrize("fault", IMPOSSIBLE)
+def test_a_signed_manifest_with_impossible_values_is_refused(fault):
+    open_as_peer(sign(manifest(), LEARNER))
     with pytest.raises(MalformedMessage):
-        opened(sign(manifest(**IMPOSSIBLE[why]), LEARNER))
+        open_as_peer(sign(manifest(**IMPOSSIBLE[fault]), LEARNER))
+
+
+def sign_unchecked(**changes):
+    """Signs a manifest without the checks of its constructor."""
+    fields = msgspec.structs.asdict(manifest()) | changes
+    return LEARNER.sign(manifests.KIND, msgspec.msgpack.encode(fields))
 
 
 @pytest.mark.parametrize(
-    "wrong",
+    ("changes", "problem"),
     [
-        {"target_epsilon": None, "flip_probability": None},
-        {"target_epsilon": 1.0, "flip_probability": 0.1},
-        {"target_epsilon": 0.0},
-        {"target_epsilon": math.inf},
-        {"target_epsilon": math.nan},
-        {"target_epsilon": None, "flip_probability": 0.51},
-        {"target_epsilon": None, "flip_probability": -0.1},
-        {"target_epsilon": None, "flip_probability": math.nan},
+        ({"target_epsilon": None, "flip_probability": None}, "give exactly one"),
+        ({"target_epsilon": 1.0, "flip_probability": 0.1}, "give exactly one"),
+        ({"target_epsilon": 0.0}, "^target_epsilon: "),
+        ({"target_epsilon": math.inf}, "^target_epsilon: "),
+        ({"target_epsilon": math.nan}, "^target_epsilon: "),
+        ({"target_epsilon": None, "flip_probability": 0.51}, "^flip_probability: "),
+        ({"target_epsilon": None, "flip_probability": -0.1}, "^flip_probability: "),
+        ({"target_epsilon": None, "flip_probability": math.nan}, "^flip_probability: "),
+        ({"target_epsilon": None, "flip_probability": 0.1, "masking": MASKING}, "masked counts have no flip"),
+        ({"mail": 60, "nonce": PATIENT_NONCE, "masking": MASKING}, "it needs resampling"),
+        ({"mail": 60, "nonce": nonce_for(60 * VISITS - 1, bytes(16))}, "a patience of at least"),
+        ({"admission": Admission.ALLOWLIST}, "^admission: "),
+        ({"enrolment_key": keys(7).peer_id}, "^admission: "),
     ],
 )
-def test_a_mechanism_out_of_range_is_refused_when_created_and_when_read(wrong):
-
-    with pytest.raises(ConfigurationError):
-        manifest(**wrong)
-    forged = {**msgspec.structs.asdict(manifest()), **wrong}
+def test_invalid_settings_are_refused_when_created_and_when_read(changes, problem):
+    with pytest.raises(ConfigurationError, match=problem):
+        manifest(**changes)
     with pytest.raises(MalformedMessage):
-        opened(LEARNER.sign(manifests.KIND, msgspec.msgpack.encode(forged)))
-    control = {**msgspec.structs.asdict(manifest()), "target_epsilon": 2.0}
-    assert opened(LEARNER.sign(manifests.KIND, msgspec.msgpack.encode(control))).manifest.target_epsilon == 2.0
+        open_as_peer(sign_unchecked(**changes))
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"target_epsilon": 2.0},
+        {"masking": MASKING},
+        {"mail": 60, "nonce": nonce_for(60 * VISITS, bytes(16))},
+        {"admission": Admission.ALLOWLIST, "enrolment_key": keys(7).peer_id},
+    ],
+)
+def test_valid_settings_are_accepted_when_created_and_when_read(changes):
+    assert open_as_peer(sign_unchecked(**changes)).manifest == manifest(**changes)
 
 
 def test_without_the_check_of_the_round_key_an_invalid_key_stops_a_peer_during_the_round(monkeypatch):
-    """Control."""
+    """Control: this is why a manifest with a key of low order is refused."""
     monkeypatch.setattr(manifests, "check_public", lambda _: None)
-    useless = open_round(round_key=bytes(32))
+    opened = open_round(round_key=bytes(32))
     with pytest.raises(MalformedMessage, match="not a usable X25519 public key"):
-        committed_peer(opened=useless)  # it seals its own label as soon as it has its roster
+        committed_peer(opened=opened)  # it seals its own label as soon as it has its roster
 
 
-@pytest.mark.parametrize("ends", [(0, 1, 2, 3), (1, 1, 2, 3), (4, 3, 2, 1), (1, 2, 3, math.inf), (1, math.nan, 3, 4)])
-def test_deadlines_increase(ends):
+@pytest.mark.parametrize(
+    ("join", "exchange", "closing", "report"),
+    [(0, 1, 2, 3), (1, 1, 2, 3), (4, 3, 2, 1), (1, 2, 3, math.inf), (1, math.nan, 3, 4)],
+)
+def test_deadlines_must_be_positive_finite_and_increasing(join, exchange, closing, report):
     Deadlines(join=1, exchange=2, closing=3, report=4)
     with pytest.raises(ConfigurationError):
-        Deadlines(**dict(zip(("join", "exchange", "closing", "report"), ends, strict=True)))
+        Deadlines(join=join, exchange=exchange, closing=closing, report=report)
 
 
-@pytest.mark.parametrize(("why", "terms", "own"), DISAGREEMENTS)
-def test_a_peer_that_refuses_the_manifest_sends_nothing(why, terms, own):
-    opened = open_round(**terms)
-    driver = Driver(peer(opened=opened, **own))
-    driver.start()
+def gossip_request(opened):
+    return Digest(opened.round_id, Topic.DIRECTORY, 0, b"", ())
+
+
+@pytest.mark.parametrize(("objection", "manifest_changes", "peer_changes"), DISAGREEMENTS)
+def test_a_peer_that_refuses_the_manifest_sends_nothing(objection, manifest_changes, peer_changes):
+    opened = open_round(**manifest_changes)
+    driver = started_peer(opened=opened, **peer_changes)
     assert driver.end == (Outcome.REFUSED, Reason.POLICY)
-    assert [event.about for event in driver.facts(Rejected)] == [f"policy: {why}"]
+    assert driver.rejections == [f"policy: {objection}"]
     assert driver.machine.wake_at() is None
-    for message in (Digest(opened.round_id, Topic.DIRECTORY, 0, b"", ()), Ask(opened.round_id, bytes(32), bytes(16))):
+    for message in (gossip_request(opened), Ask(opened.round_id, bytes(32), bytes(16))):
         assert driver.receive(message, keys(2).peer_id, 1.0) == Refusal("takes_no_part")
     assert not driver.sent(object)
     assert driver.label_is_untouched
-    control = Driver(peer())
-    control.start()
-    assert not control.machine.over
-    assert isinstance(
-        control.receive(Digest(OPENED.round_id, Topic.DIRECTORY, 0, b"", ()), keys(2).peer_id, 1.0), Offer
-    )
+
+
+def test_a_peer_that_accepts_the_manifest_replies_to_gossip():
+    driver = started_peer()
+    assert not driver.machine.over
+    assert isinstance(driver.receive(gossip_request(OPENED), keys(2).peer_id, 1.0), Offer)
 
 
 @pytest.mark.parametrize("label", [2, -1])
@@ -156,9 +185,8 @@ def test_a_label_outside_the_peers_own_label_space_is_a_configuration_error(labe
 
 
 def test_a_manifest_without_a_class_does_not_reveal_which_peers_have_it():
-    hands = [Driver(peer(opened=open_round(classes=("no", "other")), label=label)) for label in (0, 1)]
-    for driver in hands:
-        driver.start()
-    zero, one = hands
-    assert zero.effects == one.effects
-    assert zero.end == (Outcome.REFUSED, Reason.POLICY)
+    opened = open_round(classes=("no", "other"))
+    with_listed_class = started_peer(opened=opened, label=CLASSES.index("no"))
+    with_missing_class = started_peer(opened=opened, label=CLASSES.index("yes"))
+    assert with_listed_class.effects == with_missing_class.effects
+    assert with_listed_class.end == (Outcome.REFUSED, Reason.POLICY)

@@ -17,116 +17,130 @@ from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import Receipt, Refusal, Report
 
 FEATURES = (0.5, -1.5)
+NO_RECEIPT = (Outcome.FAILED, Reason.NO_RECEIPT)
 
 
-def sealed(payload, reporter=1, digest=ROSTER.digest):
-    info = reports.report_info(OPENED.round_id, digest, keys(reporter).peer_id)
-    return Report(OPENED.round_id, digest, keys(reporter).seal(ROUND.sealing_public, payload, info=info))
+def report_with_payload(payload):
+    """Returns a report of peer 1 that is sealed correctly, whatever it contains."""
+    info = reports.report_info(OPENED.round_id, ROSTER.digest, keys(1).peer_id)
+    sealed = keys(1).seal(ROUND.sealing_public, payload, info=info)
+    return Report(OPENED.round_id, ROSTER.digest, sealed)
 
 
-def made(features=FEATURES, mates_box=None, reporter=1):
-    return reports.make(
-        features,
-        mates_box or sealed_label(reporter),
-        roster=ROSTER,
-        keys=keys(reporter),
-        round_key=ROUND.sealing_public,
-    )
+def make_report(*, features=FEATURES, sealed=None, reporter=1):
+    """Returns a report with the label 1. ``sealed`` replaces its sealed label."""
+    if sealed is None:
+        sealed = sealed_label(reporter)
+    return reports.make(features, sealed, roster=ROSTER, keys=keys(reporter), round_key=ROUND.sealing_public)
 
 
-def opened(report, reporter=1):
-    return reports.open_report(report, keys(reporter).peer_id, keys=ROUND, dimension=2, num_classes=2)
+def report_with_label(label):
+    return make_report(sealed=sealed_label(plaintext=bytes([label])))
+
+
+def open_report(report, *, opener=ROUND):
+    """Opens a report that peer 1 has sent."""
+    return reports.open_report(report, keys(1).peer_id, keys=opener, dimension=2, num_classes=2)
 
 
 @pytest.mark.parametrize("label", [0, 1])
 def test_a_report_contains_the_features_and_the_selected_members_label(label):
-    found = opened(made(mates_box=sealed_label(plaintext=bytes([label]))))
-    assert (found.features, found.label) == (FEATURES, label)
+    content = open_report(report_with_label(label))
+    assert content.features == FEATURES
+    assert content.label == label
 
 
-BAD = {
-    "garbage for a box": made(mates_box=b"garbage"),
-    "an empty box": made(mates_box=b"\0"),
-    "a box sealed for another asker": made(mates_box=sealed_label(reporter=3)),
-    "a box of another roster": made(mates_box=sealed_label(roster=open_roster(roster((1, 2, 3))))),
-    "a box for somebody else": made(mates_box=sealed_label(to=keys(4))),
-    "a label out of the label space": made(mates_box=sealed_label(plaintext=b"\2")),
-    "two labels": made(mates_box=sealed_label(plaintext=b"\0\1")),
-    "no label": made(mates_box=sealed_label(plaintext=b"")),
-    "a feature too few": made(features=(1.0,)),
-    "a feature too many": made(features=(1.0, 2.0, 3.0)),
-    "no features": made(features=()),
-    "a feature that is not a number": made(features=(math.nan, 1.0)),
-    "an infinite feature": made(features=(1.0, -math.inf)),
-    "a feature whose square overflows": made(features=(1.0, 1e200)),
-    "a word for a feature": sealed(msgspec.msgpack.encode([["a", "b"], sealed_label()])),
-    "more fields than a report has": sealed(msgspec.msgpack.encode([FEATURES, sealed_label(), 1])),
-    "nothing at all": sealed(b""),
+INVALID_REPORTS = {
+    "garbage for a sealed label": make_report(sealed=b"garbage"),
+    "an empty sealed label": make_report(sealed=b""),
+    "a sealed label of one byte": make_report(sealed=b"\0"),
+    "a label sealed for another reporter": make_report(sealed=sealed_label(reporter=3)),
+    "a label sealed for another roster": make_report(sealed=sealed_label(roster=open_roster(roster((1, 2, 3))))),
+    "a label sealed to another key": make_report(sealed=sealed_label(to=keys(4))),
+    "a label out of the label space": make_report(sealed=sealed_label(plaintext=b"\2")),
+    "two labels": make_report(sealed=sealed_label(plaintext=b"\0\1")),
+    "no label": make_report(sealed=sealed_label(plaintext=b"")),
+    "a feature too few": make_report(features=(1.0,)),
+    "a feature too many": make_report(features=(1.0, 2.0, 3.0)),
+    "no features": make_report(features=()),
+    "a feature that is not a number": make_report(features=(math.nan, 1.0)),
+    "an infinite feature": make_report(features=(1.0, -math.inf)),
+    "a feature whose square overflows": make_report(features=(1.0, 1e200)),
+    "a string for a feature": report_with_payload(msgspec.msgpack.encode([["a", "b"], sealed_label()])),
+    "more fields than a report has": report_with_payload(msgspec.msgpack.encode([FEATURES, sealed_label(), 1])),
+    "nothing at all": report_with_payload(b""),
     "an unsealed report": Report(OPENED.round_id, ROSTER.digest, msgspec.msgpack.encode([FEATURES, sealed_label()])),
-    "another peer's report": made(reporter=3),
-    "another peer's report with a box of one's own": made(reporter=3, mates_box=sealed_label(reporter=1)),
-    "a report sealed for another roster": msgspec.structs.replace(made(), roster=bytes(32)),
-    "a report sealed for another round": msgspec.structs.replace(made(), round_id=bytes(32)),
-    "a damaged report": msgspec.structs.replace(made(), sealed=altered(made().sealed)),
+    "another peer's report": make_report(reporter=3),
+    "another peer's report with a label sealed for the sender": make_report(
+        reporter=3, sealed=sealed_label(reporter=1)
+    ),
+    "a report sealed for another roster": msgspec.structs.replace(make_report(), roster=bytes(32)),
+    "a report sealed for another round": msgspec.structs.replace(make_report(), round_id=bytes(32)),
+    "a damaged report": msgspec.structs.replace(make_report(), sealed=altered(make_report().sealed)),
 }
 
 
-@pytest.mark.parametrize("why", BAD)
-def test_an_invalid_report_is_refused(why):
-    assert opened(made()).label == 1
+@pytest.mark.parametrize("fault", INVALID_REPORTS)
+def test_an_invalid_report_is_refused(fault):
+    assert open_report(make_report()).label == 1
     with pytest.raises(ProtocolError):
-        opened(BAD[why])
+        open_report(INVALID_REPORTS[fault])
 
 
 def test_only_the_rounds_key_opens_a_report():
-    report = made()
-    for nosy in (LEARNER, keys(1), keys(2)):
+    report = make_report()
+    for other_keys in (LEARNER, keys(1), keys(2)):
         with pytest.raises(AuthenticationFailed):
-            reports.open_report(report, keys(1).peer_id, keys=nosy, dimension=2, num_classes=2)
-    assert opened(report).label == 1
+            open_report(report, opener=other_keys)
+    assert open_report(report).label == 1
 
 
 def test_the_length_of_a_report_does_not_depend_on_the_label():
-    assert len({len(made(mates_box=sealed_label(plaintext=bytes([label]))).sealed) for label in (0, 1)}) == 1
+    assert len(report_with_label(0).sealed) == len(report_with_label(1).sealed)
 
 
 # -- receipts -------------------------------------------------------------------------------------------------------
 
 
-def checked(receipt, report, *, reporter=1, learner=LEARNER):
-    reports.check_receipt(receipt, report, keys=keys(reporter), learner=learner.peer_id)
+def receipt_for(report, *, signer=LEARNER):
+    return reports.sign_receipt(report, keys(1).peer_id, keys=signer)
+
+
+def check_receipt(receipt, report, *, reporter=1):
+    reports.check_receipt(receipt, report, keys=keys(reporter), learner=LEARNER.peer_id)
 
 
 def test_a_receipt_is_valid_only_for_its_report():
-    report, other = made(), made()
-    receipt = reports.sign_receipt(report, keys(1).peer_id, keys=LEARNER)
-    checked(receipt, report)
+    report = make_report()
+    sealed_again = make_report()  # the same content, but another ciphertext
+    receipt = receipt_for(report)
+    check_receipt(receipt, report)
     with pytest.raises(AuthenticationFailed):
-        checked(receipt, other)
+        check_receipt(receipt, sealed_again)
     with pytest.raises(AuthenticationFailed):
-        checked(receipt, msgspec.structs.replace(report, roster=bytes(32)))
+        check_receipt(receipt, msgspec.structs.replace(report, roster=bytes(32)))
     with pytest.raises(AuthenticationFailed):
-        checked(receipt, msgspec.structs.replace(report, round_id=bytes(32)))
+        check_receipt(receipt, msgspec.structs.replace(report, round_id=bytes(32)))
     with pytest.raises(AuthenticationFailed):
-        checked(receipt, report, reporter=2)
+        check_receipt(receipt, report, reporter=2)
 
 
 def test_a_receipt_with_another_signer_is_refused():
-    report = made()
-    checked(reports.sign_receipt(report, keys(1).peer_id, keys=LEARNER), report)
-    for wrong in (
-        reports.sign_receipt(report, keys(1).peer_id, keys=keys(7)),
+    report = make_report()
+    check_receipt(receipt_for(report), report)
+    for forged_receipt in (
+        receipt_for(report, signer=keys(7)),
         keys(7).sign("receipt", b""),
         LEARNER.sign("ready", b""),
         b"",
     ):
         with pytest.raises(ProtocolError):
-            checked(wrong, report)
+            check_receipt(forged_receipt, report)
 
 
 def test_a_signed_receipt_that_does_not_decode_is_malformed():
     with pytest.raises(MalformedMessage):
-        checked(LEARNER.sign("receipt", b"\xc1"), made())
+        check_receipt(LEARNER.sign("receipt", b"\xc1"), make_report())
 
 
 # -- in the peer ----------------------------------------------------------------------------------------------------
@@ -139,7 +153,7 @@ def driver(request):
 
 
 def test_a_report_contains_the_sealed_label_unchanged(driver):
-    content = opened(driver.sent(Report)[-1].message)
+    content = open_report(driver.sent(Report)[-1].message)
     assert content.features == (0.1, 0.2)
     assert content.label == 1
 
@@ -150,7 +164,7 @@ def test_a_receipt_ends_the_round_as_reported_and_everything_is_erased(driver):
     assert driver.end == (Outcome.REPORTED, None)
     assert part.report is None
     assert part.exchange.selected is None
-    if part.roster.roster.adversary is RULE_OF_0_2_0:
+    if part.roster.adversary is RULE_OF_0_2_0:
         assert part.exchange.box is None
         assert part.exchange.requests._given == {}
     else:
@@ -161,10 +175,10 @@ def test_a_receipt_ends_the_round_as_reported_and_everything_is_erased(driver):
     ("reply", "expected"),
     [
         (Refusal("bad_box"), (Outcome.INVALID, Reason.BAD_BOX)),
-        (Refusal("second_report"), (Outcome.FAILED, Reason.NO_RECEIPT)),
-        (Refusal("too_late"), (Outcome.FAILED, Reason.NO_RECEIPT)),
-        (Receipt(b"no receipt"), (Outcome.FAILED, Reason.NO_RECEIPT)),
-        (Receipt(reports.sign_receipt(made(), keys(1).peer_id, keys=LEARNER)), (Outcome.FAILED, Reason.NO_RECEIPT)),
+        (Refusal("second_report"), NO_RECEIPT),
+        (Refusal("too_late"), NO_RECEIPT),
+        (Receipt(b"no receipt"), NO_RECEIPT),
+        (Receipt(receipt_for(make_report())), NO_RECEIPT),
     ],
 )
 def test_the_reply_of_the_learner_determines_the_outcome(driver, reply, expected):
@@ -180,9 +194,9 @@ def test_the_same_report_is_sent_again_until_there_is_a_receipt(driver, reply):
         driver.fail(send, "timeout", driver.now)
     else:
         driver.answer(send, reply, driver.now)
-    before = len(driver.sent(Report))
+    sent_before = len(driver.sent(Report))
     driver.run(driver.now + 1.0)
-    assert [one.message for one in driver.sent(Report)[before:]] == [send.message]
+    assert [retry.message for retry in driver.sent(Report)[sent_before:]] == [send.message]
     assert len(driver.persisted(Reported)) == 1
 
 
@@ -190,9 +204,9 @@ def test_the_round_also_ends_without_a_receipt(driver):
     send = driver.sent(Report)[-1]
     driver.fail(send, "timeout", driver.now)
     driver.run(DEADLINES.report + GRACE_SECONDS)
-    assert driver.end == (Outcome.FAILED, Reason.NO_RECEIPT)
+    assert driver.end == NO_RECEIPT
 
 
 def test_a_peer_that_is_closed_after_sending_its_report_does_not_end_as_abstained(driver):
     driver.close(driver.now)
-    assert driver.end == (Outcome.FAILED, Reason.NO_RECEIPT)
+    assert driver.end == NO_RECEIPT

@@ -5,12 +5,14 @@ import math
 import msgspec
 import pytest
 from support.inputs.refused_rosters import MISMATCH, POLICY, bad_rosters
+from support.inputs.round_variants import MASKED_ROUND
 from support.rounds.driver import Driver
 from support.rounds.hand_driven_round import (
     DEADLINES,
     LEARNER,
     MEMBERS,
     OPENED,
+    ROSTER_TIME,
     address,
     committed_peer,
     keys,
@@ -20,24 +22,44 @@ from support.rounds.hand_driven_round import (
     peer_awaiting_roster,
     peer_given_roster,
     peer_ids,
+    peer_records,
     planned_flip,
     record,
     roster,
-    state_id,
 )
-from support.rounds.rules import RULE_OF_0_2_0, RULES
+from support.rounds.rules import ADVERSARIES, RULE_OF_0_2_0, RULES
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.errors import AuthenticationFailed, ClusterTooSmall, MalformedMessage, PrivacyError, RosterMismatch
-from p2p_labeldp.events import Committed, Ended, Gathered, Outcome, Reason, Rejected
+from p2p_labeldp.errors import (
+    AuthenticationFailed,
+    ClusterTooSmall,
+    ConfigurationError,
+    MalformedMessage,
+    PrivacyError,
+    RosterMismatch,
+)
+from p2p_labeldp.events import Committed, Ended, Gathered, Outcome, Reason
+from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol import roster as rosters
-from p2p_labeldp.protocol.messages import Ask, Call, Digest, GetRoster, Refusal, RosterReply
+from p2p_labeldp.protocol.messages import (
+    DIGEST_BYTES,
+    MAX_OFFER_RECORDS,
+    STATE_BYTES,
+    Ask,
+    Call,
+    Digest,
+    GetRoster,
+    Refusal,
+    RosterReply,
+)
 from p2p_labeldp.protocol.peer.peer import PeerState
-from p2p_labeldp.runtime.effects import Send
 
 TOO_SMALL = (Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL)
+UNREACHABLE = (Outcome.UNREACHABLE, None)
+REPLY_TIME = ROSTER_TIME + 0.2
+RETRY_TIME = ROSTER_TIME + 1.3  # a peer has repeated a failed request for its roster once by then
 
 
 @pytest.mark.parametrize("adversary", RULES)
@@ -47,7 +69,10 @@ def test_a_peer_refuses_a_roster(fault, adversary):
     driver = peer_given_roster(bad.envelope)
     assert driver.end == bad.end
     (rejection,) = driver.rejections
-    assert bad.rejection in rejection
+    if bad.rejection.startswith(("roster: ", "policy: ")):
+        assert rejection.startswith(bad.rejection)
+    else:
+        assert bad.rejection in rejection
     driver.run(DEADLINES.report + 10)
     assert driver.label_is_untouched
     assert not driver.facts(Committed)
@@ -67,33 +92,28 @@ def test_a_peer_accepts_a_valid_roster(adversary, request_kind, recipients):
 
 @pytest.mark.parametrize("adversary", RULES)
 def test_a_larger_flip_than_needed_is_accepted(adversary):
-    assert peer_given_roster(roster(flip_probability=0.3, adversary=adversary)).machine.state is PeerState.EXCHANGING
+    driver = peer_given_roster(roster(flip_probability=0.3, adversary=adversary))
+    assert driver.machine.state is PeerState.EXCHANGING
 
 
 @pytest.mark.parametrize("adversary", RULES)
 def test_a_roster_must_have_the_fixed_flip_probability_of_the_manifest(adversary):
     opened = open_round(target_epsilon=None, flip_probability=0.2)
-    assert (
-        peer_given_roster(roster(opened=opened, adversary=adversary), opened=opened).machine.state
-        is PeerState.EXCHANGING
-    )
-    for other in (0.19, 0.21):
-        assert (
-            peer_given_roster(roster(opened=opened, flip_probability=other, adversary=adversary), opened=opened).end
-            == POLICY
-        )
+    assert committed_peer(opened=opened, adversary=adversary).machine.state is PeerState.EXCHANGING
+    for other_flip in (0.19, 0.21):
+        envelope = roster(opened=opened, flip_probability=other_flip, adversary=adversary)
+        driver = peer_given_roster(envelope, opened=opened)
+        assert driver.end == POLICY
+        assert driver.rejections == ["policy: the roster's flip probability is not the manifest's"]
 
 
-@pytest.mark.parametrize(("minimum", "expected"), [(5, None), (6, TOO_SMALL)])
 @pytest.mark.parametrize("adversary", RULES)
-def test_a_cluster_below_the_minimum_abstains(minimum, expected, adversary):
-    opened = open_round(minimum_size=minimum)
-    driver = peer_given_roster(roster(opened=opened, adversary=adversary), opened=opened)
-    if expected is None:
-        assert driver.machine.state is PeerState.EXCHANGING
-    else:
-        assert driver.end == expected
-        assert driver.label_is_untouched
+def test_a_cluster_below_the_minimum_abstains(adversary):
+    at_the_minimum = committed_peer(opened=open_round(minimum_size=5), adversary=adversary)
+    assert at_the_minimum.machine.state is PeerState.EXCHANGING
+    below_the_minimum = committed_peer(opened=open_round(minimum_size=6), adversary=adversary)
+    assert below_the_minimum.end == TOO_SMALL
+    assert below_the_minimum.label_is_untouched
 
 
 def test_a_cluster_of_two_is_too_small_for_a_minimum_of_three():
@@ -113,23 +133,23 @@ def test_the_members_known_at_the_snapshot_are_stored():
 
 
 def test_a_peer_requests_the_missing_record_of_a_member_before_it_accepts_the_roster():
-    driver = peer_awaiting_roster(records=[record(i) for i in (2, 3, 4)])
-    before = len(driver.effects)
+    driver = peer_awaiting_roster(records=peer_records((2, 3, 4)))
+    sent_before = len(driver.sent(object))
     peer_given_roster(roster(), driver=driver)
     assert driver.machine.state is PeerState.COMMITTING
     driver.run(DEADLINES.join + 4.0)
-    asked = [e.to for e in driver.effects[before:] if isinstance(e, Send)]
+    asked = {send.to for send in driver.sent(object)[sent_before:]}
     assert asked
-    assert set(asked) <= {address(i) for i in (2, 3, 4)}
+    assert asked <= {address(2), address(3), address(4)}
     driver.push_records(record(5), now=DEADLINES.join + 4.0)
     assert driver.machine.state is PeerState.EXCHANGING
 
 
 def test_a_peer_refuses_the_roster_if_a_members_record_never_arrives():
-    driver = peer_given_roster(roster(), records=[record(i) for i in (2, 3, 4)])
+    driver = peer_given_roster(roster(), records=peer_records((2, 3, 4)))
     driver.run(DEADLINES.exchange)
     assert driver.end == MISMATCH
-    assert [event.about for event in driver.facts(Rejected)] == ["roster: the peer record of a member never arrived"]
+    assert driver.rejections == ["roster: the peer record of a member never arrived"]
     assert driver.label_is_untouched
 
 
@@ -157,27 +177,41 @@ def test_a_peer_that_is_excluded_because_its_key_is_used_twice_refuses_the_roste
 
 
 @pytest.mark.parametrize(
-    "reply", [None, Refusal("not_yet", retry=True), Refusal("no_roster"), Refusal("odd"), RosterReply]
+    ("refusal", "request_count"),
+    [
+        pytest.param(None, 2, id="timeout"),
+        (Refusal("not_yet", retry=True), 2),
+        (Refusal("no_roster"), 1),
+        (Refusal("odd"), 1),
+    ],
 )
-def test_the_roster_is_requested_until_the_reply_is_final_or_the_exchange_ends(reply):
+def test_the_roster_is_requested_until_a_refusal_is_final_or_the_exchange_ends(refusal, request_count):
     driver = peer_awaiting_roster()
-    if reply is None:
-        driver.fail(driver.sent(GetRoster)[0], "timeout", DEADLINES.join + 3.4)
-    elif reply is RosterReply:
-        driver.answer(driver.sent(GetRoster)[0], RosterReply(roster()), DEADLINES.join + 3.4)
+    (request,) = driver.sent(GetRoster)
+    if refusal is None:
+        driver.fail(request, "timeout", REPLY_TIME)
     else:
-        driver.answer(driver.sent(GetRoster)[0], reply, DEADLINES.join + 3.4)
-    driver.run(DEADLINES.join + 4.5)
-    assert len(driver.sent(GetRoster)) == (2 if reply in (None, Refusal("not_yet", retry=True)) else 1)
-    if reply is not RosterReply:
-        driver.run(DEADLINES.exchange)
-        assert driver.end == (Outcome.UNREACHABLE, None)
-        assert driver.label_is_untouched
+        driver.answer(request, refusal, REPLY_TIME)
+    driver.run(RETRY_TIME)
+    assert len(driver.sent(GetRoster)) == request_count
+    driver.run(DEADLINES.exchange)
+    assert driver.end == UNREACHABLE
+    assert driver.label_is_untouched
+
+
+def test_a_peer_that_has_accepted_a_roster_neither_requests_nor_takes_another_one():
+    driver = peer_given_roster(roster(), now=REPLY_TIME)
+    driver.receive(RosterReply(roster(flip_probability=0.3)), LEARNER.peer_id, REPLY_TIME)
+    driver.run(RETRY_TIME)
+    assert driver.machine.state is PeerState.EXCHANGING
+    assert len(driver.sent(GetRoster)) == 1
+    assert driver.machine.opened is OPENED
+    assert driver.machine.my.roster.envelope == roster()
 
 
 def test_the_only_member_of_a_cluster_abstains_for_its_size():
     driver = peer_awaiting_roster(members=(1,))
-    driver.answer(driver.sent(GetRoster)[0], Refusal("no_roster"), DEADLINES.join + 3.4)
+    driver.answer(driver.sent(GetRoster)[0], Refusal("no_roster"), REPLY_TIME)
     assert driver.end == TOO_SMALL
 
 
@@ -193,9 +227,9 @@ def test_a_peer_that_starts_in_the_last_two_periods_sends_nothing_and_is_late():
 def test_a_peer_that_starts_just_before_the_last_two_periods_joins():
     driver = Driver(peer())
     driver.start(DEADLINES.join - 2.1)
-    driver.push_records(*(record(i) for i in (2, 3, 4, 5)), now=DEADLINES.join - 0.1)
-    driver.run(DEADLINES.join + 3.2)
-    driver.answer(driver.sent(GetRoster)[0], RosterReply(roster()), DEADLINES.join + 3.2)
+    driver.push_records(*peer_records((2, 3, 4, 5)), now=DEADLINES.join - 0.1)
+    driver.run(ROSTER_TIME)
+    peer_given_roster(roster(), driver=driver)
     assert driver.machine.state is PeerState.EXCHANGING
 
 
@@ -208,7 +242,7 @@ def test_a_peer_that_starts_after_the_exchange_is_late(start):
     assert driver.label_is_untouched
 
 
-# -- the functions below the peer -----------------------------------------------------------------------------------
+# -- signing, opening and checking a roster ----------------------------------------------------------------------------
 
 
 def test_a_roster_opens_to_its_members_in_order():
@@ -218,35 +252,61 @@ def test_a_roster_opens_to_its_members_in_order():
 
 
 @pytest.mark.parametrize(
-    ("error", "make"),
+    ("fault", "error"),
     [
-        (AuthenticationFailed, lambda: roster(signer=keys(7))),
-        (RosterMismatch, lambda: roster(round_id=bytes(32))),
-        (RosterMismatch, lambda: roster(cluster=2)),
-        (RosterMismatch, lambda: roster((1, 1, 2))),
-        (MalformedMessage, lambda: LEARNER.sign("roster", b"")),
+        ({"signer": keys(7)}, AuthenticationFailed),
+        ({"round_id": bytes(32)}, RosterMismatch),
+        ({"cluster": 2}, RosterMismatch),
+        ({"members": (1, 1, 2)}, RosterMismatch),
     ],
 )
-def test_an_invalid_roster_raises_the_right_error(error, make):
+def test_an_invalid_roster_raises_the_right_error(fault, error):
     with pytest.raises(error):
-        open_roster(make())
+        open_roster(roster(**fault))
+
+
+def test_a_roster_without_content_is_malformed():
+    with pytest.raises(MalformedMessage):
+        open_roster(LEARNER.sign(rosters.KIND, b""))
+
+
+def test_a_roster_of_merged_clusters_opens_only_for_a_peer_that_allows_it():
+    first_union = OPENED.clustering.count
+
+    def open_in_cluster_0(envelope, **options):
+        return rosters.open_roster(envelope, keys=keys(1), opened=OPENED, cluster=0, **options)
+
+    assert open_in_cluster_0(roster(cluster=first_union), or_union=True).cluster == first_union
+    assert open_in_cluster_0(roster(cluster=0), or_union=True).cluster == 0
+    with pytest.raises(RosterMismatch, match="another round or cluster"):
+        open_in_cluster_0(roster(cluster=first_union))
+    with pytest.raises(RosterMismatch, match="another round or cluster"):
+        open_in_cluster_0(roster(cluster=first_union - 1), or_union=True)
+    with pytest.raises(RosterMismatch, match="another round or cluster"):
+        open_in_cluster_0(roster(cluster=first_union, round_id=bytes(32)), or_union=True)
+
+
+@pytest.mark.parametrize("adversary", ADVERSARIES)
+def test_the_roster_of_a_masked_sum_must_not_name_an_adversary(adversary):
+    assert open_roster(roster(opened=MASKED_ROUND, adversary=None), opened=MASKED_ROUND).is_for_sum
+    with pytest.raises(MalformedMessage, match="masked sum names an adversary"):
+        open_roster(roster(opened=MASKED_ROUND, adversary=adversary), opened=MASKED_ROUND)
 
 
 def test_a_member_list_with_an_incomplete_id_is_malformed():
     whole = open_roster().roster
-    half = msgspec.structs.replace(whole, members=whole.members[:-1])
-    with pytest.raises(MalformedMessage):
-        open_roster(LEARNER.sign(rosters.KIND, msgspec.msgpack.encode(half)))
+    truncated = msgspec.structs.replace(whole, members=whole.members[:-1])
+    with pytest.raises(MalformedMessage, match="a multiple of 32 is needed"):
+        open_roster(LEARNER.sign(rosters.KIND, msgspec.msgpack.encode(truncated)))
     assert open_roster(LEARNER.sign(rosters.KIND, msgspec.msgpack.encode(whole))).members == peer_ids(MEMBERS)
 
 
 def make_roster(opened, size, adversary):
-    """Lets the learner's own code plan and sign a roster."""
-    members = range(1, size + 1)
-    states = b"".join(map(state_id, members)) if adversary == "malicious" else b""
-    return rosters.make(
-        opened, cluster=0, members=list(peer_ids(members)), keys=LEARNER, adversary=adversary, states=states
-    )
+    """Lets the learner's own code plan and sign a roster. Returns its verified content, and the plan."""
+    members = [number.to_bytes(DIGEST_BYTES, "big") for number in range(size)]
+    states = bytes(STATE_BYTES * size) if adversary == "malicious" else b""
+    envelope, plan = rosters.make(opened, cluster=0, members=members, keys=LEARNER, adversary=adversary, states=states)
+    return open_roster(envelope, opened=opened).roster, plan
 
 
 @pytest.mark.parametrize("size", [3, 5, 10, 20])
@@ -254,94 +314,123 @@ def make_roster(opened, size, adversary):
 @pytest.mark.parametrize("adversary", RULES)
 def test_the_rosters_of_an_honest_learner_pass_the_peers_check(size, loss, adversary):
     opened = open_round(tolerated_loss=loss)
-    envelope, plan = make_roster(opened, size, adversary)
-    made = open_roster(envelope, opened=opened)
-    assert made.roster.delta == 1 / size**2 == plan.delta
-    rosters.check_guarantee(made.roster, size, opened)
+    content, plan = make_roster(opened, size, adversary)
+    assert content.delta == 1 / size**2 == plan.delta
+    rosters.check_guarantee(content, size, opened)
     with pytest.raises(ClusterTooSmall):
-        rosters.check_guarantee(made.roster, 2, opened)
+        rosters.check_guarantee(content, 2, opened)
     with pytest.raises(PrivacyError):
-        rosters.check_guarantee(made.roster, size + 1, opened)
+        rosters.check_guarantee(content, size + 1, opened)
 
 
-def test_a_peer_that_has_accepted_a_roster_ignores_another_one():
-    driver = committed_peer()
-    assert driver.machine.state is PeerState.EXCHANGING
-    assert len(driver.sent(GetRoster)) == 1
-    assert driver.machine.opened is OPENED
+FIXED_FLIP_ROUND = open_round(target_epsilon=None, flip_probability=0.2)  # even its large rosters are quick to plan
+LARGEST_SIZE = rosters.MAX_CERTIFIABLE_SIZE
+TOO_LARGE = f"at most {LARGEST_SIZE} members, but one has {LARGEST_SIZE + 1}"
+
+
+def test_the_largest_roster_is_the_last_whose_certificate_fits_a_message():
+    assert pool.majority(LARGEST_SIZE) <= MAX_OFFER_RECORDS < pool.majority(LARGEST_SIZE + 1)
+
+
+def test_the_learner_signs_no_roster_that_is_too_large_for_a_certificate():
+    _, plan = make_roster(FIXED_FLIP_ROUND, LARGEST_SIZE, "malicious")
+    assert plan.size == LARGEST_SIZE
+    with pytest.raises(ConfigurationError, match=TOO_LARGE):
+        make_roster(FIXED_FLIP_ROUND, LARGEST_SIZE + 1, "malicious")
+
+
+def test_the_largest_roster_passes_the_peers_check():
+    content, _ = make_roster(FIXED_FLIP_ROUND, LARGEST_SIZE, "malicious")
+    rosters.check_guarantee(content, LARGEST_SIZE, FIXED_FLIP_ROUND)
+
+
+@pytest.mark.parametrize("adversary", ["curious", RULE_OF_0_2_0])
+def test_a_larger_roster_passes_the_peers_check_only_if_it_needs_no_certificate(adversary):
+    size = LARGEST_SIZE + 1
+    content, _ = make_roster(FIXED_FLIP_ROUND, size, adversary)
+    rosters.check_guarantee(content, size, FIXED_FLIP_ROUND)
+    needing_a_certificate = msgspec.structs.replace(content, adversary="malicious")
+    with pytest.raises(ConfigurationError, match=TOO_LARGE):
+        rosters.check_guarantee(needing_a_certificate, size, FIXED_FLIP_ROUND)
+
+
+# -- more than two classes ---------------------------------------------------------------------------------------------
+
+THREE_CLASSES = ("no", "yes", "perhaps")
+
+
+def smallest_flip(size, *, num_classes, rule):
+    plan = planning.plan_roster(size, target_epsilon=1.0, tolerated_loss=0.05, num_classes=num_classes, rule=rule)
+    return plan.flip_probability
+
+
+def peer_with_three_classes(flip, *, adversary, **manifest_changes):
+    """Returns a peer that has just got a roster with this flip probability."""
+    opened = open_round(classes=THREE_CLASSES, **manifest_changes)
+    envelope = roster(opened=opened, flip_probability=flip, adversary=adversary)
+    return peer_given_roster(envelope, opened=opened, label_space=LabelSpace(classes=THREE_CLASSES))
 
 
 @pytest.mark.parametrize(("num_classes", "size"), [(3, 5), (10, 5), (3, 30)])
 @pytest.mark.parametrize("adversary", RULES)
 def test_a_roster_of_more_classes_is_made_and_checked_by_their_bound(num_classes, size, adversary):
     opened = open_round(classes=tuple(map(str, range(num_classes))))
-    envelope, plan = make_roster(opened, size, adversary)
-    made = open_roster(envelope, opened=opened).roster
+    content, plan = make_roster(opened, size, adversary)
     assert plan.num_classes == num_classes
-    rosters.check_guarantee(made, size, opened)
-    of_two = planning.plan_roster(
-        size, target_epsilon=1.0, tolerated_loss=0.05, rule=Rule.of(adversary)
-    ).flip_probability
-    assert of_two < 0.99 * made.flip_probability
+    rosters.check_guarantee(content, size, opened)
+
+    flip_for_two = smallest_flip(size, num_classes=2, rule=Rule.of(adversary))
+    assert flip_for_two < 0.99 * content.flip_probability
     # A roster without an adversary may come from a learner of 0.1.0, which planned smaller flips.
     rule = Rule.VERSION_0_1 if adversary is RULE_OF_0_2_0 else Rule.of(adversary)
-    smallest = planning.plan_roster(size, 1.0, 0.05, num_classes=num_classes, rule=rule).flip_probability
-    for flip in (of_two, 0.99 * smallest):
+    smallest_accepted = smallest_flip(size, num_classes=num_classes, rule=rule)
+    for flip in (flip_for_two, 0.99 * smallest_accepted):
+        with_less_noise = msgspec.structs.replace(content, flip_probability=flip)
         with pytest.raises(PrivacyError, match="too small for the target"):
-            rosters.check_guarantee(msgspec.structs.replace(made, flip_probability=flip), size, opened)
+            rosters.check_guarantee(with_less_noise, size, opened)
 
 
+@pytest.mark.parametrize(("classes", "largest", "too_large"), [(("a", "b"), 0.5, 0.51), (("a", "b", "c"), 2 / 3, 0.67)])
 @pytest.mark.parametrize("adversary", RULES)
-def test_the_flip_probability_can_be_up_to_k_minus_1_over_k_but_not_more(adversary):
-    opened = open_round(classes=("a", "b", "c"))
-    assert (
-        open_roster(
-            roster(opened=opened, flip_probability=2 / 3, adversary=adversary), opened=opened
-        ).roster.flip_probability
-        == 2 / 3
-    )
-    for classes, flip in ((("a", "b", "c"), 0.67), (("a", "b"), 0.51)):
-        of_so_many = open_round(classes=classes)
-        with pytest.raises(MalformedMessage, match="the true label would be the least likely output"):
-            open_roster(roster(opened=of_so_many, flip_probability=flip, adversary=adversary), opened=of_so_many)
-
-
-THREE = ("no", "yes", "perhaps")
-
-
-def given_for_three(flip, *, adversary, **parameters):
-    opened = open_round(classes=THREE, **parameters)
-    return peer_given_roster(
-        roster(opened=opened, flip_probability=flip, adversary=adversary),
-        opened=opened,
-        label_space=LabelSpace(classes=THREE),
-    )
+def test_the_flip_probability_can_be_up_to_k_minus_1_over_k_but_not_more(classes, largest, too_large, adversary):
+    opened = open_round(classes=classes)
+    at_the_limit = roster(opened=opened, flip_probability=largest, adversary=adversary)
+    assert open_roster(at_the_limit, opened=opened).flip_probability == largest
+    above_the_limit = roster(opened=opened, flip_probability=too_large, adversary=adversary)
+    with pytest.raises(MalformedMessage, match="the true label would be the least likely output"):
+        open_roster(above_the_limit, opened=opened)
 
 
 @pytest.mark.parametrize("adversary", RULES)
 def test_a_peer_refuses_for_three_classes_a_flip_that_is_enough_only_for_two(monkeypatch, adversary):
-    driver = given_for_three(planned_flip(adversary=adversary), adversary=adversary)
+    flip_for_two = planned_flip(adversary=adversary)
+    driver = peer_with_three_classes(flip_for_two, adversary=adversary)
     assert driver.end == POLICY
-    assert "too small for the target" in driver.facts(Rejected)[-1].about
+    assert "too small for the target" in driver.rejections[-1]
     assert driver.label_is_untouched
+
+    # Control: a check that ignores the number of classes accepts the same roster.
     fits = rosters.fits
-    monkeypatch.setattr(rosters, "fits", lambda *asked: fits(*asked[:4], 2, *asked[5:]))  # control: classes not counted
-    assert given_for_three(planned_flip(adversary=adversary), adversary=adversary).machine.state is PeerState.EXCHANGING
+
+    def fits_for_two_classes(size, minimum, flip, epsilon, _num_classes, rule):
+        return fits(size, minimum, flip, epsilon, 2, rule)
+
+    monkeypatch.setattr(rosters, "fits", fits_for_two_classes)
+    assert peer_with_three_classes(flip_for_two, adversary=adversary).machine.state is PeerState.EXCHANGING
 
 
 @pytest.mark.parametrize("adversary", RULES)
 def test_a_peer_accepts_the_planned_or_a_fixed_flip_for_three_classes(adversary):
-    flip = planning.plan_roster(
-        5, target_epsilon=1.0, tolerated_loss=0.05, num_classes=3, rule=Rule.of(adversary)
-    ).flip_probability
-    assert given_for_three(flip, adversary=adversary).machine.state is PeerState.EXCHANGING
-    fixed = {"target_epsilon": None, "flip_probability": 0.3}
-    assert given_for_three(0.3, adversary=adversary, **fixed).machine.state is PeerState.EXCHANGING
+    flip = smallest_flip(5, num_classes=3, rule=Rule.of(adversary))
+    with_planned_flip = peer_with_three_classes(flip, adversary=adversary)
+    assert with_planned_flip.machine.state is PeerState.EXCHANGING
+    with_fixed_flip = peer_with_three_classes(0.3, adversary=adversary, target_epsilon=None, flip_probability=0.3)
+    assert with_fixed_flip.machine.state is PeerState.EXCHANGING
 
 
 @pytest.mark.parametrize("flip", [0.0, 5e-324, 1e-310, 1e-300, math.nan, 0.67])
 @pytest.mark.parametrize("adversary", RULES)
-def test_no_flip_of_a_hostile_roster_of_three_classes_raises_in_a_peer(flip, adversary):
-    driver = given_for_three(flip, adversary=adversary)
+def test_a_peer_refuses_an_extreme_flip_for_three_classes_without_an_exception(flip, adversary):
+    driver = peer_with_three_classes(flip, adversary=adversary)
     assert driver.end in (POLICY, MISMATCH)
     assert driver.label_is_untouched

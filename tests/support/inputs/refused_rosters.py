@@ -18,7 +18,7 @@ POLICY = Ending(Outcome.REFUSED, Reason.POLICY)
 class BadRoster(NamedTuple):
     envelope: bytes
     end: Ending
-    rejection: str  # a part of what the peer logs
+    rejection: str  # a part of what the peer logs; its beginning if it starts with "roster: " or "policy: "
 
 
 @cache
