@@ -34,8 +34,8 @@ def check(estimator: Any) -> None:
         last = last.steps[-1][1]
     # Some have `predict` only after `fit`, such as a stack of classifiers. Their class has it already.
     predicts = any(hasattr(owner, name) for owner in (last, type(last)) for name in _PREDICTIONS)
-    is_own = not isinstance(last, str | None) and not type(last).__module__.startswith("sklearn.")
-    if not hasattr(estimator, "fit") or not (predicts or (is_own and not hasattr(last, "transform"))):
+    is_custom = not isinstance(last, str | None) and not type(last).__module__.startswith("sklearn.")
+    if not hasattr(estimator, "fit") or not (predicts or (is_custom and not hasattr(last, "transform"))):
         hint = "; write epsilon= before a number" if isinstance(estimator, int | float) else ""
         raise ConfigurationError(
             f"{reprlib.repr(estimator)} given; a classifier with fit and predict is needed, such as"
@@ -73,7 +73,7 @@ def classes_of(y: Any, *, classes: Sequence[Any] | None) -> npt.NDArray[Any]:
 
 
 def rehearse(fit: Callable[[Any, Any, Any], object], array: Any, frame: Any, classes: npt.NDArray[Any]) -> None:
-    """Trains on made-up labels, and raises the error of that training. It finds what depends on the features.
+    """Trains on made-up labels, and raises the error of that training. This finds faults that the features cause.
 
     ``fit`` takes the features as an array and as a frame, which can be None, and the labels. A few rows are tried
     first. Only if they fail, which can be because they are few, all rows decide. The labels follow a feature, because

@@ -1,9 +1,12 @@
 """Liveness with peers that connect only now and then: if all are honest and return on time, no label is wasted.
 
-* A cluster loses no report if all its members return within the printed times. A visit that does not get through counts
+In a *visit*, an outbound-only peer starts, polls the learner, prints a deadline for its return, and exits. The learner
+waits ``mail`` seconds for a peer that is away. A label is wasted if it is released but no report follows.
+
+* A cluster loses no report if all its members return by their deadlines. A visit that does not get through counts
   as a return, because the owner could do no more.
-* A roster lists no peer that had stayed away for twice the printed time when it was signed.
-* A roster lists every peer whose printed time had not passed then.
+* A roster lists no peer that had stayed away for more than twice ``mail`` seconds when it was signed.
+* A roster lists every peer whose deadline had not passed then.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -15,14 +18,17 @@ from p2p_labeldp.events import Ended, Joined, Name, Signed
 
 
 class Visit(NamedTuple):
-    """A start of a peer. ``return_by`` is the time that it printed, or None if it failed or had its outcome."""
+    """A start of a peer. ``return_by`` is its printed deadline, or None if it failed or had its outcome."""
 
     at: float
     return_by: float | None
 
 
 def violations(seen: Witnessed, visits: Mapping[Name, Sequence[Visit]], *, mail: float) -> Iterable[str]:
-    """Yields a line for each broken rule. ``visits`` has those of each peer, the earliest first."""
+    """Yields a line for each invariant that the simulated round ``seen`` violates.
+
+    ``visits`` has the visits of each peer, the earliest first.
+    """
     ended = {event.peer for event in seen.honest(Ended)}
     cluster_of = {event.peer: event.cluster for event in seen.honest(Joined)}
     for cluster, signed_at in {event.cluster: event.at for event in seen.honest(Signed)}.items():

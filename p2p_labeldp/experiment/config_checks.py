@@ -32,7 +32,7 @@ _OR_SMALLER = ", or " + _MINIMUM_SIZE + " to a smaller size, which needs more no
 
 
 def with_kind(config: Config, kind: Kind | None) -> Config:
-    """Returns the configuration with the key of ``kind``, which is a user's mechanism or an entry of the table."""
+    """Returns the configuration with the key of ``kind``, which is a user's mechanism or a built-in one."""
     if kind is None:
         return config
     if kind.key != kinds.OWN and kind != kinds.named(kind.key):
@@ -65,7 +65,10 @@ def check_supported(config: Config, engine: str) -> None:
 
 
 def check_discovery(config: Config, *, quorum: bool) -> None:
-    """Refuses discovery through the learner without a ``quorum``, because peers then gossip until the join deadline."""
+    """Refuses discovery through the learner without a ``quorum``, because peers then gossip until the join deadline.
+
+    The quorum is no majority, but the number of peers after whose arrival the learner can end the join phase early.
+    """
     if config.network.discovery == "learner" and not quorum:
         raise ConfigurationError(
             "'learner' given, but it has no effect without a quorum; set exchange.quorum, or leave it out",
@@ -133,7 +136,10 @@ def check_deployable(config: Config) -> None:
 
 
 def check_shareable(config: Config, own: UserTable | None, seed: int | None) -> None:
-    """Refuses to save a user's labels unchanged in a run without a seed, whose files may be shared."""
+    """Refuses to save a user's labels unchanged in a run without a seed, whose files may be shared.
+
+    ``own`` is the user's table, or None for a built-in data set.
+    """
     if own is not None and seed is None and config.mechanism.kind == no_privacy.KIND.key:
         raise ConfigurationError(
             "'none' given, which releases the labels of your table unchanged; choose another mechanism or set a seed",
@@ -213,6 +219,6 @@ def check_rows(config: Config, peers: int, engine: str) -> None:
             " use fewer clusters" + _OR_SMALLER,
             field="clusters.count",
         )
-    packed = config.network.peers_per_process
+    per_process = config.network.peers_per_process
     needs_peers = bool(unused_keys.needing_peers(config, Use("run")))
-    fitting.check_processes(engine, peers=peers, packed=packed, most=MAX_PROCESSES, needs_peers=needs_peers)
+    fitting.check_processes(engine, peers=peers, packed=per_process, most=MAX_PROCESSES, needs_peers=needs_peers)

@@ -1,6 +1,7 @@
 """Guarantees of a round of masked counts, which are computed by secure aggregation.
 
-They depend on the size of each group, the peers that share one masked sum, and not on the cluster sizes.
+They depend on the size of each group, the peers that share one masked sum, and not on the cluster sizes. A *view*
+is what one adversary sees, and a ``ViewResult`` is the guarantee against that adversary.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -17,6 +18,7 @@ from p2p_labeldp.remedies import Wording
 from p2p_labeldp.results.peer_guarantee import proof_of_sum
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 
+# These follow the sentence of ``proof_of_sum``, so "that number" is the corruption threshold.
 _NOBODY_CAN_RELY = "In an open round, owners cannot rely on that number."
 _ONLY_IF_DEMANDED = (
     "Owners cannot rely on that number unless their peers demand it"

@@ -28,9 +28,14 @@ Where f is near 1/2 few members output their true label, rho is usually far belo
 alike. There the expectation over rho is bounded cell by cell (``cells``): rho in (x, y] counts as y, with its
 probability.
 
-Direction ``add`` over all k covers both directions (see ``cluster``). The worst count is usually near 0 or p - 1, so
-blocks grow in proportion to their distance from these ends. About fifty distributions then cover a million counts. The
-block with the largest bound is split next.
+Let T be the number of reports with label 1, and P0 and P1 its distributions if the victim's label is 0 or 1. By
+symmetry, the divergence of P0 from P1 over all k also covers the reverse direction (see ``cluster``). The worst count
+is usually near 0 or p - 1, so blocks grow in proportion to their distance from these ends. About fifty distributions
+then cover a million counts. The block with the largest bound is split next.
+
+A ``Mixture`` describes the pool on the right side of the bound, by its numbers of ones, zeros, fair bits and reports.
+The argument ``tail`` is the probability that may be cut off each end of a binomial distribution; what is cut off is
+added to delta. ``walk`` yields the probabilities of T, multiplied by e^(2 LOG_SCALE) to avoid underflow.
 """
 
 from __future__ import annotations
@@ -166,7 +171,7 @@ def worst_count(
             bound is exact for a single count and may be raised to ``floor``. ``fine`` asks for a tighter, costlier
             bound.
         tolerance: Takes the largest exact value found so far, and returns by how much the result may exceed it.
-        budget: Largest total cost.
+        budget: Total cost after which no further block is refined.
     """
     overall_bound, spent = evaluate(0, pool - 1, False, 0.0)
     if overall_bound <= tolerance(0.0):  # no loss: reports are pure noise, or delta exceeds total variation
@@ -332,14 +337,14 @@ def epsilon_of(mixture: Mixture, delta: float, tail: float) -> float:
 
 def delta_of(mixture: Mixture, epsilon: float, tail: float) -> float:
     """Returns the mixture's delta at ``epsilon``, by the sum of ``coefficients``, plus a term for truncation."""
-    keep, lose = coefficients(mixture.flip_probability, epsilon)
+    zero_weight, one_weight = coefficients(mixture.flip_probability, epsilon)
     total = 0.0
     block = None
     with np.errstate(over="ignore"):
         for block in walk(mixture, tail):
-            terms = np.maximum(keep * block.zero - lose * block.one, 0.0)
+            terms = np.maximum(zero_weight * block.zero - one_weight * block.one, 0.0)
             total += float(terms.sum())
             if terms[-1] == 0 and block.zero[-1] + block.one[-1] > 0:
                 break  # the likelihood ratio falls, so no later term is positive
     assert isinstance(block, TailBlock)
-    return total * math.exp(-2 * LOG_SCALE) + keep * block.omitted
+    return total * math.exp(-2 * LOG_SCALE) + zero_weight * block.omitted

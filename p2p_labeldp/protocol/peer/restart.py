@@ -9,11 +9,12 @@
     with a pool                             It asks the learner for the quorum certificate of the same pool.
     after its report was sent               It sends the same report again.
 
-``legacy.earlier_rule`` has the steps after the roster under the rule of 0.2.0.
+A peer *abstains* if it sends no report because one would break the guarantee. It is *ready* if it was able to answer
+every call. ``legacy.earlier_rule`` has the steps after the roster under the rule of 0.2.0.
 
-In a round with a grace period, a peer without a roster can ask for it until the round's limit. The peer waits for an
-absent learner until the round is over, and its outcome is then ``failed`` (``crashed``). The label is spent if the peer
-had accepted a roster.
+In a round with a grace period, a peer without a roster can ask for it until that period ends. The peer waits for an
+absent learner until the round is over, and its outcome is then ``failed`` (``crashed``). The label is spent, which
+means that it counts as released, if the peer had accepted a roster.
 
 A peer that its owner has stopped before it accepted a roster has an outcome, but nobody depends on it yet. It resumes
 the round like a peer that crashed, if it is started again in time.
@@ -62,20 +63,20 @@ class Past:
     """Stored events of a peer's last round. A field is None if the peer did not reach that step."""
 
     joined: JoinedAs
-    gathered: GatheredThese | None = None
-    committed: CommittedTo | None = None
-    timed: TimedBy | None = None
-    asked: AskedFor | None = None
-    answers: list[AnsweredWith] = field(default_factory=list)
-    held: HeldBox | None = None
+    gathered: GatheredThese | None = None  # the members that it knew shortly before the join deadline
+    committed: CommittedTo | None = None  # the roster that it accepted
+    timed: TimedBy | None = None  # earlier deadlines that the learner has signed
+    asked: AskedFor | None = None  # its selected member
+    answers: list[AnsweredWith] = field(default_factory=list)  # sealed labels that it sent (rule of 0.2.0)
+    held: HeldBox | None = None  # the sealed label that it received (rule of 0.2.0)
     ready: Ready | None = None
-    cleared: Cleared | None = None
+    cleared: Cleared | None = None  # its decision that it may report (rule of 0.2.0)
     reported: ReportedAs | None = None
     ended: EndedIn | Abandoned | None = None
-    lists: list[TookList] = field(default_factory=list)
-    sealed: list[SealedFor] = field(default_factory=list)
-    took: TookPool | None = None
-    stepped_out: SteppedOut | None = None
+    lists: list[TookList] = field(default_factory=list)  # lists of members that it accepted in a masked sum
+    sealed: list[SealedFor] = field(default_factory=list)  # labels that it sealed on dummy requests (rule of 0.2.0)
+    took: TookPool | None = None  # the pool that it voted for
+    stepped_out: SteppedOut | None = None  # it was stopped before it accepted a roster
     has_moved: bool = False  # whether it has had several addresses in this round
 
     @property

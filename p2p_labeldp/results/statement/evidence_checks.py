@@ -1,7 +1,8 @@
 """Compares the learner's signed messages, and a peer's own receipt, with a run's stated guarantee and its events.
 
 ``evidence.json`` has the signed manifest, rosters and receipts, in base64. They name members by id. A receipt has the
-digest of an encrypted report, which reveals nothing about its content.
+digest of an encrypted report, which reveals nothing about its content. An *envelope* is a message with its signature,
+and the *statement* is the guarantee that the run saved in ``guarantee.json``.
 """
 
 from __future__ import annotations
@@ -97,7 +98,7 @@ def checks(statement: Statement, evidence: Evidence | None, happened: Happened) 
         yield passed(name, f"round {opened.round_id.hex()[:16]}, {text}")
         name = "rosters"
         rosters = _open_rosters(statement, evidence, opened)
-        _check_names(rosters, happened, named=statement.engine is Engine.DEPLOYMENT)
+        _check_names(rosters, happened, names_are_ids=statement.engine is Engine.DEPLOYMENT)
         yield passed(name, f"{len(rosters)}, signed by the learner, with the stated sizes, flips, rules and members")
         name = "receipts"
         yield passed(name, _check_receipts(statement, evidence, rosters, happened))
@@ -165,11 +166,11 @@ def _open_rosters(statement: Statement, evidence: Evidence, opened: OpenedManife
     return opened_rosters
 
 
-def _check_names(found: dict[int, OpenedRoster], happened: Happened, *, named: bool) -> None:
+def _check_names(found: dict[int, OpenedRoster], happened: Happened, *, names_are_ids: bool) -> None:
     """Compares the members in the events with the rosters. Both lists have the same order."""
 
     def fits(name: Name, member: bytes) -> bool:
-        return str(name) == member.hex() if named else member.hex().startswith(happened.ids.get(name, ""))
+        return str(name) == member.hex() if names_are_ids else member.hex().startswith(happened.ids.get(name, ""))
 
     for cluster, roster in found.items():
         names = happened.listed.get(cluster, [])

@@ -1,5 +1,10 @@
 """Recalculates every number of a statement from cluster sizes, flip probabilities and settings.
 
+The *statement* is the guarantee that a run saves in ``guarantee.json``. Each of its *views* is the guarantee against
+one adversary. It ``has_groups`` if peers used secure aggregation, and then lists the groups that shared a sum in place
+of clusters. The formula of version 0.1.0 could give too small an epsilon, so its statements also get *corrected*
+values, from the formula of 0.2.0.
+
 A statement that claims a weaker guarantee than the calculated one fails as well. Numbers may differ by ``TOLERANCE``,
 because the last digit of mathematical functions differs between computers. ``legacy.statements`` explains the
 exceptions for the statements of earlier versions.
@@ -34,7 +39,8 @@ MAX_CLUSTER_SIZE = MAX_ACCOUNTED_SIZE
 def checks(statement: Statement, saved: Sequence[ViewResult] = ()) -> Iterator[Check]:
     """Checks the stated settings, each cluster's parameters and epsilons, and the guarantee against each adversary.
 
-    The codes of the views that are ``saved`` in the result are not signed, so they must be those of the signed methods.
+    ``saved`` has the views in ``result.json``. Their ``method_code`` names how epsilon was computed. It is not signed,
+    so it must agree with the signed text ``method``.
     """
     try:
         config = statement.terms()
@@ -65,7 +71,7 @@ def checks(statement: Statement, saved: Sequence[ViewResult] = ()) -> Iterator[C
     except (LabelDPError, ValueError, ArithmeticError) as exc:
         yield failed("epsilons", f"cannot be calculated from the stated values: {exc}")
         return
-    yield _epsilons(statement, clusters, corrected[0], config, sized=resampled or statement.has_groups)
+    yield _epsilons(statement, clusters, corrected[0], config, has_rosters=resampled or statement.has_groups)
     yield _views(statement, views, corrected[1], saved)
 
 
@@ -166,7 +172,12 @@ def _roster(cluster: StatedCluster, config: Config) -> CollectedRoster:
 
 
 def _epsilons(
-    statement: Statement, clusters: list[ClusterResult], corrected: list[ClusterResult], config: Config, *, sized: bool
+    statement: Statement,
+    clusters: list[ClusterResult],
+    corrected: list[ClusterResult],
+    config: Config,
+    *,
+    has_rosters: bool,
 ) -> Check:
     for stated, recalculated in zip(statement.clusters, clusters, strict=True):
         for name in ("flip_probability", "delta", "epsilon", "local_epsilon"):
@@ -175,7 +186,7 @@ def _epsilons(
             if not _same(claimed, calculated):
                 text = f"cluster {stated.id}: {name} {_number(claimed)} stated, {_number(calculated)} calculated"
                 return failed("epsilons", text)
-        if stated.id != recalculated.id or (not sized and stated.holding_minimum is not None):
+        if stated.id != recalculated.id or (not has_rosters and stated.holding_minimum is not None):
             return failed("epsilons", f"cluster {stated.id}: its values do not fit the mechanism")
     target = None if config.mechanism.kind == no_privacy.KIND.key else config.mechanism.target_epsilon
     worst = _largest(clusters)
