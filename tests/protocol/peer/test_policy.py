@@ -10,6 +10,7 @@ import pytest
 from support.inputs.peer_limits import limits
 from support.rounds.hand_driven_round import (
     DEADLINES,
+    OPENED,
     committed_peer,
     open_round,
     peer_given_roster,
@@ -17,7 +18,7 @@ from support.rounds.hand_driven_round import (
     roster,
 )
 from support.rounds.round_setup import REPORTED
-from support.rounds.rules import RULES
+from support.rounds.rules import RULE_OF_0_2_0, RULES
 
 from p2p_labeldp.accounting import masked_sums, planning
 from p2p_labeldp.accounting.rule import Rule
@@ -265,3 +266,35 @@ def test_a_deployed_peer_refuses_an_exchange_phase_that_leaves_older_members_no_
     expected = "policy: exchange.deadlines.exchange 1.59 s, below 1.6 s" if refused else None
     assert Policy().against_manifest(opened) == expected
     assert Policy(least_exchange_seconds=0.0).against_manifest(opened) is None
+
+
+@pytest.mark.parametrize(
+    ("changes", "rejection"),
+    [
+        ({"policy": Policy(learner=bytes(32))}, "policy: learner "),
+        ({"policy": Policy(classes=("no", "yes", "perhaps"))}, "policy: a label space of 2 classes instead of 3"),
+        ({"policy": Policy(mechanism="masked_counts")}, "policy: mechanism resampling instead of masked_counts"),
+        ({"study": False}, "policy: the round is a local run"),
+        ({"dimension": 3}, "policy: 2 features instead of 3"),
+    ],
+)
+def test_a_peer_objects_to_a_manifest_that_differs_in_one_point_from_what_it_expects(changes, rejection):
+    expectations = {"policy": Policy(), "dimension": 2, "study": True}
+    assert policies.disagreement(OPENED, **expectations) is None
+    objection = policies.disagreement(OPENED, **(expectations | changes))
+    assert objection.startswith(rejection)
+
+
+def test_a_limit_on_delta_refuses_a_roster_with_too_few_members():
+    assert committed_peer(policy=Policy(delta=1 / 25)).machine.state is PeerState.EXCHANGING
+    driver = committed_peer(policy=Policy(delta=0.039))
+    assert driver.rejections == ["policy: delta 0.04 above 0.039, because the roster has only 5 members"]
+    assert driver.label_is_untouched
+
+
+@pytest.mark.parametrize("adversary", ["curious", RULE_OF_0_2_0])
+def test_a_peer_with_a_limit_refuses_a_weaker_threat_model_unless_it_trusts_the_learner(adversary):
+    flip = planned_flip(adversary=adversary)
+    parameters = {"size": 5, "holding_minimum": 5, "flip_probability": flip, "num_classes": 2, "adversary": adversary}
+    assert "has only its local epsilon" in Policy(epsilon=1.0).against_roster(**parameters)
+    assert Policy(epsilon=1.0, trust_learner=True).against_roster(**parameters) is None

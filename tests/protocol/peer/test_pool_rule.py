@@ -32,7 +32,7 @@ from support.rounds.one_cluster import public_form
 
 from p2p_labeldp.events import Flipped, Outcome, Reason
 from p2p_labeldp.protocol import report, stored_events, wire
-from p2p_labeldp.protocol.messages import Call, Done, GetPool, Message, Report
+from p2p_labeldp.protocol.messages import Call, Done, GetPool, Message, Refusal, Report
 from p2p_labeldp.protocol.peer.channel import Channel, RoundKey
 from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.protocol.stored_events import AskedFor, ReportedAs, TookPool
@@ -292,3 +292,10 @@ def test_against_a_curious_learner_a_peer_also_forgets_whom_it_called_and_who_ca
     assert not calls._unanswered
     assert not calls._hurry_call_to
     assert not calls._callers
+
+
+def test_a_peer_that_has_erased_its_flipped_label_answers_no_call():
+    driver = peer_that_selected(3)
+    call = channel_from(2, driver).call(wanted=True)
+    driver.close(driver.now)
+    assert driver.receive(call, keys(2).peer_id, driver.now) == Refusal("too_late")

@@ -33,6 +33,14 @@ def test_all_members_get_the_same_flipped_label(label):
     assert labels_of_all_seeds == {0, 1}  # some of these seeds flip the label, and some do not
 
 
+@pytest.mark.parametrize(("word", "flipped_label"), [(2**62 - 1, 1), (2**62, 0)])
+def test_a_peer_flips_with_exactly_the_probability_of_its_roster(monkeypatch, word, flipped_label):
+    """A quarter of all random words of 64 bits are below 2^62."""
+    monkeypatch.setattr(randomness.Replay, "flip_word", lambda _self, **_purpose: word)
+    part = exchange(label=0, roster=open_roster(roster(flip_probability=0.25)))
+    assert part.flip() == flipped_label
+
+
 @pytest.mark.parametrize("label", [0, 1])
 def test_a_dummy_request_gets_a_sealed_zero(label):
     assert open_label(seal_for(2, exchange(label=label), wanted=False), 2) == 0

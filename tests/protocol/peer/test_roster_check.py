@@ -27,3 +27,17 @@ def test_a_roster_with_relayed_calls_has_a_maximum_size(monkeypatch, limit, stat
     monkeypatch.setattr(letters, "MAX_MEMBERS", limit)
     driver = outbound_peer_that_selected(3)
     assert driver.machine.state is state
+
+
+@pytest.mark.parametrize(
+    ("members", "rejection"),
+    [
+        ((2, 3, 4, 5), "roster: this peer is not in it"),
+        ((1, 2, 3, 4), "roster: a member that this peer knew in time is not in it"),
+        ((1, 3, 2, 4, 5), "roster: its members are out of order"),
+    ],
+)
+def test_the_members_of_a_roster_must_agree_with_the_records_that_the_peer_knows(members, rejection):
+    driver = peer_given_roster(roster(members))
+    assert driver.rejections == [rejection]
+    assert driver.label_is_untouched
