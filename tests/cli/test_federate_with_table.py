@@ -171,6 +171,7 @@ def test_a_large_table_is_not_started_as_processes(capsys, monkeypatch):
     assert capsys.readouterr().err.startswith(f"p2p-labeldp: --engine: 1600 rows for training would be {too_many}")
 
 
+@pytest.mark.slow
 def test_without_an_engine_a_large_table_is_computed_with_arrays(capsys):
     Path("t.csv").write_text(patient_table.text(patient_table.rows(2000)), encoding="utf-8")
     assert main(["federate", "t.csv", "--label=outcome", *patient_table.QUICK]) == 0

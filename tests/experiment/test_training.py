@@ -138,6 +138,7 @@ def test_other_true_training_labels_change_no_saved_file_if_the_output_is_fixed(
     assert files[0] == files[1]
 
 
+@pytest.mark.slow
 def test_shuffled_labels_are_of_no_use_and_the_advice_names_each_other_trust(table):
     verdict = run(replace(table, labels=np.random.default_rng(0).permutation(table.labels))).result.verdict
     assert verdict.usefulness.value == "of no use"

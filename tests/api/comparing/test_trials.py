@@ -40,6 +40,7 @@ def test_every_guarantee_meets_the_target(found):
             assert f"for tables that {row.neighbours}, against {row.against}" in row.guarantee
 
 
+@pytest.mark.slow
 def test_the_paired_difference_is_at_most_that_of_two_rows_and_a_notebook_shows_it(found):
     rows, difference = by_key(found), found.against_flipping
     assert difference.metric == ("auc" if len(found.classes) == 2 else "accuracy")

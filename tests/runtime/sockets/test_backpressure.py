@@ -120,6 +120,7 @@ async def test_a_crowded_process_makes_each_request_once_and_keeps_the_servers_b
 
 
 @without_waiting
+@pytest.mark.slow
 async def test_without_backpressure_most_requests_never_leave(servers, monkeypatch):
     monkeypatch.setattr(hosts, "reports_transit", lambda _client: False)
     callers = await run_callers([new_client()] * 120, members_at("a", "b", each=3))
@@ -166,6 +167,7 @@ async def test_a_dead_host_does_not_take_the_few_connections_that_congestion_lea
 
 @pytest.mark.parametrize("is_controlled", [True, False])
 @without_waiting
+@pytest.mark.slow
 async def test_only_congestion_control_keeps_many_processes_from_flooding_one_core(servers, monkeypatch, is_controlled):
     if not is_controlled:
         monkeypatch.setattr(congestion, "QUEUEING_SECONDS", math.inf)
