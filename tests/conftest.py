@@ -26,6 +26,20 @@ ON_BOTH_LOOPS = re.compile(r"(^|\.)sockets\.(http\.|test_host$)")
 
 def pytest_configure(config):
     config.pluginmanager.register(FileTimes())
+    if hasattr(os, "register_at_fork"):
+        os.register_at_fork(before=_report_fork)
+
+
+def _report_fork():
+    """Fails a test that forks this process. Python ignores the error of a fork handler, but pytest reports it.
+
+    Earlier tests can leave threads behind, such as those of JAX, and the child could then deadlock. Without this check,
+    such a test would fail only if its worker happened to run one of those tests before it.
+    """
+    raise RuntimeError(
+        "A test must not fork the process that runs the tests, as os.fork, preexec_fn and uvloop's subprocesses do. "
+        "Use subprocess.Popen without preexec_fn, or tests/support/commands/forked.py."
+    )
 
 
 def pytest_asyncio_loop_factories(config, item):

@@ -7,7 +7,6 @@ import socket
 import subprocess
 import sys
 import urllib.request
-from functools import partial
 from unittest.mock import Mock
 
 import pytest
@@ -108,15 +107,23 @@ def test_requests_for_a_users_table_are_drawn_only_in_a_seeded_run(capsys, monke
     assert ("peer/0" in cells) is drawn
 
 
+@pytest.fixture
+def interruptible_children():
+    """Lets Ctrl-C reach new processes. A background job ignores SIGINT, and its children would inherit that."""
+    previous_handler = signal.signal(signal.SIGINT, signal.default_int_handler)
+    yield
+    signal.signal(signal.SIGINT, previous_handler)
+
+
 @pytest.mark.slow
 @pytest.mark.processes
+@pytest.mark.usefixtures("interruptible_children")
 def test_in_a_terminal_the_page_stays_after_the_result_until_ctrl_c():
     pty = pytest.importorskip("pty")
     ours, theirs = pty.openpty()
     small = ["--set=data.peers=6", "--set=clusters.count=1", "--set=clusters.minimum_size=3", "--quiet"]
     command = [sys.executable, "-m", "p2p_labeldp", "run", "--dashboard", f"127.0.0.1:{free_ports(1)[0]}", *small]
-    interruptible = partial(signal.signal, signal.SIGINT, signal.SIG_DFL)  # a background job would ignore it
-    with subprocess.Popen(command, stdin=theirs, stdout=theirs, stderr=theirs, preexec_fn=interruptible) as run:
+    with subprocess.Popen(command, stdin=theirs, stdout=theirs, stderr=theirs) as run:
         os.close(theirs)
         try:
             printed = b""

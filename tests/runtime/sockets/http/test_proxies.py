@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import os
 import shutil
+import subprocess
 
 import pytest
 from support.network.free_ports import free_ports
@@ -57,14 +58,15 @@ async def behind(name, directory, *, host=HOST, **options):
     (port,) = free_ports(1)
     async with listening(**options) as (server, ben):
         (directory / "conf").write_text(text.format(port=port, peer=ben.port, host=host))
-        running = await asyncio.create_subprocess_exec(program, *flags.split(), "conf", cwd=directory)
+        # The event loop does not start the proxy, because uvloop would fork this process, which can have threads.
+        proxy = await asyncio.to_thread(subprocess.Popen, [program, *flags.split(), "conf"], cwd=directory)
         try:
             while not await listens(port):
-                assert running.returncode is None
+                assert proxy.poll() is None
             yield server, ben._replace(port=port)
         finally:
-            running.terminate()
-            await running.wait()
+            proxy.terminate()
+            await asyncio.to_thread(proxy.wait)
 
 
 async def listens(port):
