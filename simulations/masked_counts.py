@@ -11,7 +11,7 @@ Rows with 0 clusters are those of masked feature sums, at delta = 1/n. Their pen
 
 Claims:
 
-1. At epsilon 0.5 the accuracy on MNIST is at least 0.89, where *resampling* has 0.82 (``results/figure1.csv``).
+1. At epsilon 0.5 the accuracy on MNIST is at least 0.89, where *resampling* has 0.85 (``results/figure1.csv``).
 2. On both image sets the accuracy is above that of resampling at every epsilon.
 """
 

@@ -39,12 +39,12 @@ from p2p_labeldp.updates.public_run import PublicRun
 from p2p_labeldp.wording import clock_time
 
 SUPERVISED_SECONDS = 2 * waiting.QUIET_SECONDS
-"""How long it listens with ``--exit-status``, where a platform waits for its status. A waiting peer asks this often.
+"""How long it listens with ``--exit-status``, where an orchestrator waits for it. A waiting peer asks this often.
 With relaying it listens for ``mail`` seconds if that is longer, because outbound-only peers may poll less often."""
 
 
 class _Evidence(msgspec.Struct):
-    """What the evidence of both pipelines has. Private updates write it in hex, and rounds of labels in base64."""
+    """The signed manifest in a saved run. Private updates write it in hex, and rounds of labels in base64."""
 
     manifest: str
 
@@ -107,7 +107,7 @@ def end_if_over(
 def _asked_for(
     chosen: Config | PublicRound | PublicRun, signed: bytes, keys: Keys
 ) -> tuple[Config, TableReading, list[str]]:
-    """Returns the configuration that the command would save, its reading, and where its data contradict a manifest."""
+    """Returns the configuration that the command would save, its column encoders, and conflicts with a manifest."""
     if isinstance(chosen, PublicRun):
         run = open_federation(signed, keys=keys, learner=keys.peer_id).manifest
         reading = chosen.public.reading
@@ -199,6 +199,6 @@ def _of_labels(out: Path, keys: Keys) -> tuple[RoundOver, float, float]:
 
 
 def _of_updates(signed: bytes, keys: Keys) -> tuple[RoundOver, float, float]:
-    """Like ``_of_labels``. A run has no limit: each peer's timeout starts when it misses the learner."""
+    """Like ``_of_labels``. A run has no overall deadline: each peer's timeout starts when it misses the learner."""
     manifest = open_federation(signed, keys=keys, learner=keys.peer_id).manifest
     return RoundOver(signed, keys=keys, until=time.time() - manifest.opened + manifest.patience), manifest.opened, 0.0

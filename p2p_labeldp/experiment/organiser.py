@@ -1,4 +1,7 @@
-"""What the organiser of a real round sees and can do while peers join, for the command and for ``open_round``."""
+"""What the organiser of a real round sees and can do while peers join, for the command and for ``open_round``.
+
+The organiser is the person who runs the learner.
+"""
 
 from __future__ import annotations
 

@@ -40,7 +40,9 @@ _MAX_CLUSTER_ROWS = 10**7  # of a cluster in a file; bounds the memory that the 
 
 
 class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The public side of a round. It has no row of a table.
+    """The public side of a round: settings and summaries of a table's features, but no labels.
+
+    A summary can reveal features. For example, the centre of a cluster with one row is that row.
 
     Args:
         config: The settings. Its section ``data`` only names the source.

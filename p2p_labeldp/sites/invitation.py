@@ -65,7 +65,7 @@ class Added(Part, frozen=True, kw_only=True):
 class Invitation:
     """A verified invitation. ``digest`` identifies the study; ``office``, ``learner`` and ``relays`` are key ids.
 
-    Without ``adversary``, the study follows the rule of version 0.2.0 (``legacy.sites``). ``earlier`` is set if version
+    Without ``adversary``, the study follows the protocol of 0.2.0 (``legacy.sites``). ``earlier`` is set if version
     0.1.0 signed it. Such a study keeps its flip probability and its phases, and sites check them as that version did.
     ``guarantee`` states what really holds.
 

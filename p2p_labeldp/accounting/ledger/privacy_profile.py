@@ -39,16 +39,17 @@ CONVOLUTION_ERROR = 1e-15
 LARGEST_LOSS = 60.0
 """Largest epsilon of a profile. Larger losses count as infinite."""
 _EPSILON_RATIO = 1.005
-"""Ratio of consecutive epsilons of a profile, at least one grid step apart. It overstates epsilon by at most 0.5%."""
+"""Ratio of consecutive epsilons of a profile, before they are rounded up to the grid. So a profile overstates epsilon
+by at most 0.5% plus one grid step."""
 _PRECISION = 1e-4
 """Relative tolerance on epsilon in the search for the worst label count."""
 MOST_VARIANCE = 2e4
-"""Largest variance of the reported ones at which the whole profile of a cluster is evaluated."""
+"""Largest variance of the number of positive reports at which the whole profile of a cluster is evaluated."""
 _NEGLIGIBLE_DELTA = 1e-16
 """Delta below which the points of a profile are left out."""
 _STRIDE = 8
 _MIN_EPSILON_FRACTION = 0.005
-"""For K > 2 classes, the best bound is evaluated at every eighth epsilon, down to this fraction of the last."""
+"""For K > 2 classes, ``pool_delta`` is evaluated at every eighth epsilon, down to this fraction of the last."""
 
 
 def _grid_steps() -> npt.NDArray[np.int64]:
@@ -90,9 +91,10 @@ def is_affordable(cluster: Cluster) -> bool:
 def of_cluster(cluster: Cluster) -> Floats:
     """Returns the privacy profile of a two-class cluster of s members against the learner, for the worst labels.
 
-    Branch and bound splits the possible numbers of true ones into ranges, and bounds the whole profile of each range.
-    The result is the maximum of these bounds. The ranges are chosen to make it nearly exact at delta = 1/s^2. If the
-    variance of the reported ones exceeds ``MOST_VARIANCE``, a looser bound is used, as in ``exact_loss``.
+    Branch and bound splits the possible numbers of positive labels into ranges, and bounds the whole profile of each
+    range. The result is the maximum of these bounds. The ranges are chosen to make it nearly exact at delta = 1/s^2.
+    If the variance of the number of positive reports exceeds ``MOST_VARIANCE``, a looser bound is used, as in
+    ``exact_loss``.
     """
     tractable = accounted(cluster, MOST_VARIANCE)
     if tractable is None:
@@ -142,7 +144,7 @@ def of_classes(classes: Classes, *, shuffled: bool = False) -> Floats:
     if not shuffled:
         bounds.append(of_pair(multiclass.resampled_bound(classes)))
     profile = np.minimum.reduce(bounds)
-    # The best bound takes milliseconds for each epsilon, so it gets only some points, and the chords between them.
+    # `pool_delta` is tighter, but takes milliseconds for each epsilon. So it gets only some points, joined by chords.
     end = min(int(np.count_nonzero(profile > _NEGLIGIBLE_DELTA)), EPSILONS.size - 1)
     for index in range(end, -1, -_STRIDE):
         profile[index] = min(profile[index], multiclass.pool_delta(classes, float(EPSILONS[index]), shuffler=shuffled))
@@ -180,7 +182,8 @@ def _lower_convex_envelope(profile: Floats) -> Floats:
 def losses(profile: Floats) -> PrivacyLossDistribution:
     """Converts a profile to a privacy loss distribution.
 
-    Its hockey-stick divergence equals the profile at ``EPSILONS``, and is at most the profile's chords in between.
+    Its hockey-stick divergence equals the profile's lower convex envelope at ``EPSILONS``, and is at most its chords in
+    between. The envelope is still an upper bound, because the true profile is convex in e^epsilon.
     """
     from dp_accounting.pld import pld_pmf
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution

@@ -1,6 +1,7 @@
-"""Reads numeric columns, including cells with units, limits such as <0.3, and codes for missing values.
+"""Reads numeric columns, including cells with units, censored values such as <0.3, and codes for missing values.
 
-``number_column`` decides on a reading, and ``known_numbers`` applies a saved one. Both give the notes of ``_notes``.
+A *reading* is the fitted encoder that turns the cells of a column into features. ``number_column`` decides on a
+reading, and ``known_numbers`` applies a saved one. Both give the notes of ``_notes``.
 """
 
 import datetime
@@ -24,17 +25,17 @@ from p2p_labeldp.wording import counted
 _Forms: TypeAlias = dict[int, Number | None]
 _CODE = re.compile(r"^(\d+[eE]\d+|0\d\d+)$", re.MULTILINE)
 """Names that look like numbers: room 1E2, product 0100. Programs write a number's exponent with a sign."""
-MAX_CODES = 20  # different texts, up to which codes are categories
+MAX_CODES = 20  # different texts, up to which such names are categories
 DATES = (36_526, 54_789)  # 2000 to 2049, as spreadsheets count days
 MAX_DAYS = 4_400  # twelve years: incomes and postal codes of this size usually differ by more
-_COMMON = 0.3  # fraction of the rows above which a string or code counts as common
+_COMMON = 0.3  # fraction of the rows above which a string or missing-value code counts as common
 _REPEATED = [float(sign + digit * length) for sign in "+-" for digit in "9876" for length in range(2, 9)]
 CODES = (*_REPEATED, 99.9, 999.9, 9999.9, 99.99, 999.99, -99.9, -999.9, -9.0, -8.0, -7.0, -1.0)
 _CODES = np.array(CODES)
 NEIGHBOURS = 3.0
 """Distance up to which values near a code are codes too: 998 and 997 often mean "refused" or "does not apply"."""
 FAR = 3.0
-"""Factor by which a positive code must exceed all other values. A negative code must be the only negative value."""
+"""Factor by which a positive code must exceed all ordinary values. For a negative code, none may be negative."""
 MIN_VALUES = 5  # with fewer other values, the column itself probably consists of category codes
 
 
