@@ -10,8 +10,8 @@ is so in the usual benchmarks, which therefore measure only the accuracy.
 
 Each point is the mean of three runs of ``simulate``, with the seeds 1 to 3, and its bar spans these runs. A fifth of
 the rows tests the model. Resampling has the flips of a real round, against a malicious learner and with a tolerated
-loss of 0.25, and the method means. Its guarantee is (epsilon, 1/s^2) against the learner alone. That of
-randomized response (uniform_rr) is stronger: it has delta = 0 and holds against everybody.
+loss of 0.25. Its guarantee is (epsilon, 1/s^2) against the learner alone. That of randomized response (uniform_rr) is
+stronger: it has delta = 0 and holds against everybody. Each mechanism trains with its default method.
 
     pip install sentence-transformers pillow
     OPENBLAS_NUM_THREADS=1 python simulations/texts_and_images.py SOURCE... [--quick] [--out simulations/results]
@@ -67,7 +67,7 @@ def runs(*, quick: bool) -> list[Run]:
 
 def simulated(features: encoders.Features, labels: Sequence[str], run: Run) -> Value:
     """Returns the held-out accuracy of one run, and the epsilon that holds if all other peers help the learner."""
-    options = {**REAL_ROUND, "method": "means"} if run.mechanism == "resampling" else {}
+    options = REAL_ROUND if run.mechanism == "resampling" else {}
     done = p2p_labeldp.simulate(
         X=features, y=labels, mechanism=run.mechanism, epsilon=run.epsilon, seed=run.seed, **options
     )
