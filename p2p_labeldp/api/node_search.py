@@ -51,7 +51,8 @@ def search_faults(
 
     Raises:
         ConfigurationError: An argument is not allowed.
-        Exception: The first exception of ``trial``, with a note that has the seed and the faults that are needed.
+        Exception: The first exception of ``trial``, or one of the same type and line that needs fewer faults. Its note
+            has the seed and these faults.
 
     Example:
         >>> from p2p_labeldp import Message, Node, run_nodes, search_faults

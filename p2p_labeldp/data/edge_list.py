@@ -1,8 +1,8 @@
 """Reads a graph from a list of links, as networkx, pandas, R or a spreadsheet saves it.
 
-Each line has the numbers of two peers, and perhaps a weight, which is ignored. Titles, a header and a line with the
-size of the graph can come first. A file that could be something else, such as an adjacency list, is refused, because a
-misread graph would still give a plausible run.
+Each line has the numbers of two peers, and perhaps a weight, which is ignored but must not be 0. Titles, a header and a
+line with the size of the graph can come first. A file that could be something else, such as an adjacency list, is
+refused, because a misread graph would still give a plausible run.
 """
 
 import codecs

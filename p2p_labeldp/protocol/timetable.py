@@ -5,6 +5,8 @@ the learner can sign its rosters as soon as all peers are there. When their memb
 timetable. At that time no peer has selected a member, so the timetable cannot depend on a selection. A peer without a
 timetable follows the manifest.
 
+Each deadline ends one phase: joining, the exchange of labels, the agreement on the pool (``closing``), and reporting.
+
 Peers whose roster is for a malicious learner take no timetable, because they call at once.
 """
 
@@ -18,7 +20,7 @@ from p2p_labeldp.protocol.wire import decode_payload
 
 KIND = "timetable"
 # Length of the exchange phase, in multiples of the time in which all rosters were delivered. For its roster a peer
-# verifies the records of all members; in the exchange phase it sends one call, or six under the rule of 0.2.0.
+# verifies the records of all members; in the exchange phase most peers send one call, or six under the rule of 0.2.0.
 EXCHANGE_TIMES = 3.0
 LEAST_EXCHANGE_SECONDS = 6.0  # room for several attempts of a call, and for a peer's writes to its disk
 # Peers of a local run share one computer, and wait for its cores instead of the network. The factors below multiply the
@@ -33,7 +35,7 @@ LEAST_LOCAL_EXCHANGE_SECONDS = LEAST_EXCHANGE_SECONDS
 LOOPBACK_TIMES = 6.0
 LEAST_LOOPBACK_SECONDS = 2.0
 _IDLE_ROSTER_SECONDS = 0.4  # part of the rosters' time that is idle: most peers accept only the second attempt
-EXCHANGE_SECONDS_A_MEMBER = 0.01  # CPU time of up to six calls; the learner sends each member the timetable too
+EXCHANGE_SECONDS_A_MEMBER = 0.01  # CPU time of six calls; the learner sends each member the timetable too
 REPORT_TIMES = 0.4
 LEAST_REPORT_SECONDS = 0.5
 

@@ -1,6 +1,7 @@
 """All random numbers: ``secure()`` for deployed peers, ``replay(seed, ordinal)`` for seeded runs.
 
-A local run without a seed takes all random choices from the operating system and cannot be repeated.
+The *ordinal* is the index of a peer in its run. A local run without a seed takes all random choices from the operating
+system and cannot be repeated.
 
     interface.py      the random choices that a party can ask for
     secret.py         those of a deployed party, derived by HMAC from its secret

@@ -51,7 +51,7 @@ class RoundRandomness(Protocol):
 
 
 def probes(choices: Randomness, *, round_id: bytes, roster: bytes) -> random.Random:
-    """Returns the generator that chooses which members a peer probes: the same one after a restart.
+    """Returns the generator for the recipients and the order of dummy requests. It is the same after a restart.
 
     An implementation of ``Randomness`` for version 0.1 has no method ``probes``, so its gossip generator is used.
     """

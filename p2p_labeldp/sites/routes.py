@@ -3,6 +3,7 @@
 The only addresses that are called are the invitation's relays and those in the site list. The name of a site is
 resolved once for each call, and the call goes to the very IP address that was checked, which prevents DNS rebinding.
 Here a call is any request. A ``Place`` is a host and a port, and ``Direct`` is the result of a direct connection.
+``Record`` is the base class of all messages between sites.
 """
 
 import asyncio

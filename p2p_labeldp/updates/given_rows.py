@@ -1,4 +1,7 @@
-"""Like ``table_split``, for rows that a program gives as an array or a data frame."""
+"""Like ``table_split``, for rows that a program gives as an array or a data frame.
+
+A *reading* is the fitted encoding of a table: its column types, ranges, medians and classes.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +52,8 @@ def split(
     else:
         public_table, public_labels = _convert_features_and_labels(*public, is_frame, "public")
     names = None if classes is None else tuple(map(text_of, classes))
-    choices = Choices(classes=names, decimal=".", read=category_options(given) if is_frame else ())
+    categorical = category_options(given) if is_frame else ()  # depends on the declared types, and on no private cell
+    choices = Choices(classes=names, decimal=".", read=categorical)
     if is_frame:
         label = unique([*table.names, "y"])[0][-1]  # a feature can be called y
         public_rows = _add_label_column(public_table, public_labels, label)
@@ -89,7 +93,7 @@ def _convert_features_and_labels(features: Any, y: Any, is_frame: bool, field: s
 
 def _select_rows(table: Any, rows: Any) -> Any:
     if isinstance(table, Rows):
-        return replace(divided_rows.alone(table, rows), lines=(rows + 1).tolist())
+        return replace(divided_rows.isolate_rows(table, rows), lines=(rows + 1).tolist())
     return table[rows]
 
 
@@ -128,7 +132,7 @@ def is_of_array(reading: TableReading) -> bool:
 
 
 def filled(features: Floats, reading: TableReading) -> Floats:
-    """Returns the features of an array, with the public median in place of each value that is not finite."""
+    """Returns the features of an array, with the public median in place of each NaN or extremely large value."""
     if not is_of_array(reading):
         raise ConfigurationError("an array given, but the model was trained on named columns; give a frame", field="X")
     if features.shape[1] != len(reading.columns):

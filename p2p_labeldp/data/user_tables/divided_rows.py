@@ -83,10 +83,10 @@ def of_content(found: Content, *, label: str, choices: Choices, share: float, wo
 def of_rows(rows: Rows, *, share: float, words: Words) -> Divided:
     """Holds out a ``share`` of rows that are known to be rows, such as those of a data frame."""
     held_out, protected = positions(np.arange(len(rows)), share=share, words=words)
-    return Divided(held_out=alone(rows, held_out) if len(held_out) else None, protected=rows.taken(protected))
+    return Divided(held_out=isolate_rows(rows, held_out) if len(held_out) else None, protected=rows.taken(protected))
 
 
-def alone(rows: Rows, kept: _Positions) -> Rows:
+def isolate_rows(rows: Rows, kept: _Positions) -> Rows:
     """Returns the rows at these positions, as if the table had no others. Notes take their examples from them."""
     taken = rows.taken(kept)
     return replace(taken, columns=[column.by_first_row() for column in taken.columns])

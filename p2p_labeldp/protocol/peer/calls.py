@@ -13,8 +13,8 @@ call to the selected member is real, and the others are dummy requests that serv
     A -> C     real     C replies with its sealed flipped label
 
 All calls have one length and cost the same work, and so do all replies. Lost calls are retried by a policy that does
-not know which one is real (``retries``). So nothing that the learner can see or cause shows the selection. The price is
-s (s - 1) calls in a cluster of s members.
+not know which one is real (``retries``). So no message that the learner can see or block shows the selection. That
+response times do not show it either is an assumption of the proof. The price is s (s - 1) calls among s members.
 
 An **honest-but-curious** learner follows the protocol and does not watch the network, so a peer calls only the selected
 member. A peer that selected itself would need no call at all, but that would open a leak. Suppose that A's network is
@@ -158,23 +158,24 @@ class Calls:
         if self._roster.adversary == "curious":  # a member that is ready just in time counts on one more attempt
             timeout_fraction = SINGLE_CALL_TIMEOUT_FRACTION
             max_backoff = min(max_backoff, schedule.between_tries - waiting.FIRST_PAUSE_SECONDS)
+        retry_timeout = timeout_fraction * (schedule.deadlines.exchange - schedule.deadlines.join)
         return Retries(
             self._out,
             ALARM,
-            beat=waiting.FIRST_PAUSE_SECONDS,
-            patience=timeout_fraction * (schedule.deadlines.exchange - schedule.deadlines.join),
+            beat=waiting.FIRST_PAUSE_SECONDS,  # the retry interval
+            patience=retry_timeout,
             at_once=max(MIN_IN_FLIGHT, math.ceil(IN_FLIGHT_FRACTION * len(self._roster.members))),
             max_backoff=max(0.0, max_backoff),
-            kinds=2 if schedule.is_patient else 0,  # it polls too
+            kinds=2 if schedule.has_grace_period else 0,  # calls and polls share one rate of retries
         )
 
     def note_progress(self, now: float) -> None:
-        """Resets the idle backoff of all unanswered calls."""
+        """Resets the retry interval of all unanswered calls, which grows while no reply arrives."""
         if self._retries is not None:
             self._retries.note_progress(now)
 
     def announce_return(self, now: float) -> None:
-        """Calls the members that still need this peer's answer, which would otherwise notice its return only slowly.
+        """After an outage of this peer, calls the members that still need its answer, because they have backed off.
 
         Use it only against a malicious learner. Otherwise the members that have called show who selected this peer.
         """
@@ -195,8 +196,8 @@ class Calls:
         others = [member for member in roster.members if member != self._me]
         dummy_count = math.ceil(math.log2(len(roster.members)))
         count = len(others) if roster.adversary == "malicious" else dummy_count
-        rng = probes(self._randomness, round_id=roster.round_id, roster=roster.digest)
-        return rng.sample(others, count)
+        call_order_rng = probes(self._randomness, round_id=roster.round_id, roster=roster.digest)
+        return call_order_rng.sample(others, count)
 
     def stop(self) -> None:
         """Stops calling. Later replies are ignored."""

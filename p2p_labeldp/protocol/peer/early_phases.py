@@ -218,7 +218,7 @@ class EarlyPhases:
             return
         timeout = max(ASK_SECONDS, self._schedule.period)
         self._pause = min(2 * self._pause, MAX_ASK_TIMES * timeout)
-        idle_pause = waiting.idle_backoff(now - self._roster_at, kinds=1 if self._schedule.is_patient else 0)
+        idle_pause = waiting.idle_backoff(now - self._roster_at, kinds=1 if self._schedule.has_grace_period else 0)
         self._peer.set_alarm(ALARM, now + max(self._pause, idle_pause))
         entry = self._peer.directory.mates.any_but(self._context.keys.peer_id, self._peer.rng)
         if entry is not None:

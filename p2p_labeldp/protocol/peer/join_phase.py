@@ -87,11 +87,11 @@ class JoinPhase:
         if self._gossip.is_searching_root(now):  # in a large round, an idle minute is only a few periods
             return
         idle_pause = waiting.idle_backoff(now - self._news_at, kinds=2)
-        if self._schedule.is_patient and idle_pause > self._schedule.period:
+        if self._schedule.has_grace_period and idle_pause > self._schedule.period:
             self._peer.set_alarm(Timer.GOSSIP, now + idle_pause)  # it asks for its roster too
 
     def _hurry_gossip(self, now: float, *, until: float) -> None:
-        self._gossip.full_pace(now, within=math.inf if self._schedule.is_patient else until - now)
+        self._gossip.full_pace(now, within=math.inf if self._schedule.has_grace_period else until - now)
 
     def on_news(self, now: float) -> None:
         """Notes when new peer records arrived, and checks the roster again if it was waiting for records."""
@@ -169,7 +169,7 @@ class JoinPhase:
         if no_roster and len(self._known) < 2:  # the learner signs none for a cluster of one
             self._peer.end(Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL, now)
             return
-        if reply == Refusal("too_late") or (no_roster and self._schedule.is_patient):  # no roster will come
+        if reply == Refusal("too_late") or (no_roster and self._schedule.has_grace_period):  # no roster will come
             self._peer.end(Outcome.LATE, None, now)
         if not isinstance(reply, RosterReply):
             return

@@ -69,7 +69,7 @@ class Joining:
             slow_until=0.0 if fan_out else pace.slow_until(manifest),
             fan_out=max(fan_out, 1),
             awaited=bool(fan_out and manifest.quorum),
-            patient=peer.schedule.is_patient,
+            patient=peer.schedule.has_grace_period,
             rng=peer.rng,
             on_news=self.on_news,
         )
@@ -109,7 +109,7 @@ class Joining:
 
         if not self._peer.context.has_port:
             self._by_mail.begin(now)
-        elif self._peer.schedule.is_patient:
+        elif self._peer.schedule.has_grace_period:
             self.is_hidden = True
             self._own_record.register(now, then=on_reply)
         else:

@@ -142,7 +142,7 @@ class OwnRecord:
     def _make_retries(self) -> Retries:
         # In a round with a grace period the retry interval grows, and the peer divides its request rate between
         # announcements and the other requests that it retries. With 0, the interval stays constant.
-        request_kinds = 2 if self._peer.schedule.is_patient else 0
+        request_kinds = 2 if self._peer.schedule.has_grace_period else 0
         return Retries(
             self._peer,
             _ANNOUNCE_ALARM,

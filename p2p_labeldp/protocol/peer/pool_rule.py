@@ -234,7 +234,7 @@ class PoolRule:
         Against a curious learner, the calls always count, because the polls must not show whether they were answered.
         With 0, there is no idle backoff.
         """
-        if self._context.is_attended or not self._schedule.is_patient:
+        if self._context.is_attended or not self._schedule.has_grace_period:
             return 0
         calling = self._accepted_pool is None and (self.calls.awaits_direct_replies or not self._against_malicious)
         return 2 if calling else 1

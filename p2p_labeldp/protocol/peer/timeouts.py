@@ -35,7 +35,7 @@ class Timeouts:
     deadlines: Deadlines
     timetable: bytes  # the learner's signed earlier deadlines; empty if those of the manifest apply
     period: float  # seconds between gossip exchanges
-    is_patient = False  # whether the round can outlast its deadlines (``runtime.waiting``)
+    has_grace_period = False  # whether the round can outlast its deadlines (``runtime.waiting``)
 
     @property
     def repeat_seconds(self) -> float:
@@ -67,7 +67,7 @@ class Timeouts:
         """Returns the retries of a request to the learner, which go on up to ``until``."""
         retry_timeout = max(_MIN_LEARNER_TIMEOUT_SECONDS, (until - now) / _LEARNER_ATTEMPTS)
         retry_interval = self.repeat_seconds / 2
-        kinds = 1 if self.is_patient else 0
+        kinds = 1 if self.has_grace_period else 0
         return Retries(out, alarm, beat=retry_interval, patience=retry_timeout, until=until, kinds=kinds)
 
 
@@ -78,7 +78,7 @@ class PeerSchedule(Timeouts):
         self.deadlines = manifest.deadlines
         self.timetable = b""
         self.period = manifest.gossip_period
-        self.is_patient = manifest.patience > 0
+        self.has_grace_period = manifest.patience > 0
 
     def follow(self, timetable: bytes, deadlines: Deadlines) -> None:
         """Replaces the manifest's deadlines by those of a verified timetable."""

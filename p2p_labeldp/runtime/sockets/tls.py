@@ -5,7 +5,8 @@ addresses, which show who sends requests to whom. Peers are still identified by 
 that a connection leads to the right host. It is signed by a private certificate authority (CA) of the round, not by one
 in the system's trust store. Either all parties of a round use TLS or none.
 
-An outbound-only peer connects only to the learner, so it needs no certificate. It can use the system's trust store.
+An outbound-only peer connects only to the learner, so it needs no certificate. It can use the system's trust store, if
+the learner's host has a certificate from a public CA.
 """
 
 import os
@@ -23,7 +24,7 @@ _HAS_KEYCHAIN = sys.platform == "darwin"
 class Tls:
     """TLS settings of one party.
 
-    ``server`` presents its certificate. ``client`` trusts only the round's CA, and checks the host's name or address.
+    ``server`` presents its certificate. ``client`` checks the issuer of a host's certificate, and its name or address.
     """
 
     server: ssl.SSLContext
@@ -63,7 +64,8 @@ def load(*, certificate: str, key: str, authority: str) -> Tls:
 def load_client_only(authority: str | None) -> Tls:
     """Returns the settings of an outbound-only peer. It trusts the CAs in the file ``authority``, or the system's.
 
-    Its ``server`` has no certificate, and so could accept no connection.
+    Its ``server`` has no certificate, and so could accept no connection. Unlike in ``load``, the client keeps Python's
+    minimum version, TLS 1.2.
 
     Raises:
         ConfigurationError: The file can't be read or contains no certificate.
