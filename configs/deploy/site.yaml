@@ -28,6 +28,9 @@ spec:
   template:
     spec:
       restartPolicy: Never
+      tolerations:  # an eviction would only kill the pod when its node is back
+        - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute}
+        - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute}
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true

@@ -68,7 +68,7 @@ Examples:
 
 \b
     p2p-labeldp deploy k8s patients.csv --label diagnosis --image registry.example/p2p-labeldp:1 --out round
-    p2p-labeldp deploy k8s breast-cancer --peers 400 --shards 8 --storage-class shared --out round
+    p2p-labeldp deploy k8s breast-cancer --peers 400 --shards 8 --out round
 """
 
 app = typer.Typer(help=HELP, rich_markup_mode=None, add_completion=False)
@@ -178,7 +178,7 @@ def k8s(
     overrides: Overrides = None,
     storage_class: Annotated[
         str | None,
-        typer.Option(metavar="NAME", help="Storage class with ReadWriteMany. With it, peers outlast their pods."),
+        typer.Option(metavar="NAME", help="Storage class of the volumes. Default: that of the cluster."),
     ] = None,
     *,
     shard_image: ShardImage = None,
@@ -220,8 +220,6 @@ def k8s(
     _warn(*plan.warnings)
     if warning := planned_effort.warning_for_kubernetes(plan):
         _warn(warning)
-    if storage_class is None:
-        _warn("without --storage-class, a lost pod loses its peers' round and their record of released labels")
 
 
 def _plan(

@@ -39,7 +39,7 @@ def document(
         network["ipam"] = {"config": [{"subnet": subnet}]}
     return {
         # Compose names volumes after the project. With the folder's name, a later round would find this one's result.
-        "name": f"p2p-{plan.shards[0].learner[:12]}",
+        "name": f"p2p-{plan.tag}",
         "services": {LEARNER: _learner(plan, image=image, user=user), **shards},
         "networks": {"round": network},
         "volumes": {f"{name}-state": {} for name in (LEARNER, *shards)},

@@ -1,13 +1,18 @@
-"""Writes the Kubernetes files: a Job for the peers, a headless service for their host names, and the learner's Job.
+"""Writes the Kubernetes files: a Job, a Secret and a volume claim for each shard and for the learner.
 
-Each pod of peers sees only its own secrets; a Kubernetes node has the secrets of all pods that it runs. The learner's
-state and result are in a volume claim. The pods of one Job cannot have separate claims, so the peers get a claim only
-with a storage class that allows sharing. Otherwise their state exists as long as the pod: a crashed container resumes,
-but a lost pod loses its record of which labels were released.
+A kubelet fetches every Secret that one of its pods names, and the pods of one Job all name the same. That is why each
+shard has a Job of its own: a node then gets only the keys and labels of the shards that it runs, and each shard can
+have a claim of an ordinary storage class.
 
 Every container runs with ``--exit-status``. SIGTERM then keeps its round and fails the container, so Kubernetes starts
-it again, or replaces its pod. A pod without a claim must not be replaced, because its successor would not know which
-labels were released. So when such a pod is deleted, a hook first makes its peers leave the round, which is a success.
+a new pod, which finds the round and the record of released labels in the claim.
+
+Two pods must never run with one key, because each would release the label. Three things prevent that:
+
+- A Job replaces its pod only when that pod is known to have ended.
+- All pods with one key mount the same claim, and a party locks its state file there. This matters if somebody creates
+  a Job again while its old pod is still ending, because ReadWriteOnce admits several pods of one node.
+- A shard's pod starts only with the Secret of its own deployment; see ``_own_secret``.
 """
 
 import math
@@ -23,9 +28,12 @@ from p2p_labeldp.errors import ConfigurationError
 PEERS = "p2p-peers"
 LEARNER = "p2p-learner"
 READER = "p2p-result"
-RESTARTS = 1_000_000  # Kubernetes adds up the restarts of all pods, and by default ends the whole Job after 6
+RESTARTS = 1_000_000  # by default, Kubernetes gives up a Job after 6 failed pods
 USER = 10_001  # uid in the container image
 _MILLICORES = 100  # requested by each pod
+_LEARNER_GIB = 5
+_PEERS_PER_GIB = 200  # SQLite lets the write-ahead log of each state file grow to 4 MiB
+_NODE_TROUBLES = ("node.kubernetes.io/unreachable", "node.kubernetes.io/not-ready")
 
 # Exit statuses that a new pod would repeat.
 _INVALID_INPUT = [2]
@@ -39,71 +47,47 @@ _HEALTH = (
 )
 
 
+def shard_name(index: int) -> str:
+    """Returns the name of a shard's Job, Secret and volume claim."""
+    return f"{PEERS}-{index}"
+
+
 def shard_host(index: int) -> str:
     """Returns the host name of a pod of peers, within the headless service."""
-    return f"{PEERS}-{index}.{PEERS}"
+    return f"{shard_name(index)}.{PEERS}"
 
 
 def check(shards: int) -> None:
-    """Refuses more containers of peers than an Indexed Job can have."""
+    """Refuses more containers of peers than a Kubernetes cluster can be expected to run."""
     if shards > INDEXES:
-        raise ConfigurationError(f"{shards} given; an Indexed Job can have at most {INDEXES}", field="--shards")
+        raise ConfigurationError(
+            f"{shards} given; it must be at most {INDEXES}, because each shard needs a pod and a volume",
+            field="--shards",
+        )
 
 
 def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[dict[str, Any]]:
     """Returns the peers' Kubernetes objects. The peers wait for the learner.
 
-    With ``storage_class``, which must allow ReadWriteMany, each pod has its own folder in one volume claim.
+    Without ``storage_class``, the volume claims have the default class of the Kubernetes cluster.
 
     Raises:
-        ConfigurationError: A shard is too large for a Secret, or peers of private updates have no storage class.
+        ConfigurationError: A shard is too large for a Secret.
     """
-    if plan.updates and storage_class is None:
-        raise ConfigurationError(
-            "missing; peers of private updates need lasting storage, because a new pod without their ledgers would"
-            " spend their budgets again. Name a class with ReadWriteMany; `kubectl get storageclass` lists them",
-            field="--storage-class",
-        )
-    count = len(plan.shards)
     shard_files = list(map(encoded, plan.shards))
     _check_secret_size(shard_files)
-    secrets = [_secret(f"{PEERS}-{i}", f"shard-{i}.json", text) for i, text in enumerate(shard_files)]
-    sources = [{"secret": {"name": f"{PEERS}-{i}"}} for i in range(count)]
-    pod = _pod(
-        PEERS,
-        image=image,
-        arguments=["shard", "/secrets/shard.json", *shard_options(plan)],
-        mib=plan.shard_mib,
-        port=FIRST_PORT,
-        mounts=[
-            {
-                "name": "secrets",
-                "mountPath": "/secrets/shard.json",
-                "subPathExpr": "shard-$(JOB_COMPLETION_INDEX).json",
-                "readOnly": True,
-            }
-        ],
-        volumes=[{"name": "secrets", "projected": {"defaultMode": 0o440, "sources": sources}}],
-    )
-    pod["subdomain"] = PEERS
-    field = {"fieldPath": "metadata.annotations['batch.kubernetes.io/job-completion-index']"}
-    pod["containers"][0]["env"] = [{"name": "JOB_COMPLETION_INDEX", "valueFrom": {"fieldRef": field}}]
+    gib = math.ceil(plan.largest / _PEERS_PER_GIB)
+    secrets, claims, jobs = [], [], []
+    for index, text in enumerate(shard_files):
+        secret, volume = _own_secret(plan, index, text)
+        secrets.append(secret)
+        claims.append(_claim(shard_name(index), gib=gib, storage_class=storage_class))
+        jobs.append(_shard_job(plan, index, image=image, secret_volume=volume))
+    if plan.updates:  # nobody calls these peers
+        return [*secrets, *claims, *jobs]
     # Peers are ready when they know other peers, so their addresses must resolve before.
     headless = {"clusterIP": "None", "publishNotReadyAddresses": True, "selector": {"app": PEERS}}
-    service = _object("Service", PEERS, spec=headless)
-    job = _job(PEERS, pod)
-    job["spec"] |= {"completionMode": "Indexed", "completions": count, "parallelism": count}
-    if storage_class is None:
-        pod["containers"][0]["lifecycle"] = {"preStop": {"exec": {"command": [*_SEND_SIGUSR1]}}}
-        return [service, *secrets, job]
-    pod["containers"][0]["volumeMounts"][0]["subPathExpr"] = "shard-$(JOB_COMPLETION_INDEX)"
-    objects = [*secrets, _keep_state(job, "ReadWriteMany", storage_class, final=_INVALID_INPUT), job]
-    # Otherwise the delay before a new pod doubles with each failed pod of the whole Job, also with each drained one.
-    job["spec"]["backoffLimitPerIndex"] = RESTARTS
-    if plan.updates:  # nobody calls these peers
-        del pod["subdomain"], pod["containers"][0]["ports"]
-        return objects
-    return [service, *objects]
+    return [_object("Service", PEERS, spec=headless), *secrets, *claims, *jobs]
 
 
 def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | None = None) -> list[dict[str, Any]]:
@@ -126,6 +110,7 @@ def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | 
     pod = _pod(
         LEARNER,
         image=image,
+        claim=LEARNER,
         arguments=[*learner_arguments(plan, host=LEARNER), "--end-command", end, "--key", "/secrets/learner.key"],
         mib=plan.learner_mib,
         port=LEARNER_PORT,
@@ -142,19 +127,20 @@ def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | 
     routing = {"selector": {"app": LEARNER}, "publishNotReadyAddresses": True, "ports": ports}
     service = _object("Service", LEARNER, spec=routing)
     config_map = _object("ConfigMap", LEARNER, data={plan.learner_file: configuration})
-    job = _job(LEARNER, pod)
-    claim = _keep_state(job, "ReadWriteOnce", storage_class, final=_INVALID_INPUT + _NO_REPORTS)
+    claim = _claim(LEARNER, gib=_LEARNER_GIB, storage_class=storage_class)
+    job = _job(LEARNER, pod, app=LEARNER, final=_INVALID_INPUT + _NO_REPORTS)
     return [service, _secret(LEARNER, "learner.key", plan.learner_key + "\n"), config_map, claim, job]
 
 
 def reader(*, image: str) -> dict[str, Any]:
     """Returns a pod that only mounts the learner's claim, because ``kubectl cp`` refuses a pod that has ended."""
-    pod = _pod(READER, image=image, arguments=["infinity"], mib=64, port=0, mounts=[], volumes=[])
+    pod = _pod(READER, image=image, claim=LEARNER, arguments=["infinity"], mib=64, port=0, mounts=[], volumes=[])
     (container,) = pod["containers"]
     del container["ports"], container["livenessProbe"]
     container |= {"command": ["sleep"], "volumeMounts": [{"name": "state", "mountPath": "/state", "readOnly": True}]}
     state = {"name": "state", "persistentVolumeClaim": {"claimName": LEARNER, "readOnly": True}}
-    return _object("Pod", READER, spec=pod | {"terminationGracePeriodSeconds": 1, "volumes": [state]})
+    pod |= {"restartPolicy": "OnFailure", "terminationGracePeriodSeconds": 1, "volumes": [state]}
+    return _object("Pod", READER, spec=pod)
 
 
 def requested(plan: Plan) -> tuple[float, int]:
@@ -182,36 +168,64 @@ def _secret(name: str, key: str, text: str) -> dict[str, Any]:
     return _object("Secret", name, type="Opaque", stringData={key: text})
 
 
-def _keep_state(job: dict[str, Any], access: str, storage_class: str | None, *, final: list[int]) -> dict[str, Any]:
-    """Moves a Job's state into a volume claim, so that a new pod can resume it. Returns the claim.
+def _own_secret(plan: Plan, index: int, text: str) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Returns a shard's Secret, and the volume with which its pod mounts that Secret and no other of the same name.
 
-    The exit statuses in ``final`` fail the Job.
+    If the namespace still has an earlier deployment, ``kubectl create`` skips the names that exist and creates the
+    rest. A new Job could then run the earlier keys on an empty claim. So the Secret has an empty entry that names this
+    deployment, and the volume cannot be mounted without it. The Secret is also immutable, so that ``kubectl apply``
+    cannot take away the keys of a round that has begun.
     """
-    name = job["metadata"]["name"]
-    pod = job["spec"]["template"]["spec"]
-    pod["volumes"][0] = {"name": "state", "persistentVolumeClaim": {"claimName": name}}
-    pod["restartPolicy"] = "Never"  # a podFailurePolicy requires it
-    job["spec"]["podFailurePolicy"] = {
-        "rules": [
-            {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget", "status": "True"}]},
-            {"action": "FailJob", "onExitCodes": {"operator": "In", "values": final}},
-        ]
-    }
-    spec: dict[str, Any] = {"accessModes": [access], "resources": {"requests": {"storage": "5Gi"}}}
+    name = shard_name(index)
+    file = f"shard-{index}.json"
+    mark = f"deployment-{plan.tag}"
+    secret = _secret(name, file, text) | {"data": {mark: ""}, "immutable": True}
+    items = [{"key": file, "path": "shard.json"}, {"key": mark, "path": mark}]
+    return secret, {"name": "secrets", "secret": {"secretName": name, "defaultMode": 0o440, "items": items}}
+
+
+def _shard_job(plan: Plan, index: int, *, image: str, secret_volume: dict[str, Any]) -> dict[str, Any]:
+    name = shard_name(index)
+    pod = _pod(
+        PEERS,
+        image=image,
+        claim=name,
+        arguments=["shard", "/secrets/shard.json", *shard_options(plan)],
+        mib=plan.shard_mib,
+        port=FIRST_PORT,
+        mounts=[{"name": "secrets", "mountPath": "/secrets", "readOnly": True}],
+        volumes=[secret_volume],
+    )
+    pod["hostname"] = name
+    if plan.updates:
+        del pod["containers"][0]["ports"]
+    else:
+        pod["subdomain"] = PEERS
+    return _job(name, pod, app=PEERS, final=_INVALID_INPUT)
+
+
+def _claim(name: str, *, gib: int, storage_class: str | None) -> dict[str, Any]:
+    spec: dict[str, Any] = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": f"{gib}Gi"}}}
     if storage_class is not None:
         spec["storageClassName"] = storage_class
     return _object("PersistentVolumeClaim", name, spec=spec)
 
 
-def _job(name: str, pod: dict[str, Any]) -> dict[str, Any]:
+def _job(name: str, pod: dict[str, Any], *, app: str, final: list[int]) -> dict[str, Any]:
+    """Returns a Job that replaces its pod until that succeeds, or ends with one of the exit statuses in ``final``."""
+    rules = [
+        {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget", "status": "True"}]},
+        {"action": "FailJob", "onExitCodes": {"operator": "In", "values": final}},
+    ]
     return {
         "apiVersion": "batch/v1",
         "kind": "Job",
-        "metadata": {"name": name, "labels": {"app": name}},
+        "metadata": {"name": name, "labels": {"app": app}},
         "spec": {
             "backoffLimit": RESTARTS,
             "podReplacementPolicy": "Failed",  # never two pods with one key
-            "template": {"metadata": {"labels": {"app": name}}, "spec": pod},
+            "podFailurePolicy": {"rules": rules},
+            "template": {"metadata": {"labels": {"app": app}}, "spec": pod},
         },
     }
 
@@ -220,6 +234,7 @@ def _pod(
     name: str,
     *,
     image: str,
+    claim: str,
     arguments: list[str],
     mib: int,
     port: int,
@@ -227,7 +242,10 @@ def _pod(
     volumes: list[dict[str, Any]],
 ) -> dict[str, Any]:
     return {
-        "restartPolicy": "OnFailure",
+        "restartPolicy": "Never",  # a podFailurePolicy requires it
+        # By default, a pod is evicted five minutes after its node was cut off. No successor may start while it could
+        # still be running, so the eviction would only kill the pod at the moment when it can continue its round.
+        "tolerations": [{"key": key, "operator": "Exists", "effect": "NoExecute"} for key in _NODE_TROUBLES],
         "automountServiceAccountToken": False,
         "enableServiceLinks": False,
         "terminationGracePeriodSeconds": 10,
@@ -269,5 +287,9 @@ def _pod(
                 ],
             }
         ],
-        "volumes": [{"name": "state", "emptyDir": {}}, {"name": "tmp", "emptyDir": {"medium": "Memory"}}, *volumes],
+        "volumes": [
+            {"name": "state", "persistentVolumeClaim": {"claimName": claim}},
+            {"name": "tmp", "emptyDir": {"medium": "Memory"}},
+            *volumes,
+        ],
     }

@@ -50,7 +50,7 @@ SHARD_IMAGE = "p2p-labeldp-shard"
 
 BRIDGE_PORTS = 1023  # ports of a Linux bridge: BR_MAX_PORTS - 1
 COMPOSE_CONTAINERS = 100  # with more containers, Compose stalls
-INDEXES = 100_000  # maximum completions of an Indexed Job
+INDEXES = 100_000  # most shards in Kubernetes, which is designed for 150,000 pods of all its users together
 SECRET_BYTES = 1 << 20  # maximum size of a Kubernetes Secret, and of a ConfigMap
 
 ALLOWANCE = 2.0
@@ -103,6 +103,11 @@ class Plan:
     @property
     def peers(self) -> int:
         return sum(len(shard.peers) for shard in self.shards)
+
+    @property
+    def tag(self) -> str:
+        """The start of the learner's id, which tells this deployment from all others."""
+        return self.shards[0].learner[:12]
 
     @property
     def updates(self) -> bool:

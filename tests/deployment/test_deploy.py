@@ -7,7 +7,6 @@ import shlex
 from itertools import pairwise
 from pathlib import Path
 
-import kubernetes_validate
 import pytest
 import yaml
 from support.features import has_mode, in_quotes
@@ -133,60 +132,6 @@ def test_compose_services_can_write_only_their_state_and_do_not_run_as_root(depl
     assert compose["services"]["learner"]["depends_on"] == [f"peers-{i}" for i in range(4)]
 
 
-def test_kubernetes_files_match_the_schema_of_the_api(deployed):
-    out = deployed("k8s")
-    version = kubernetes_validate.latest_version()
-    kinds = []
-    for file in (out / "peers.yaml", out / "learner.yaml"):
-        assert has_mode(file, 0o600)
-        for document in documents(file):
-            kubernetes_validate.validate(document, version, strict=True)
-            kinds.append(document["kind"])
-    assert kinds == [
-        "Service",
-        *["Secret"] * 4,
-        "Job",
-        "Service",
-        "Secret",
-        "ConfigMap",
-        "PersistentVolumeClaim",
-        "Job",
-    ]
-
-
-def test_state_outlasts_pods_and_restarts_do_not_end_the_job(deployed):
-    out = deployed("k8s", *SMALL, "--storage-class", "shared")
-    for file in (out / "peers.yaml", out / "learner.yaml", Path(__file__).parents[2] / "configs/deploy/site.yaml"):
-        *_, claim, job = documents(file)
-        for document in (claim, job):
-            kubernetes_validate.validate(document, kubernetes_validate.latest_version(), strict=True)
-        pod = job["spec"]["template"]["spec"]
-        assert pod["volumes"][0] == {"name": "state", "persistentVolumeClaim": {"claimName": claim["metadata"]["name"]}}
-        assert (pod["restartPolicy"], job["spec"]["podReplacementPolicy"]) == ("Never", "Failed")
-        assert job["spec"]["backoffLimit"] > 1000
-
-
-def test_the_schema_finds_a_misspelt_field(deployed):
-    """The positive control of the test above."""
-    job = documents(deployed("k8s") / "peers.yaml")[-1]
-    job["spec"]["completionmode"] = job["spec"].pop("completionMode")
-    with pytest.raises(kubernetes_validate.ValidationError, match="completionmode"):
-        kubernetes_validate.validate(job, kubernetes_validate.latest_version(), strict=True)
-
-
-def test_kubernetes_pods_have_a_host_name_before_they_are_ready_and_see_only_their_own_secret(deployed):
-    service, *secrets, job = documents(deployed("k8s") / "peers.yaml")
-    pod = job["spec"]["template"]["spec"]
-    assert service["spec"]["publishNotReadyAddresses"]
-    assert service["spec"]["clusterIP"] == "None"
-    assert service["metadata"]["name"] == pod["subdomain"]
-    assert (job["spec"]["completionMode"], job["spec"]["completions"], job["spec"]["parallelism"]) == ("Indexed", 4, 4)
-    (mount,) = [one for one in pod["containers"][0]["volumeMounts"] if one["name"] == "secrets"]
-    assert mount["subPathExpr"] == "shard-$(JOB_COMPLETION_INDEX).json"
-    hosts = [json.loads(one["stringData"][f"shard-{i}.json"])["host"] for i, one in enumerate(secrets)]
-    assert hosts == [f"{job['metadata']['name']}-{i}.{pod['subdomain']}" for i in range(4)]
-
-
 def test_examples_of_the_user_are_deployed(deployed, tmp_path):
     examples = tmp_path / "people"
     assert main(["examples", "breast-cancer", "--count", "20", "--out", str(examples)]) == 0
@@ -232,7 +177,7 @@ def test_examples_of_the_user_are_deployed(deployed, tmp_path):
             ["--peers", "60", "--set", "data.name=iris", "--set", "data.test_share=0.7"],
             "--peers: 60 given; it must be from 2 to 45",
         ),
-        ("k8s", ["--peers", "200000", "--shards", "100001"], "an Indexed Job can have at most 100000"),
+        ("k8s", ["--peers", "200000", "--shards", "100001"], "it must be at most 100000"),
     ],
 )
 def test_an_impossible_deployment_is_refused_in_one_line_before_any_file_is_written(
@@ -401,7 +346,6 @@ def test_the_printed_commands_name_the_written_files_and_a_new_place_for_the_res
         ["predict", "my round-result-2", "my round/held-out.csv"],
     ]
     assert re.search("one shard holds up to 5.% of a cluster", err)
-    assert ("without --storage-class" in err) == (platform == "k8s")
     assert main(shlex.split(re.search(r" (plan .* --leaving .*)", err)[1])) == 0
 
 
@@ -425,31 +369,12 @@ def test_compose_shows_only_the_learner_pulls_no_default_image_and_gives_up(depl
         assert (service["pull_policy"], service["restart"]) == ("never", "on-failure:5")
 
 
-@pytest.mark.parametrize("claim", [[], ["--storage-class", "shared"]])
-def test_sigterm_keeps_the_round_and_only_a_pod_that_loses_its_state_leaves_it(deployed, claim):
-    out = deployed("k8s", *SMALL, *claim)
-    for file, kept, final in (("peers.yaml", bool(claim), [2]), ("learner.yaml", True, [2, 3, 4])):
-        job = documents(out / file)[-1]["spec"]
-        (container,) = job["template"]["spec"]["containers"]
-        assert "--exit-status" in container["args"]
-        assert ("kill -USR1 1" in str(container.get("lifecycle"))) == (not kept)
-        assert container["imagePullPolicy"] == "IfNotPresent"
-        assert not kept or job["podFailurePolicy"]["rules"][-1]["onExitCodes"]["values"] == final
-
-
 def test_compose_keeps_the_round_at_sigterm_and_names_the_command_that_ends_it(deployed):
     (document,) = documents(deployed("compose", *SMALL) / "compose.yaml")
     assert all("--exit-status" in service["command"] for service in document["services"].values())
     words = document["services"]["learner"]["command"]
     command = words[words.index("--end-command") + 1]
     assert command == "docker compose -p ${COMPOSE_PROJECT_NAME} kill --signal SIGUSR1 learner"
-
-
-def test_the_pod_for_the_result_can_only_read_the_learners_claim(deployed):
-    (pod,) = documents(deployed("k8s") / "result.yaml")
-    kubernetes_validate.validate(pod, kubernetes_validate.latest_version(), strict=True)
-    (volume,) = pod["spec"]["volumes"]
-    assert volume["persistentVolumeClaim"] == {"claimName": "p2p-learner", "readOnly": True}
 
 
 @pytest.mark.parametrize(("given", "planned"), [((), "malicious"), (("--set=exchange.adversary=curious",), "curious")])

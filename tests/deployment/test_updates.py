@@ -29,7 +29,7 @@ def shards():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("platform", [["compose"], ["k8s", "--storage-class", "shared"]])
+@pytest.mark.parametrize("platform", [["compose"], ["k8s"]])
 def test_no_protected_cell_changes_a_public_file_or_a_note(monkeypatch, capsys, platform):
     def public_side(lines):
         shutil.rmtree("run", ignore_errors=True)
@@ -71,24 +71,21 @@ def test_the_peers_are_enrolled_agree_to_updates_only_and_have_the_limits_of_the
 
 
 def test_pods_of_peers_have_lasting_storage_and_no_port(capsys):
-    assert main(["deploy", "k8s", *TABLE]) == 2
-    assert "--storage-class: missing; peers of private updates need lasting storage" in capsys.readouterr().err
-    assert not Path("run").exists()
-    assert main(["deploy", "k8s", *TABLE, "--storage-class", "shared"]) == 0
+    assert main(["deploy", "k8s", *TABLE]) == 0
     objects = {one["kind"]: one for one in yaml.safe_load_all(Path("run/peers.yaml").read_text())}
     assert set(objects) == {"Secret", "PersistentVolumeClaim", "Job"}
     assert "ports" not in objects["Job"]["spec"]["template"]["spec"]["containers"][0]
 
 
 def test_the_printed_wait_outlasts_the_longest_run(capsys):
-    slow = ["--set", "updates.round_seconds=3600", "--storage-class", "shared"]
+    slow = ["--set", "updates.round_seconds=3600"]
     assert main(["deploy", "k8s", *TABLE, *slow]) == 0
     minutes = re.search(r"--timeout=(\d+)m --for=condition=complete", capsys.readouterr().out)[1]
     assert int(minutes) > 21 * 60  # twenty rounds, and one more to hand out the model
 
 
 def test_a_shard_requests_the_memory_that_it_needs_with_scipy():
-    few = ["--peers", "2", "--shards", "2", "--storage-class", "shared", "--out", "run"]
+    few = ["--peers", "2", "--shards", "2", "--out", "run"]
     assert main(["deploy", "k8s", "updates", *few]) == 0
     *_, job = yaml.safe_load_all(Path("run/peers.yaml").read_text())
     resources = job["spec"]["template"]["spec"]["containers"][0]["resources"]

@@ -1,0 +1,155 @@
+"""The objects that ``deploy k8s`` writes."""
+
+import copy
+import json
+from pathlib import Path
+
+import kubernetes_validate
+import pytest
+import yaml
+from support.features import has_mode
+
+from p2p_labeldp.cli.app import main
+
+SMALL = ("breast-cancer", "--peers", "40", "--shards", "4", "--set", "clusters.count=2")
+SITE = Path(__file__).parents[2] / "configs/deploy/site.yaml"
+SHARDS = [f"p2p-peers-{i}" for i in range(4)]
+
+
+def deployed(out, *arguments):
+    assert main(["deploy", "k8s", *SMALL, *arguments, "--out", str(out)]) == 0
+    return out
+
+
+@pytest.fixture(scope="module")
+def out(tmp_path_factory):
+    return deployed(tmp_path_factory.mktemp("round"))
+
+
+@pytest.fixture(scope="module")
+def objects(out):
+    return read(out / "peers.yaml", out / "learner.yaml", out / "result.yaml")
+
+
+def read(*files):
+    loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+    return [document for file in files for document in yaml.load_all(file.read_text(), loader)]
+
+
+def named(objects, kind):
+    return {one["metadata"]["name"]: one for one in objects if one["kind"] == kind}
+
+
+def pod_of(job):
+    return job["spec"]["template"]["spec"]
+
+
+def volumes_of(job, kind):
+    return [volume[kind] for volume in pod_of(job)["volumes"] if kind in volume]
+
+
+def can_mount(job, secret):
+    """Says whether the kubelet finds every entry that the Job's pod demands."""
+    (volume,) = volumes_of(job, "secret")
+    return {item["key"] for item in volume["items"]} <= {*secret["stringData"], *secret.get("data", ())}
+
+
+def validate(document):
+    kubernetes_validate.validate(document, kubernetes_validate.latest_version(), strict=True)
+
+
+def test_the_files_match_the_schema_of_the_api(objects):
+    for document in (*objects, *read(SITE)):
+        validate(document)
+    of_peers = ["Service", *["Secret"] * 4, *["PersistentVolumeClaim"] * 4, *["Job"] * 4]
+    of_learner = ["Service", "Secret", "ConfigMap", "PersistentVolumeClaim", "Job"]
+    assert [one["kind"] for one in objects] == [*of_peers, *of_learner, "Pod"]
+
+
+def test_the_schema_finds_a_misspelt_field(objects):
+    """The positive control of the test above."""
+    job = copy.deepcopy(named(objects, "Job")["p2p-peers-0"])
+    job["spec"]["backofflimit"] = job["spec"].pop("backoffLimit")
+    with pytest.raises(kubernetes_validate.ValidationError, match="backofflimit"):
+        validate(job)
+
+
+def test_only_the_owner_can_read_the_files_with_keys(out):
+    assert has_mode(out / "peers.yaml", 0o600)
+    assert has_mode(out / "learner.yaml", 0o600)
+
+
+def test_each_pod_names_only_its_own_secret_and_claim(objects):
+    jobs = named(objects, "Job")
+    assert list(jobs) == [*SHARDS, "p2p-learner"]
+    for name, job in jobs.items():
+        assert [volume["secretName"] for volume in volumes_of(job, "secret")] == [name]
+        assert volumes_of(job, "persistentVolumeClaim") == [{"claimName": name}]
+        assert not volumes_of(job, "projected")
+
+
+def test_the_claims_need_only_the_default_storage_class(objects):
+    claims = named(objects, "PersistentVolumeClaim")
+    assert list(claims) == [*SHARDS, "p2p-learner"]
+    for claim in claims.values():
+        assert claim["spec"]["accessModes"] == ["ReadWriteOnce"]
+        assert "storageClassName" not in claim["spec"]
+
+
+def test_a_given_storage_class_is_that_of_all_claims(tmp_path):
+    out = deployed(tmp_path, "--storage-class", "fast")
+    claims = named(read(out / "peers.yaml", out / "learner.yaml"), "PersistentVolumeClaim")
+    assert [claim["spec"]["storageClassName"] for claim in claims.values()] == ["fast"] * 5
+
+
+def test_a_shard_has_the_host_name_of_its_file_before_it_is_ready(objects):
+    service = named(objects, "Service")["p2p-peers"]["spec"]
+    assert (service["clusterIP"], service["publishNotReadyAddresses"]) == ("None", True)
+    for i, name in enumerate(SHARDS):
+        job = named(objects, "Job")[name]
+        shard = json.loads(named(objects, "Secret")[name]["stringData"][f"shard-{i}.json"])
+        assert shard["host"] == f"{pod_of(job)['hostname']}.{pod_of(job)['subdomain']}" == f"{name}.p2p-peers"
+        assert job["spec"]["template"]["metadata"]["labels"] == service["selector"] == {"app": "p2p-peers"}
+
+
+def test_a_pod_is_replaced_only_when_it_has_ended_and_as_often_as_needed(objects):
+    for job in named([*objects, *read(SITE)], "Job").values():
+        assert (pod_of(job)["restartPolicy"], job["spec"]["podReplacementPolicy"]) == ("Never", "Failed")
+        assert job["spec"].get("parallelism", 1) == 1
+        assert job["spec"]["backoffLimit"] > 1000
+
+
+def test_sigterm_keeps_the_round_and_only_a_failure_that_would_repeat_ends_a_job(objects):
+    for name, job in named(objects, "Job").items():
+        (container,) = pod_of(job)["containers"]
+        assert "--exit-status" in container["args"]
+        assert "lifecycle" not in container
+        assert container["imagePullPolicy"] == "IfNotPresent"
+        disruption, failure = job["spec"]["podFailurePolicy"]["rules"]
+        assert (disruption["action"], failure["action"]) == ("Ignore", "FailJob")
+        assert failure["onExitCodes"]["values"] == ([2] if name in SHARDS else [2, 3, 4])
+
+
+def test_no_pod_is_evicted_from_a_node_that_is_cut_off_or_scheduled_onto_one(objects):
+    jobs = named([*objects, *read(SITE)], "Job")
+    for pod in (*map(pod_of, jobs.values()), named(objects, "Pod")["p2p-result"]["spec"]):
+        assert pod["tolerations"] == [
+            {"key": f"node.kubernetes.io/{trouble}", "operator": "Exists", "effect": "NoExecute"}
+            for trouble in ("unreachable", "not-ready")
+        ]
+
+
+def test_a_shard_cannot_start_with_the_keys_of_another_deployment(objects, tmp_path):
+    others = named(read(deployed(tmp_path) / "peers.yaml"), "Secret")
+    for name in SHARDS:
+        job = named(objects, "Job")[name]
+        own = named(objects, "Secret")[name]
+        assert can_mount(job, own)
+        assert not can_mount(job, others[name])
+        assert not can_mount(job, {"stringData": own["stringData"]})  # as version 0.8.0 wrote it
+        assert own["immutable"]
+
+
+def test_the_pod_for_the_result_can_only_read_the_learners_claim(objects):
+    (volume,) = named(objects, "Pod")["p2p-result"]["spec"]["volumes"]
+    assert volume["persistentVolumeClaim"] == {"claimName": "p2p-learner", "readOnly": True}
