@@ -289,6 +289,7 @@ def _plan(
             settings=source.changes,
             cores=cores,
             has_fixed_count=source.fixed,
+            shards_return=file_bytes is not None,
         )
     return plan, chosen, plan.public_round or text_files.read(locate(source.title), field="configuration")
 

@@ -37,6 +37,7 @@ from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.round_parameters import MAX_JOIN_SECONDS
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.reports import early_warnings
+from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address
 
 LEARNER_PORT = 7800
@@ -230,6 +231,7 @@ def make(
     settings: Sequence[str],
     cores: float,
     has_fixed_count: bool = True,
+    shards_return: bool = False,
 ) -> Plan:
     """Creates all keys and assigns the peers to containers.
 
@@ -245,6 +247,7 @@ def make(
         settings: Changes to the configuration file, as given on the command line.
         cores: Number of cores that run the containers.
         has_fixed_count: False if the number of clusters in ``chosen`` was suggested.
+        shards_return: Whether the platform brings back a shard that is missing, so that waiting for it pays.
 
     Raises:
         ConfigurationError: The deployment is impossible.
@@ -312,7 +315,9 @@ def make(
     effort = _effort(prepared, sizes, shards=len(hosts))
     start_seconds = START_SECONDS * len(hosts) / max(cores, 1.0)
     call_seconds = duration.CALL_SECONDS * effort.calls / min(max(cores, 1.0), len(hosts))
-    timing, longest_seconds = _timing(prepared, start_seconds=start_seconds, call_seconds=call_seconds)
+    timing, longest_seconds = _timing(
+        prepared, start_seconds=start_seconds, call_seconds=call_seconds, shards_return=shards_return
+    )
     colluder_settings = [f"mechanism.colluders={colluders}"] if colluders > 0 else []
     # The key is in quotes, because an id could be read as a number.
     fixed_settings = (*timing, *colluder_settings, f'policy.enrolment_key="{office.peer_id.hex()}"')
@@ -359,7 +364,7 @@ def _effort(prepared: experiment.PreparedRun, sizes: Sequence[int], *, shards: i
 
 
 def _timing(
-    prepared: experiment.PreparedRun, *, start_seconds: float, call_seconds: float
+    prepared: experiment.PreparedRun, *, start_seconds: float, call_seconds: float, shards_return: bool
 ) -> tuple[tuple[str, ...], float]:
     """Returns the settings of the round's timing, and the seconds that it can last at most.
 
@@ -368,10 +373,16 @@ def _timing(
     """
     pace = prepared.pace
     configured = prepared.config.exchange.deadlines
+    quorum = prepared.study.terms.quorum
+    patience = prepared.deployed_terms.patience
     exchange_seconds = _EXCHANGE_TIMES * pace.exchange
     if prepared.deployed_terms.adversary == "malicious":
         without_calls = phase_lengths.phases(peers=int(prepared.sizes.sum()), engine="processes")
         exchange_seconds = without_calls.exchange + call_seconds
+        if shards_return and quorum and prepared.config.resamples:
+            # The learner goes on without a few members only after this phase, and their labels are then spent for
+            # nothing. A round in which nobody is missing does not wait for the end of the phase.
+            exchange_seconds += waiting.gone_timeout(patience)
     needed = {
         "join": pace.join + start_seconds,
         "exchange": _EXCHANGE_SECONDS + exchange_seconds,
@@ -381,8 +392,6 @@ def _timing(
     lengths = {
         name: getattr(configured, name) or round(max(needed[name], minimum)) for name, minimum in _LEAST_SECONDS.items()
     }
-    quorum = prepared.study.terms.quorum
-    patience = prepared.deployed_terms.patience
     longest = sum(lengths.values()) + patience
     longest_join = min(patience, MAX_JOIN_SECONDS)
     if configured.join is None and quorum and lengths["join"] < longest_join:

@@ -153,3 +153,28 @@ def test_a_shard_cannot_start_with_the_keys_of_another_deployment(objects, tmp_p
 def test_the_pod_for_the_result_can_only_read_the_learners_claim(objects):
     (volume,) = named(objects, "Pod")["p2p-result"]["spec"]["volumes"]
     assert volume["persistentVolumeClaim"] == {"claimName": "p2p-learner", "readOnly": True}
+
+
+def exchange_seconds(objects):
+    (container,) = pod_of(named(objects, "Job")["p2p-learner"])["containers"]
+    (setting,) = [word for word in container["args"] if word.startswith("exchange.deadlines.exchange=")]
+    return float(setting.partition("=")[2])
+
+
+def test_the_round_waits_a_quarter_of_an_hour_for_a_shard_that_it_could_do_without(objects):
+    assert 900 < exchange_seconds(objects) < 960
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "exchange.adversary=curious",
+        "exchange.quorum=0",
+        "exchange.patience=0",
+        "exchange.deadlines.exchange=40",
+        "mechanism.kind=masked_counts",
+    ],
+)
+def test_the_exchange_stays_short_if_it_is_given_or_if_every_round_would_wait_for_its_end(tmp_path, setting):
+    assert exchange_seconds(read(deployed(tmp_path, "--set", setting) / "learner.yaml")) < 60
