@@ -12,7 +12,7 @@ import logging
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import Protocol, cast
+from typing import Any, Protocol, cast
 
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.crypto.identity import SigningKey
@@ -78,7 +78,8 @@ class Host:
         reached: Set when a signed request of that party arrives.
         fixed_replies: Encoded replies by the kind of request, which the state machine then never sees.
         on_reply: Called with the verified sender of a request and the reply, also before the state machine has started.
-        last_failure: The latest error, other than a timeout, of a request that may be logged. Any reply empties it.
+        last_failure: The latest error, other than a timeout, of a request that may be logged. A reply to such a
+            request empties it.
 
     Raises:
         ConfigurationError: A party with a store was given the simulated clock or a simulated network.
@@ -314,6 +315,9 @@ class Host:
         if send.queued:
             on_move = partial(self._report_move, machine, send.send_id)
             post = partial(cast(HttpClient, self._client).post, counted=send.counted, on_move=on_move)
+        if send.message._unlogged and reports_transit(self._client):  # it is counted, but goes to the selected member
+            post = partial(cast(Callable[..., Any], post), private=True)
+        is_public = send.counted and not send.message._unlogged
         try:
             if not has_port(send.to.host):
                 raise PeerUnreachable("it has no open port")
@@ -322,11 +326,12 @@ class Host:
         except DeadlineExceeded:
             report = partial(machine.failed, send.send_id, "timeout")
         except (TransportError, RemoteProtocolError) as exc:  # also a response that does not verify
-            if send.counted and not send.message._unlogged:
+            if is_public:
                 self._log_failure(send, exc)
             report = partial(machine.failed, send.send_id, "unreachable")
         else:
-            self.last_failure = ""
+            if is_public:
+                self.last_failure = ""
             report = partial(machine.answered, send.send_id, reply)
         if self._fatal_error is None:
             report(self.now)

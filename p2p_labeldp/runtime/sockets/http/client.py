@@ -88,7 +88,8 @@ class HttpClient:
         wall_clock: Returns Unix seconds.
         max_connections: Maximum number of open connections, without the spare ones. Further requests wait.
         spare_connections: Further connections for servers that do not answer, so that requests to others do not wait
-            for these. ``connection_limit`` explains how they are used. The simulated clock needs none.
+            for these. ``connection_limit`` explains how they are used. The simulated clock needs none. With spare
+            connections, private requests have as many connections again.
         to_one: Maximum number of connections to one host and port.
         apart: Hosts and ports that ``max_connections`` does not count, such as the learner's.
         max_body_bytes: Longest accepted response.
@@ -178,13 +179,15 @@ class HttpClient:
         *,
         timeout: float,
         counted: bool = True,
+        private: bool = False,
         on_move: Callable[[Transit], None] | None = None,
     ) -> bytes:
         """Signs ``body`` with ``key``, sends it to ``to``, and returns the body of a response that this peer signed.
 
         ``timeout`` is in seconds. The wait for a free connection has its own timeout of the same length, because
         otherwise a busy process would give up requests that it has just sent. Only a request that is
-        ``counted`` appears in ``traffic``.
+        ``counted`` appears in ``traffic``. A request is ``private`` if its address is secret, and so is every request
+        that is not counted. It then has no effect on the pace of the others (``connection_limit``).
 
         With ``on_move``, the request waits for its turn without a timeout, unless it is deferred behind an unresponsive
         server. That function is told when the request is deferred or sent (``runtime.outgoing``). The caller must bound
@@ -210,7 +213,8 @@ class HttpClient:
 
         on_set_aside = None if on_move is None else partial(move, Transit.SET_ASIDE)
         parties = key.peer_id + to.peer_id
-        connection = self._connections.taken(place, parties=parties, sender=key.peer_id, on_set_aside=on_set_aside)
+        connections = self._connections.for_private_request() if private or not counted else self._connections
+        connection = connections.taken(place, parties=parties, sender=key.peer_id, on_set_aside=on_set_aside)
         try:
             async with limit, connection:
                 move(Transit.SENT)

@@ -21,7 +21,10 @@ A process therefore has spare connections for servers that do not answer:
 If most responses are slow, the servers are overloaded and not dead, and spare connections would only add to their load.
 So requests then become overdue later, and there are fewer usual connections (``congestion``).
 
-Only senders, addresses and times decide the order. This module never sees the content of a request.
+Only senders, addresses and times decide the order. This module never sees the content of a request. But an address can
+be a secret too: against a curious learner, a peer calls only the member that it has selected. What a limit has learnt
+from such a *private* request, such as a base time or a silent host, would make the pace of later requests depend on the
+selection. So private requests have a limit of their own, which is discarded when none of them is left.
 """
 
 from __future__ import annotations
@@ -121,6 +124,7 @@ class ConnectionLimit:
     """
 
     def __init__(self, *, in_all: int, to_one: int, apart: frozenset[HostPort] = frozenset(), spare: int = 0) -> None:
+        self._max_usual = in_all
         self._max_per_address = to_one
         self._apart = set(apart)
         self._spare = spare
@@ -135,10 +139,21 @@ class ConnectionLimit:
         self._silent: dict[HostPort | str, None] = {}  # addresses and hosts; the oldest first
         self._senders: Counter[bytes] = Counter()  # their open and waiting requests
         self._arrivals = itertools.count()
+        self._private: ConnectionLimit | None = None
 
     def keep_apart(self, places: Iterable[HostPort]) -> None:
         """Adds addresses to ``apart``."""
         self._apart.update(places)
+
+    def for_private_request(self) -> ConnectionLimit:
+        """Returns the limit for a request whose address is secret. Call its ``taken`` at once."""
+        if not self._spare:  # such a limit learns nothing
+            return self
+        if self._private is None or not self._private._queues:
+            self._private = ConnectionLimit(
+                in_all=self._max_usual, to_one=self._max_per_address, apart=frozenset(self._apart), spare=self._spare
+            )
+        return self._private
 
     @property
     def queue_quota(self) -> int:
@@ -266,7 +281,7 @@ class ConnectionLimit:
         queue = answered.queue
         host = queue.host
         if self._spare and queue.place not in self._apart:
-            self._window.note_response(asyncio.get_running_loop().time() - answered.granted_at)
+            self._window.note_response(queue.place[0], asyncio.get_running_loop().time() - answered.granted_at)
             self._usual.capacity = self._window.connections
         queue.responses += 1
         host.responses += 1
