@@ -17,7 +17,7 @@ from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.legacy.ready_records import ReadyRecords
 from p2p_labeldp.legacy.unused_methods import if_small
 from p2p_labeldp.protocol.gossip.directory import Directory, address_of
-from p2p_labeldp.protocol.gossip.dissemination import MAX_OPEN_EXCHANGES, PeerGossip
+from p2p_labeldp.protocol.gossip.dissemination import PeerGossip
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
 from p2p_labeldp.protocol.messages import (
@@ -42,7 +42,7 @@ FIRST_VISIT_PERIODS = 2  # pause after the first visit to a hub, until all membe
 TIMED_HUB_VISITS, TIMED_BUSY_TIMES = 4, 1.0
 # Exchanges without a reply yet. In the short closing phase, a second one would only add to the load of a busy computer,
 # so it starts only if exchanges get lost.
-MAX_PENDING = {Topic.DIRECTORY: MAX_OPEN_EXCHANGES, Topic.CLOSING: 1}
+MAX_PENDING = {Topic.DIRECTORY: 2, Topic.CLOSING: 1}
 TOLD = 4  # members to which each peer sends a proof against the learner; others get it when they gossip
 FEW_MATES, LONELY_STRANGERS = 4, 3  # released, and without effect
 

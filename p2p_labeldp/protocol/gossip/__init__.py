@@ -13,10 +13,14 @@ knows only peer B, which is in cluster 7:
 3. One member of each group, its *root*, goes on asking for members. The others pass new records on to it.
 4. When all groups have merged, the root broadcasts all records to the members, down a tree.
 
+Any of these messages can be lost. So no step counts as done before a reply shows it, and a peer repeats a step at its
+next tick instead of waiting for a timeout.
+
 The modules, in the order in which to read them:
 
     dissemination.py     a peer's gossip: when it asks whom, and what it does if the root fails
     tree.py              how records travel up to the root in step 3, and down in step 4
+    search.py            the requests of a root in steps 1 and 3
     exchanges.py         the anti-entropy messages with which two members merge their records
     directory.py         the peers that it knows, and its reply in step 1
     other_clusters.py    which peer of another cluster it asks in step 1

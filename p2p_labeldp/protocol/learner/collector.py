@@ -290,7 +290,7 @@ class Collector(StateMachine):
             case CallBack():
                 return self._signer.discovery.call_back(Address(sender, message.host, message.port), now)
             case Digest() if self._fan_out:
-                return self._signer.discovery.introduce(message, sender)
+                return self._signer.introduce(message, sender)
             case Push():
                 self._leavers.note(sender, now, is_gone=False)
                 return self._signer.take_record(message, sender, now)

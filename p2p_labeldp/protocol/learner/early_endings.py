@@ -61,7 +61,7 @@ class EarlyEndings:
     ``signed`` is called with the timetable, its deadlines and ``now``, before it is sent. ``refused`` is called with
     the id of each member that refuses its roster, and ``now``. ``is_wanted`` says whether a member can still make use
     of its roster. ``on_attempt`` is called with a member's id, whether it accepted a roster without records, and
-    ``now``, after each attempt.
+    ``now``, after each reply.
     """
 
     def __init__(
@@ -177,20 +177,22 @@ class EarlyEndings:
         message = self._to_deliver[member][0]
         is_first_attempt = member in self._unsent
         self._unsent.discard(member)
-        omits_records = False
-        if isinstance(message, RosterReply) and member in self._have_records:
-            self._have_records.remove(member)  # left out only once, because a member that restarts needs them again
+        omits_records = isinstance(message, RosterReply) and member in self._have_records
+        if isinstance(message, RosterReply) and omits_records:
             message = msgspec.structs.replace(message, records=())
-            omits_records = True
 
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
+            if reply is None:
+                return
             is_accepted = reply == Done()
-            if is_first_attempt and reply is not None:
+            if is_first_attempt:
                 self._delivery_seconds = now - self._started_at
             self._on_attempt(member.peer_id, is_accepted and omits_records, now)
             if is_final(reply):
                 self._note_final_reply(member, message, now, is_accepted=is_accepted)
-            elif reply == Refusal("not_yet", retry=True) and not omits_records:
+            elif omits_records:  # it may have lost them in a restart
+                self._have_records.discard(member)
+            elif reply == Refusal("not_yet", retry=True):
                 self._have_records.add(member)
 
         return member, message, on_reply

@@ -6,23 +6,28 @@ by itself that it knows everyone, but the learner has all records. It sends a me
 cluster, and the member replies whether its own set has the same hash. If so, the member is *complete*. No record
 travels in either direction, because the member would then depend on the learner after all.
 
-Asking every member would cost as many messages as the gossip itself. But records gather at one member, the root of the
-cluster (``gossip.tree``). So the learner asks only the root, at each tick, until it is complete. The root then
-broadcasts the records, and the learner asks a random sample of ``SAMPLE_SIZE`` other members. If these are complete
-too, it presumes that all are. Otherwise it asks all members, which makes the incomplete ones fall back on random
-gossip. From then on it asks one member at each tick, and two more for every member that is complete.
+Records gather at one member, the root of the cluster (``gossip.tree``). So the learner asks only the root, at each
+tick, until it is complete or gone. A complete root broadcasts the records, and at the next tick the learner asks the
+other members. One that is not complete falls back on random gossip, and is asked again, more rarely while no further
+member of its cluster becomes complete. A query without a reply is retried, up to ``TRIES`` attempts.
 
-A presumption is not counted as knowledge. A member can accept a roster that comes without records only if it has them
-all, so its reply to that roster settles whether it knew its cluster.
+Asking every member costs two more messages for each. A flawless round saves them: if a random sample of ``SAMPLE_SIZE``
+members is complete, the learner presumes that all are. It does not presume after any query had to be retried, or in a
+round with a grace period, because a broadcast over a lossy network or among busy computers reaches some members much
+later than others. A presumption is not counted as knowledge. A member can accept a roster that comes without records
+only if it has them all, so its reply to that roster settles whether it knew its cluster.
+
+The learner waits for ``MAX_PERIODS``. Slow computers can need longer, so it goes on waiting while members still become
+complete or come out of hiding (``confirmations``), but at most three times as long.
 
 The query is an ordinary gossip digest, so peers of every version reply to it. No guarantee depends on the replies. A
-Byzantine member can only delay the rosters until the learner's time limit, ``MAX_PERIODS``.
+Byzantine member can only delay the rosters until that limit.
 """
 
 from __future__ import annotations
 
 import random
-from collections import Counter, deque
+from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
@@ -34,35 +39,45 @@ from p2p_labeldp.protocol.learner.peer_records import PeerRecords
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import ROUND_START_BYTES, AnyMessage, Digest, Offer, Topic
 from p2p_labeldp.runtime.outbox import Outbox
+from p2p_labeldp.runtime.retries import Retries, Try, is_final
 
 MAX_PERIODS = 30  # that the learner waits for gossip after the quorum; then it hands out the missing records
+PROGRESS_PERIODS = 10  # that it waits at least after the latest progress
+LONGEST_PERIODS = 3 * MAX_PERIODS
 SAMPLE_SIZE = 3
-_TICK_PERIODS = 0.5
-_FOLLOW_UPS = 2  # further members that are asked when one is complete
-_MAX_UNANSWERED = 3  # unanswered queries, after which the learner no longer waits for a member
-_MAX_PENDING = 64  # queries in flight; further ones would wait for a connection
-_TIMEOUT_PERIODS = 2
+TRIES = 10  # attempts of a query; at 20 % loss, one living member in 27,000 answers none of them
+_MAX_PENDING = 512  # queries in flight; a lost one keeps its place until it is retried
 _MIN_TIMEOUT_SECONDS = 1.0
-_ALARM = "survey"
+_TICK_ALARM = "survey"
+_RETRY_ALARM = "survey again"
+_LIMIT_ALARM = "survey limit"
 
 
 @dataclass(slots=True)
 class _ClusterSurvey:
     """The survey of one cluster. It starts again when the learner's records change, which ``records_hash`` shows."""
 
+    number: int
     records_hash: bytes
     root: bytes
-    to_ask: deque[PeerEntry]  # at first, the root is in front
-    undecided: int  # members that are neither complete nor given up
+    to_ask: deque[PeerEntry]  # the root is in front
+    undecided: set[bytes]  # members that are neither complete nor given up
     complete: set[bytes] = field(default_factory=set)
     presumed: set[bytes] = field(default_factory=set)
-    open_questions: int = 0  # questions without a result yet
-    is_doubted: bool = False  # whether the root was silent, or another member was not complete
-    is_spreading: bool = False  # whether a member was incomplete since the last tick
+    is_doubted: bool = False  # whether a member was silent, or one other than the root was not complete
+    decided_at: float = 0.0  # when the latest member was decided
+    ask_all_at: float = 0.0  # the earliest time at which all undecided members are asked again
+
+    @property
+    def has_open_queries(self) -> bool:
+        return len(self.to_ask) < len(self.undecided)
 
 
 class GossipSurvey:
-    """Finds out which members know all ``records`` of their cluster. Calls ``finished`` with ``now`` when all do."""
+    """Finds out which members know all ``records`` of their cluster.
+
+    It calls ``finished`` with ``now`` when all do, or else ``overdue`` half a period before its time is up.
+    """
 
     def __init__(
         self,
@@ -72,6 +87,7 @@ class GossipSurvey:
         opened: OpenedManifest,
         rng: random.Random,
         finished: Callable[[float], None],
+        overdue: Callable[[float], None],
     ) -> None:
         self.began: float | None = None  # when all expected peers had joined
         self._machine = machine
@@ -80,13 +96,16 @@ class GossipSurvey:
         self._period = opened.manifest.gossip_period
         self._rng = rng
         self._on_finished = finished
+        self._on_overdue = overdue
 
-        # The questions
+        # The queries
         self._clusters: dict[int, _ClusterSurvey] = {}
-        self._unanswered_counts: Counter[bytes] = Counter()
-        self._queue: deque[tuple[int, _ClusterSurvey, PeerEntry]] = deque()
-        self._pending = 0
-        self._is_over = False
+        timeout = max(_MIN_TIMEOUT_SECONDS, 2 * self._period)
+        self._retries = Retries(machine, _RETRY_ALARM, beat=self._period / 2, patience=timeout, at_once=_MAX_PENDING)
+        self._silent: list[tuple[_ClusterSurvey, PeerEntry]] = []  # members to give up at the next tick
+        self._trusts_samples = not opened.manifest.patience
+        self._tick_at = 0.0
+        self._is_asking = False  # from ``begin`` until the time is up
 
         # The result
         self._last_complete_at: float | None = None
@@ -113,18 +132,33 @@ class GossipSurvey:
     def begin(self, now: float) -> None:
         """Starts to ask members until all are complete."""
         self.began = now
-        self._machine.set_alarm(_ALARM, now + _TICK_PERIODS * self._period, self._on_tick)
+        self._is_asking = True
+        self._set_tick(now)
+        self.note_progress(now)
+
+    def note_progress(self, now: float) -> None:
+        """Puts the time limit off if it is near, because gossip is still getting on."""
+        if self.began is None or not self._is_asking:
+            return
+        waited_periods = (now - self.began) / self._period
+        periods = min(max(MAX_PERIODS, waited_periods + PROGRESS_PERIODS), LONGEST_PERIODS)
+        self._machine.set_alarm(_LIMIT_ALARM, self.began + (periods - 0.5) * self._period, self._on_overdue)
 
     def ask_all(self, now: float) -> None:
         """Asks every remaining member a last time, because the rosters will be signed whatever they reply."""
-        self._machine.clear_alarm(_ALARM)
-        for number in self._records:
-            self._ask(number, len(self._refresh_survey(number).to_ask), now)
+        self._stop_timers()
+        for cluster in map(self._refresh_survey, self._records):
+            self._ask(cluster, len(cluster.to_ask), now)
+
+    def _stop_timers(self) -> None:
+        self._is_asking = False
+        self._machine.clear_alarm(_TICK_ALARM)
+        self._machine.clear_alarm(_LIMIT_ALARM)
 
     def end(self, now: float) -> None:
         """Stops asking. Publishes the result, unless replies to the rosters have to confirm it first."""
-        self._is_over = True
-        self._machine.clear_alarm(_ALARM)
+        self._stop_timers()
+        self._retries.stop()
         clusters = list(map(self._refresh_survey, self._records))
         self._known_complete = sum(len(cluster.complete) for cluster in clusters)
         self._unconfirmed = {member for cluster in clusters for member in cluster.presumed}
@@ -154,14 +188,26 @@ class GossipSurvey:
         event = Surveyed(peer=self._machine.name, at=now, knew_cluster=self._known_complete, periods=periods)
         self._machine.observe(event)
 
+    def _set_tick(self, now: float) -> None:
+        self._tick_at = now + self._period / 2
+        self._machine.set_alarm(_TICK_ALARM, self._tick_at, self._on_tick)
+
     def _on_tick(self, now: float) -> None:
-        self._machine.set_alarm(_ALARM, now + _TICK_PERIODS * self._period)
-        for number in self._records:
-            cluster = self._refresh_survey(number)
-            cluster.is_spreading = False
-            if cluster.is_doubted or not cluster.open_questions:
-                is_sample_due = cluster.complete and not cluster.is_doubted
-                self._ask(number, SAMPLE_SIZE if is_sample_due else 1, now)
+        if now > self._tick_at + self._period:  # the learner itself was held up, and could not see any progress
+            self.note_progress(now)
+        self._set_tick(now)
+        while self._silent:
+            self._decide(*self._silent.pop(), now)
+        for cluster in map(self._refresh_survey, self._records):
+            if cluster.root in cluster.undecided:
+                if not cluster.has_open_queries:
+                    self._ask(cluster, 1, now)
+            elif self._trusts_samples and not cluster.is_doubted:
+                if not cluster.has_open_queries:
+                    self._ask(cluster, SAMPLE_SIZE, now)
+            elif now >= cluster.ask_all_at:
+                cluster.ask_all_at = now + (now - cluster.decided_at) / 2
+                self._ask(cluster, len(cluster.to_ask), now)
 
     def _refresh_survey(self, number: int) -> _ClusterSurvey:
         """Returns the survey of a cluster's present records."""
@@ -172,78 +218,67 @@ class GossipSurvey:
         if not is_current:
             root = nearest(records.signers, meeting_point(self._round_id, number)) if len(records) else b""
             shuffled = self._rng.sample(list(records), len(records))
-            root_first = sorted(shuffled, key=lambda entry: entry.signer != root)
-            self._clusters[number] = _ClusterSurvey(records_hash, root, deque(root_first), undecided=len(records))
+            root_first = deque(sorted(shuffled, key=lambda entry: entry.signer != root))
+            self._clusters[number] = _ClusterSurvey(number, records_hash, root, root_first, set(records.signers))
         return self._clusters[number]
 
-    def _ask(self, number: int, count: int, now: float) -> None:
-        cluster = self._clusters[number]
+    def _ask(self, cluster: _ClusterSurvey, count: int, now: float) -> None:
         for _ in range(min(count, len(cluster.to_ask))):
-            self._queue.append((number, cluster, cluster.to_ask.popleft()))
-            cluster.open_questions += 1
-        while self._queue and self._pending < _MAX_PENDING:
-            self._send_question(*self._queue.popleft(), now)
+            self._start_query(cluster, cluster.to_ask.popleft(), now)
 
-    def _send_question(self, number: int, cluster: _ClusterSurvey, member: PeerEntry, now: float) -> None:
-        records = self._records.of(number)
-        salt = draw_salt(self._rng)
-        assert records is not None
+    def _start_query(self, cluster: _ClusterSurvey, member: PeerEntry, now: float) -> None:
+        attempts = 0
 
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
-            self._pending -= 1
-            cluster.open_questions -= 1
-            if self._is_over:
-                return
-            follow_ups = self._note_reply(cluster, member, reply, now)
-            self._ask(number, follow_ups, now)
-            if not cluster.undecided and not any(self._refresh_survey(other).undecided for other in self._records):
-                self._on_finished(now)
+            if is_final(reply):
+                self._note_reply(cluster, member, reply, now)
 
-        self._pending += 1
-        digest = Digest(
-            self._round_id[:ROUND_START_BYTES], Topic.DIRECTORY, number, b"", (), salt, None, records.root(salt)
-        )
-        timeout = max(_MIN_TIMEOUT_SECONDS, _TIMEOUT_PERIODS * self._period)
-        self._machine.send(address_of(member), digest, on_reply, now, now + timeout)
+        def make_attempt() -> Try | None:
+            nonlocal attempts
+            if attempts:
+                self._trusts_samples = False
+                cluster.is_doubted = True
+            if attempts == TRIES:
+                self._silent.append((cluster, member))
+                return None
+            attempts += 1
+            return address_of(member), self._make_query(cluster.number), on_reply
 
-    def _note_reply(self, cluster: _ClusterSurvey, member: PeerEntry, reply: AnyMessage | None, now: float) -> int:
-        """Notes a member's reply, or its silence. Returns how many further members to ask at once."""
-        if not isinstance(reply, Offer):
-            self._unanswered_counts[member.signer] += 1
-            return self._note_doubt(cluster, member)
-        if reply.differs:
-            cluster.is_spreading = True
-            self._unanswered_counts[member.signer] = 0
-            return self._note_doubt(cluster, member)
-        return self._note_complete(cluster, member, now)
+        self._retries.add(make_attempt, now)
 
-    def _note_complete(self, cluster: _ClusterSurvey, member: PeerEntry, now: float) -> int:
-        """Like ``_note_reply``, for a member that has all records."""
-        cluster.complete.add(member.signer)
-        cluster.undecided -= 1
-        self._last_complete_at = now
-        if cluster.is_doubted:
-            return 0 if cluster.is_spreading else _FOLLOW_UPS
+    def _make_query(self, number: int) -> Digest:
+        records = self._records.of(number)
+        assert records is not None
+        salt = draw_salt(self._rng)
+        round_start = self._round_id[:ROUND_START_BYTES]
+        return Digest(round_start, Topic.DIRECTORY, number, b"", (), salt, None, records.root(salt))
 
-        is_sample_complete = not cluster.open_questions and len(cluster.complete) > SAMPLE_SIZE
-        if is_sample_complete:
-            cluster.presumed = {entry.signer for entry in cluster.to_ask}
-            cluster.undecided -= len(cluster.to_ask)
-            cluster.to_ask.clear()
-        return 0
-
-    def _note_doubt(self, cluster: _ClusterSurvey, member: PeerEntry) -> int:
-        """Like ``_note_reply``, for a member that is silent or lacks records."""
-        other_members = len(cluster.to_ask)
-        if self._unanswered_counts[member.signer] >= _MAX_UNANSWERED:
-            cluster.undecided -= 1
-        elif member.signer == cluster.root and not cluster.is_doubted:
+    def _note_reply(self, cluster: _ClusterSurvey, member: PeerEntry, reply: AnyMessage | None, now: float) -> None:
+        if not isinstance(reply, Offer):  # it takes no part
+            cluster.is_doubted = True
+            self._decide(cluster, member, now)
+        elif not reply.differs:
+            self._note_complete(cluster, member, now)
+        elif member.signer == cluster.root:
             cluster.to_ask.appendleft(member)
-            return 0
         else:
+            cluster.is_doubted = True
             cluster.to_ask.append(member)
 
-        if cluster.is_doubted:
-            return 0
-        cluster.is_doubted = True
-        return other_members
+    def _note_complete(self, cluster: _ClusterSurvey, member: PeerEntry, now: float) -> None:
+        cluster.complete.add(member.signer)
+        self._last_complete_at = now
+        self.note_progress(now)
+        if self._trusts_samples and not cluster.is_doubted and len(cluster.complete) > SAMPLE_SIZE:
+            cluster.presumed |= {entry.signer for entry in cluster.to_ask}
+            cluster.undecided -= cluster.presumed
+            cluster.to_ask.clear()
+        self._decide(cluster, member, now)
+
+    def _decide(self, cluster: _ClusterSurvey, member: PeerEntry, now: float) -> None:
+        """Stops waiting for a member."""
+        cluster.undecided.remove(member.signer)
+        cluster.decided_at = now
+        cluster.ask_all_at = now
+        if not cluster.undecided and not any(self._refresh_survey(other).undecided for other in self._records):
+            self._on_finished(now)
