@@ -21,10 +21,15 @@ FORGET_TICKS = 6  # after which a silent peer is asked again; not sooner, becaus
 
 
 class Search:
-    """Makes the requests of the search. After each result it asks ``goes_on`` whether to make the next one."""
+    """Makes the requests of the search. After each result, ``goes_on`` gets ``now`` and decides on the next."""
 
     def __init__(
-        self, *, directory: Directory, exchanges: Exchanges, other_clusters: OtherClusters, goes_on: Callable[[], bool]
+        self,
+        *,
+        directory: Directory,
+        exchanges: Exchanges,
+        other_clusters: OtherClusters,
+        goes_on: Callable[[float], bool],
     ) -> None:
         self._directory = directory
         self._exchanges = exchanges
@@ -74,5 +79,5 @@ class Search:
             self._other_clusters.not_yet(to)
         if isinstance(reply, Offer):
             self._other_clusters.heard(to, reply)
-        if self._goes_on():
+        if self._goes_on(now):
             self._ask_next(now)

@@ -69,7 +69,6 @@ class Joining:
             slow_until=0.0 if fan_out else pace.slow_until(manifest),
             fan_out=max(fan_out, 1),
             awaited=bool(fan_out and manifest.quorum),
-            patient=peer.schedule.has_grace_period,
             rng=peer.rng,
             on_news=self.on_news,
         )
