@@ -6,6 +6,8 @@ import time
 from contextlib import suppress
 from dataclasses import replace
 
+from msgspec import structs
+
 from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, PrivacyError, ProtocolError
@@ -16,7 +18,7 @@ from p2p_labeldp.network.peer_causes import explain_outcome
 from p2p_labeldp.network.peer_context import Ending, PeerContext
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.polling_peer import PollingPeer
-from p2p_labeldp.protocol.manifest import OpenedManifest, open_manifest
+from p2p_labeldp.protocol.manifest import OpenedManifest, open_manifest, shared_copy
 from p2p_labeldp.protocol.messages import ManifestReply
 from p2p_labeldp.protocol.peer.colluder_warning import colluder_warning
 from p2p_labeldp.protocol.stored_events import exported
@@ -93,6 +95,7 @@ async def _take_part(context: PeerContext, setup: PeerSetup, key: SigningKey, ho
             return Outcome.ABSTAINED, Reason.NOT_READY
         if _end_expired_round(context, setup):  # only now, because the learner's reply shows that the clock is right
             return None
+        reply = structs.replace(reply, manifest=shared_copy(reply.manifest))
         try:
             opened = open_manifest(reply.manifest, keys=setup.keys, learner=setup.learner.peer_id)
         except ProtocolError as exc:

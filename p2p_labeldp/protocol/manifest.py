@@ -12,13 +12,16 @@ from __future__ import annotations
 
 import hashlib
 import math
+from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import lru_cache
 from itertools import pairwise
 from typing import Annotated, Any
 
 import msgspec
 from msgspec import Meta
 
+from p2p_labeldp.crypto.envelope import Signed
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.crypto.sealing import check_public
 from p2p_labeldp.data.clustering import Clustering
@@ -39,6 +42,7 @@ MIN_GOSSIP_SECONDS = 0.001  # with a period below the resolution of the clock, a
 MAX_GOSSIP_SECONDS = 86_400.0
 GRACE_SECONDS = 5.0  # after the report deadline, for the last receipts; then the round is over in any case
 MAX_OPENED = 253_402_300_799.0  # end of the year 9999
+_KEPT_MANIFESTS = 4  # by a process, whose peers are nearly always in one round
 _PATIENT = b"patience"  # begins the nonce if there is a grace period; four bytes with the seconds follow
 
 
@@ -184,7 +188,19 @@ def open_manifest(envelope: bytes, *, keys: KeyRing, learner: bytes) -> OpenedMa
         AuthenticationFailed: The learner did not sign it.
         MalformedMessage: The learner signed it, but its content is invalid.
     """
-    signed = keys.verify(KIND, envelope, max_bytes=MAX_ENVELOPE_BYTES)
+    return _verify_and_decode(envelope, learner, keys.verify)
+
+
+@lru_cache(maxsize=_KEPT_MANIFESTS)
+def shared_copy(envelope: bytes) -> bytes:
+    """Returns equal bytes that all peers of a process share, because an envelope can have almost a megabyte."""
+    return envelope
+
+
+@lru_cache(maxsize=_KEPT_MANIFESTS)
+def _verify_and_decode(envelope: bytes, learner: bytes, verify: Callable[..., Signed]) -> OpenedManifest:
+    """Opens a manifest once for all peers in a process. Its centres would otherwise take most of their memory."""
+    signed = verify(KIND, envelope, max_bytes=MAX_ENVELOPE_BYTES)
     if signed.peer_id != learner:
         raise AuthenticationFailed("the manifest is not signed by the learner")
     try:

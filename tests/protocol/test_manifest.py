@@ -42,6 +42,20 @@ def test_a_signed_manifest_opens_to_what_was_signed():
     assert opened.clustering.count == 3
 
 
+def test_the_peers_of_a_process_share_one_manifest():
+    envelope = sign(manifest(), LEARNER)
+    received = bytes(bytearray(envelope))
+    assert manifests.shared_copy(envelope) is manifests.shared_copy(received)
+    assert open_as_peer(envelope) is open_manifest(received, keys=keys(2), learner=LEARNER.peer_id)
+
+
+def test_a_manifest_that_another_peer_has_opened_is_still_refused_for_another_learner():
+    envelope = sign(manifest(), LEARNER)
+    open_as_peer(envelope)
+    with pytest.raises(AuthenticationFailed):
+        open_manifest(envelope, keys=keys(2), learner=keys(3).peer_id)
+
+
 def test_another_manifest_is_another_round():
     assert open_round().round_id == OPENED.round_id
     assert open_round(nonce=b"\1" * 16).round_id != OPENED.round_id
