@@ -97,7 +97,7 @@ class LearnerStatus:
             await asyncio.sleep(SECONDS_BETWEEN_LOOKS)
             if self._host is not None and self._host.unready is None:
                 machine = self._host.machine
-                progress = machine.progress if isinstance(machine, Collector) else None
+                progress = machine.find_progress(self._host.now) if isinstance(machine, Collector) else None
                 self.report_progress(self._host.now, joined=self._host.records, progress=progress)
                 if self._patience and isinstance(machine, Collector):
                     self.report_waits(machine, self._host.now)

@@ -85,8 +85,8 @@ def waiting_cluster(adversary="malicious", selections=NEXT):
 def test_the_progress_counts_answered_calls_only_where_all_call_all(selections):
     present = SIZE - 3
     expected = PhaseProgress("calls", present * (present - 1), SIZE * (SIZE - 1))
-    assert waiting_cluster("malicious", selections).learner.progress == expected
-    assert waiting_cluster("curious", selections).learner.progress is None
+    assert waiting_cluster("malicious", selections).learner.find_progress(200.0) == expected
+    assert waiting_cluster("curious", selections).learner.find_progress(200.0) is None
 
 
 def test_it_offers_no_reports_so_far_if_there_are_none():

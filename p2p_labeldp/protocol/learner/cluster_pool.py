@@ -140,12 +140,12 @@ class ClusterPool:
         """Number of calls that the learner can follow. Against a curious learner it sees none, as they are secret."""
         return self._size * (self._size - 1) if self._is_malicious else 0
 
-    @property
-    def finished_calls(self) -> int:
-        """Number of ``calls`` that were answered or are no longer needed. All call all, so this shows no selection."""
+    def estimate_finished_calls(self, now: float) -> int:
+        """Returns how many ``calls`` are answered or no longer needed. All call all, so this shows no selection."""
         if self._pool or self.done or not self._is_malicious:
             return self.calls
-        return sum((reach & ~(1 << place)).bit_count() for place, reach in self._ever_reached.items())
+        reported = sum((reach & ~(1 << place)).bit_count() for place, reach in self._ever_reached.items())
+        return min(reported + self.calling_pauses.estimate_unreported_answers(now), self.calls)
 
     @property
     def news_at(self) -> float:

@@ -396,13 +396,12 @@ class Collector(StateMachine):
             return Refusal("too_late")
         return None
 
-    @property
-    def progress(self) -> PhaseProgress | None:
-        """How far the long work of this phase is, for the operator; None if there is none."""
+    def find_progress(self, now: float) -> PhaseProgress | None:
+        """Returns how far the long work of this phase is, for the operator; None if there is none."""
         survey = self._signer.survey
         if self.state is CollectorState.GATHERING and survey.began is not None:
             return PhaseProgress("gossip", *survey.finished_clusters)
-        return self._pools.progress
+        return self._pools.find_progress(now)
 
     def find_blocking_members(self, now: float) -> dict[int, list[bytes]]:
         """Returns the members for which each cluster waits, if that cluster has made no progress for a while."""

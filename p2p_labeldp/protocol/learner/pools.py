@@ -153,10 +153,9 @@ class Pools:
         """The members of all clusters that have neither reported nor said that they abstain."""
         return [member for agreement in self.by_cluster.values() for member in agreement.unfinished_members]
 
-    @property
-    def progress(self) -> PhaseProgress | None:
-        """How far the calls are, if there are any to follow."""
-        finished = sum(agreement.finished_calls for agreement in self._expected)
+    def find_progress(self, now: float) -> PhaseProgress | None:
+        """Returns how far the calls are, if there are any to follow."""
+        finished = sum(agreement.estimate_finished_calls(now) for agreement in self._expected)
         calls = sum(agreement.calls for agreement in self._expected)
         return PhaseProgress("calls", finished, calls) if finished < calls else None
 

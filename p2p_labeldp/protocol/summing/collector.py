@@ -123,11 +123,10 @@ class SumCollector(Collector):
         super()._on_join_deadline(now)
         self.set_alarm(ALARM, max(now, self._deadlines.join))
 
-    @property
-    def progress(self) -> PhaseProgress | None:
-        """How far gossip or the sums are. Each member has one reply to give in each step."""
+    def find_progress(self, now: float) -> PhaseProgress | None:
+        """Returns how far gossip or the sums are. Each member has one reply to give in each step."""
         if not self._sums:
-            return super().progress
+            return super().find_progress(now)
         total = Step.ENDED * sum(len(roster.members) for roster in self.rosters.values())
         missing = sum(group_sum.missing_replies for group_sum in self._sums.values())
         return PhaseProgress("sums", total - missing, total)

@@ -316,7 +316,7 @@ def test_the_progress_of_the_sums_grows_with_each_reply(masked_round, monkeypatc
     answered = SumCollector.answered
 
     def note_progress(learner, *reply):
-        snapshots.append(learner.progress)
+        snapshots.append(learner.find_progress(reply[-1]))
         answered(learner, *reply)
 
     monkeypatch.setattr(SumCollector, "answered", note_progress)
