@@ -144,5 +144,8 @@ def with_settings(
         kind=base.mechanism.kind,
         target_epsilon=epsilon,
         most=suggested_clusters.max_clusters_for_engine(engine, split),
+        most_to_save_calls=suggested_clusters.max_clusters_to_save_calls(
+            config, split.train_features.shape[1], split.label_space.classes
+        ),
     )
     return msgspec.structs.replace(config, clusters=configs.Clusters(count=count, minimum_size=minimum_size))

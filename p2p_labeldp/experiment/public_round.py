@@ -276,6 +276,9 @@ def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableRea
             kind=mechanism.kind,
             target_epsilon=mechanism.target_epsilon or 1.0,
             most=manifest_size.max_clusters(rows.shape[1], reading.classes),
+            most_to_save_calls=suggested_clusters.max_clusters_to_save_calls(
+                preparation.with_deployed_adversary(config), rows.shape[1], reading.classes
+            ),
         )
         clusters = msgspec.structs.replace(config.clusters, count=min(usual, len(rows) // minimum_rows))
         config = msgspec.structs.replace(config, clusters=clusters)

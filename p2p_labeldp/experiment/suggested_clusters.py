@@ -10,17 +10,24 @@ three or more classes, the number is raised to four for each class, as far as th
 members, and at least 25. These rules did well on many tables. Choosing the best number for a user's table would use its
 labels.
 
+Against a malicious learner, each peer calls every member of its cluster, so the size decides how long a round takes.
+Clusters of 50 are as accurate there as larger ones at epsilon 1. A smaller epsilon needs more flips, which only larger
+clusters make up for. So there is at least one cluster for every 50 peers, or for every 50 / sqrt(epsilon) below epsilon
+1. ``benchmarks/smaller_clusters.py`` measures what this costs and saves.
+
 Masked counts have the same noise in every count, whatever the size of the cluster. Smaller clusters mix fewer classes.
 So the size of a cluster is ten times the scale of the noise, and at least 20. This rule replaces that for many
 classes, and is used only if it gives more clusters than the first. On digits-10 (mean of four seeds) at epsilon 2, its
 71 clusters give 0.92 and the first rule's 25 give 0.90. At epsilon 0.1, its 7 would give 0.55, and 25 give 0.67.
 
-Peers get the centres of the clusters in a manifest, so a round with peers never gets more than fit into one.
+Peers get the centres of the clusters in a manifest, so a round with peers never gets more than fit into one. The
+clusters that save calls keep that limit on every engine, so that a simulation predicts a deployment.
 """
 
 from __future__ import annotations
 
 import math
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 import numpy as np
@@ -28,6 +35,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.config import Config
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.datasets import Split
@@ -46,6 +54,10 @@ MEMBERS_AT_EPSILON_1 = 40
 """The size to which many classes may shrink a cluster at epsilon 1."""
 MIN_MEMBERS = 25
 """The size to which many classes may shrink a cluster at any epsilon."""
+CALLED_MEMBERS = 50
+"""The size to which clusters shrink at epsilon 1 and above, if each peer calls all members."""
+MOST_TO_SAVE_CALLS = 2000
+"""Number up to which clusters are added to save calls, because k-means and merging get slow with more."""
 MEMBERS_BY_SCALE = 10
 """Ratio of the suggested cluster size for masked counts to the noise scale."""
 LEAST_COUNTED = 20
@@ -88,10 +100,12 @@ def count_for(
     kind: str = kinds.RESAMPLING,
     target_epsilon: float = 1.0,
     most: int | None = None,
+    most_to_save_calls: int = 0,
 ) -> int:
     """Returns the suggested number of clusters for so many training rows, and the mechanism ``kind``.
 
-    ``most`` is the number that fits into the manifest, if the round has one.
+    ``most`` is the number that fits into the manifest, if the round has one. ``most_to_save_calls`` is the result of
+    ``max_clusters_to_save_calls``.
     """
     largest = MOST_MEMBERS if num_classes == 2 else MOST_MEMBERS_OF_CLASSES
     count = max(round(FACTOR * math.sqrt(rows)), rows // largest)
@@ -101,6 +115,8 @@ def count_for(
     elif num_classes > 2:
         members = max(MIN_MEMBERS, MEMBERS_AT_EPSILON_1 / math.sqrt(target_epsilon))
         count = max(count, min(CLUSTERS_PER_CLASS * num_classes, int(rows / members)))
+    called_members = CALLED_MEMBERS / math.sqrt(min(target_epsilon, 1.0))
+    count = max(count, min(int(rows / called_members), most_to_save_calls))
     return max(1, min(count, rows // minimum_size, count if most is None else most))
 
 
@@ -116,7 +132,25 @@ def max_clusters_for_engine(engine: str, split: Split, file_bytes: int | None = 
     most = manifest_size.max_clusters(features, classes)
     if file_bytes is None or len(classes) == 2:
         return most
-    return min(most, file_bytes // (_TEXT_BYTES * features) - _ROWS_FOR_COLUMNS)
+    return min(most, _max_clusters_in_file(features, file_bytes))
+
+
+def max_clusters_to_save_calls(
+    config: Config, features: int, classes: Sequence[str], file_bytes: int | None = None
+) -> int:
+    """Returns the number up to which clusters are added to save calls; 0 unless each peer calls all its members.
+
+    ``features`` is the number of features, and ``file_bytes`` the largest size of a learner's file.
+    """
+    is_malicious = config.exchange.adversary == "malicious" or config.exchange.mail  # relaying implies that rule
+    if not (config.resamples and is_malicious):
+        return 0
+    most = min(MOST_TO_SAVE_CALLS, manifest_size.max_clusters(features, classes))
+    return most if file_bytes is None else min(most, _max_clusters_in_file(features, file_bytes))
+
+
+def _max_clusters_in_file(features: int, file_bytes: int) -> int:
+    return file_bytes // (_TEXT_BYTES * features) - _ROWS_FOR_COLUMNS
 
 
 def suggest(
@@ -129,17 +163,26 @@ def suggest(
     seed: int,
     kind: str = kinds.RESAMPLING,
     most: int | None = None,
+    most_to_save_calls: int = 0,
 ) -> Suggestion:
     """Suggests clusters for the features of the training rows, shape (n, d).
 
-    ``seed`` is that of KMeans. Epsilon, loss, size and kind are the settings of the same names. ``most`` is as
-    for ``count_for``.
+    ``seed`` is that of KMeans. Epsilon, loss, size and kind are the settings of the same names. ``most`` and
+    ``most_to_save_calls`` are as for ``count_for``.
 
     Raises:
         ConfigurationError: Fewer rows than one cluster needs.
     """
     config_checks.check_one_cluster(len(features), minimum_size)
-    count = count_for(len(features), minimum_size, num_classes, kind=kind, target_epsilon=target_epsilon, most=most)
+    count = count_for(
+        len(features),
+        minimum_size,
+        num_classes,
+        kind=kind,
+        target_epsilon=target_epsilon,
+        most=most,
+        most_to_save_calls=most_to_save_calls,
+    )
     fitted = clustering.clustered(features, count=count, minimum_size=minimum_size, seed=seed)
     sizes = sorted(np.bincount(fitted.clusters).tolist())
     plans = planning.plan_rosters(

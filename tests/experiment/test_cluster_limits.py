@@ -116,6 +116,41 @@ def test_the_population_engine_has_no_manifest_and_no_limit(counts):
     assert counts == [12, 12]
 
 
+@pytest.fixture
+def _calls_are_dear(monkeypatch):
+    """Lets the rule that saves calls decide for the 320 or 400 rows of these tests: it gives 16 or 20 clusters."""
+    monkeypatch.setattr(suggested_clusters, "CALLED_MEMBERS", 20)
+
+
+@pytest.mark.usefixtures("_calls_are_dear")
+def test_a_simulation_against_a_malicious_learner_has_as_many_clusters_as_a_deployment(counts):
+    main(["deploy", "compose", *LABELLED, "--out", "d"])
+    for engine in "virtual", "population":
+        main(["run", *LABELLED, "--engine", engine, "--set", "exchange.adversary=malicious"])
+    with pytest.raises(ConfigurationError, match="stopped by the test"):
+        p2p_labeldp.simulate(X=X, y=Y, adversary="malicious")
+    main(["learner", *FEATURES])
+    assert counts == [16, 16, 16, 16, 20]
+
+
+@pytest.mark.usefixtures("_calls_are_dear")
+def test_no_clusters_are_added_against_a_curious_learner(counts):
+    curious = ["--set", "exchange.adversary=curious"]
+    main(["deploy", "compose", *LABELLED, "--out", "d", *curious])
+    main(["run", *LABELLED])
+    main(["learner", *FEATURES, *curious])
+    assert counts == [12, 12, 13]
+
+
+def test_a_round_that_began_with_larger_clusters_keeps_them(monkeypatch):
+    kept = {"key": "k", "resumable": True, "listen": "127.0.0.1:0"}
+    asyncio.run(opened(**kept))
+    monkeypatch.setattr(suggested_clusters, "CALLED_MEMBERS", 20)
+    with pytest.raises(ConfigurationError, match="a round with other parameters"):
+        asyncio.run(opened(clusters=20, **kept))
+    asyncio.run(opened(**kept))
+
+
 def test_a_function_resumes_a_round_for_which_another_number_was_suggested(monkeypatch):
     kept = {"key": "k", "resumable": True, "listen": "127.0.0.1:0"}
     with monkeypatch.context() as earlier:

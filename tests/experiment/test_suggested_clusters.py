@@ -5,11 +5,13 @@ import inspect
 import numpy as np
 import pytest
 
+from p2p_labeldp import config
 from p2p_labeldp.accounting.planning import plan_roster
 from p2p_labeldp.data import datasets
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import suggested_clusters
-from p2p_labeldp.experiment.suggested_clusters import count_for, suggest
+from p2p_labeldp.experiment.suggested_clusters import count_for, max_clusters_to_save_calls, suggest
+from p2p_labeldp.protocol import manifest_size
 
 ASKED = {"num_classes": 2, "target_epsilon": 1.0, "tolerated_loss": 0.05, "minimum_size": 20, "seed": 0}
 
@@ -28,6 +30,36 @@ def test_the_number_of_clusters_grows_with_the_rows(rows, classes, count):
 )
 def test_many_classes_get_four_clusters_each_as_far_as_the_rows_allow(rows, classes, epsilon, count):
     assert count_for(rows, 20, classes, target_epsilon=epsilon) == count
+
+
+@pytest.mark.parametrize(
+    ("rows", "classes", "epsilon", "count"),
+    [(455, 2, 1.0, 14), (10_000, 2, 1.0, 200), (10_000, 2, 4.0, 200), (10_000, 2, 0.25, 100), (10_000, 5, 0.5, 141),
+    (10_000, 77, 1.0, 250), (10**6, 2, 1.0, 6666), (200_000, 2, 1.0, 2000)],
+)  # fmt: skip
+def test_peers_that_call_all_members_get_clusters_of_fifty_or_more_for_a_small_epsilon(rows, classes, epsilon, count):
+    assert count_for(rows, 20, classes, target_epsilon=epsilon, most_to_save_calls=2000) == count
+
+
+@pytest.mark.parametrize(
+    ("settings", "most"),
+    [
+        (["exchange.adversary=malicious"], 2000),
+        (["exchange.mail=60"], 2000),
+        (["exchange.adversary=curious"], 0),
+        ([], 0),
+        (["exchange.adversary=malicious", "mechanism.kind=masked_counts"], 0),
+    ],
+)
+def test_clusters_are_added_only_where_they_save_calls(settings, most):
+    assert max_clusters_to_save_calls(config.load("breast-cancer", settings), 5, ("no", "yes")) == most
+
+
+def test_the_clusters_that_save_calls_fit_into_the_manifest_and_the_learners_file():
+    malicious = config.load("breast-cancer", ["exchange.adversary=malicious"])
+    classes = ("no", "yes")
+    assert max_clusters_to_save_calls(malicious, 384, classes) == manifest_size.max_clusters(384, classes)
+    assert max_clusters_to_save_calls(malicious, 384, classes, file_bytes=2**20) == 106
 
 
 def test_the_minimum_size_and_the_manifest_limit_the_number():
