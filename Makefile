@@ -100,7 +100,7 @@ soak-containers: install  ## kills, pauses, disconnects and restarts containers 
 	PYTHON=$(BIN)/python configs/deploy/build-image $(BASE)
 	PYTHONPATH=tests $(BIN)/python -m support.soak.containers $(SOAK)
 
-soak-kubernetes: install  ## deletes, drains and kills pods during rounds, on a cluster of its own; needs root and says what else; about 10 minutes
+soak-kubernetes: install  ## drains and cuts off nodes and ends pods during rounds, on three nodes of its own; SOAK=--help lists its cases; needs root and says what else; about 45 minutes
 	PYTHONPATH=tests $(BIN)/python -m support.soak.kubernetes $(SOAK)
 
 clean:  ## remove what make made

@@ -26,9 +26,9 @@ import tempfile
 import threading
 import time
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import redirect_stderr, redirect_stdout
+from contextlib import closing, redirect_stderr, redirect_stdout
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -49,6 +49,7 @@ from p2p_labeldp.runtime.address import Address, parse_address
 PORT = 7741
 PHASES = {"join": 50, "exchange": 20, "closing": 30, "report": 15}  # seconds; two busy cores start 21 containers
 GRACE = 90.0  # beyond the last deadline
+PATIENCE_SECONDS = 600  # for any one step
 KINDS = ("kill", "pause", "cut")
 CASES = ("seeded", "no-fault", "faults", "restart-learner", "restart-all", "stop-and-up", "end-and-up")
 
@@ -59,6 +60,14 @@ def docker(*arguments: str, check: bool = True) -> str:
     if check and done.returncode:
         raise RuntimeError(f"docker {' '.join(arguments[:3])}: {done.stderr.strip()}")
     return done.stdout.strip()
+
+
+def wait_until(condition: Callable[[], object], what: str, *, pause: float = 2.0) -> None:
+    """Returns when the condition holds. ``pause`` is the seconds between two looks."""
+    end = time.monotonic() + PATIENCE_SECONDS
+    while not condition():
+        assert time.monotonic() < end, f"waited in vain until {what}"
+        time.sleep(pause)
 
 
 def settings(peers: int) -> list[str]:
@@ -286,6 +295,12 @@ def on_disk(file: Path) -> list[Event]:
         database.close()
     released = [Flipped(peer=file.stem, **dict(zip(columns.split(", "), row, strict=True))) for row in rows]
     return [*(event for event in log if event is not None), *released]
+
+
+def releases(state: Path) -> list[str]:
+    """Returns the peer's id once for each release of its label, as a flipped label or in a masked sum."""
+    with closing(sqlite3.connect(state)) as database:
+        return [state.stem for _ in database.execute("SELECT 1 FROM releases UNION ALL SELECT 1 FROM sums")]
 
 
 def selections(shards: Iterable[bytes], found: Sequence[Event], learnt: Sequence[Event]) -> list[Event]:

@@ -16,8 +16,8 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from p2p_labeldp.deployment.compose import LEARNER
-from support.soak.containers import Deployment, check, docker, selections
-from support.soak.kubernetes import releases, wait_until, write_table
+from support.soak.containers import Deployment, check, docker, releases, selections, wait_until
+from support.soak.kubernetes import write_table
 
 LEAST_SHARE = 0.97  # of the peers that must report
 STOPPED_SECONDS = 300
