@@ -7,7 +7,8 @@ three cases:
 
 * It has restarted.
 * A member calls it, which shows that there is a roster.
-* It has heard nothing for a while. This also covers a suspended peer, whose timer is overdue when it continues.
+* It has heard nothing for a while. This also covers a suspended peer, whose timer is overdue when it continues. That
+  while is a minute, or longer among thousands of peers, whose requests would keep the learner from admitting the rest.
 
 The learner's reply has the members' latest records. So the peer also asks while it lacks the record of a member, and
 once after a restart with a roster, because members may have moved while it was down.
@@ -26,6 +27,8 @@ from p2p_labeldp.runtime.outbox import Outbox
 from p2p_labeldp.runtime.retries import WAIT_SECONDS, Try
 
 ALARM = "roster watch"
+_REQUESTS_PER_SECOND = 25  # of all expected peers together, while there is no sign of a roster
+_MAX_PAUSE_SECONDS = 300.0
 
 
 class RosterWatch:
@@ -79,7 +82,11 @@ class RosterWatch:
 
     def _next_pause(self, now: float) -> float:
         waited = now - self._signed_at if now >= self._signed_at else math.inf
-        return max(waiting.PAUSE_SECONDS, waiting.idle_backoff(waited, kinds=2))  # it gossips too
+        pause = max(waiting.PAUSE_SECONDS, waiting.idle_backoff(waited, kinds=2))  # it gossips too
+        if now >= self._signed_at:
+            return pause
+        pause_in_crowd = self._context.opened.manifest.quorum / _REQUESTS_PER_SECOND
+        return max(pause, min(pause_in_crowd, _MAX_PAUSE_SECONDS))
 
     @property
     def _is_needed(self) -> bool:

@@ -122,6 +122,14 @@ def test_a_member_that_missed_its_roster_asks_for_it_by_itself(watches, monkeypa
     assert bool(cluster.events_of(7, Committed)) is watches
 
 
+@pytest.mark.parametrize(("quorum", "pause"), [(SIZE + 1, 60), (5000, 200), (10**6, 300)])
+def test_the_more_peers_are_expected_the_more_rarely_one_asks_for_its_roster(quorum, pause):
+    cluster = Cluster(patience=DAY, quorum=quorum).play(until=400)
+    first, second, *_ = (request.at for request in cluster.transmissions(GetRoster) if request.sender == 0)
+    assert first < waiting.QUIET_SECONDS + 1
+    assert second - first == pytest.approx(pause, abs=1)
+
+
 @pytest.mark.parametrize("announces", [True, False])
 def test_a_member_that_had_all_answers_tells_the_others_that_it_is_back(announces, monkeypatch):
     """Three members get their answers but none of the others' calls, and then freeze."""
