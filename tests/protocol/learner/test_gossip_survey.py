@@ -15,7 +15,7 @@ from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.learner import peer_discovery
-from p2p_labeldp.protocol.learner.gossip_survey import MAX_PERIODS, SAMPLE_SIZE
+from p2p_labeldp.protocol.learner.gossip_survey import LONGEST_PERIODS, MAX_PERIODS, SAMPLE_SIZE
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import (
     MAX_FAN_OUT,
@@ -24,6 +24,7 @@ from p2p_labeldp.protocol.messages import (
     GetRoster,
     ManifestReply,
     Offer,
+    Push,
     Refusal,
     RosterReply,
     Topic,
@@ -97,6 +98,72 @@ def test_the_learner_asks_only_the_root_of_each_cluster_and_a_sample():
     scene = Scene(local_round(), fan_out=1).play()
     assert len(surveyed_peers(scene)) == len(SIZES) * (1 + SAMPLE_SIZE)
     assert scene.facts(events.Surveyed)[0].knew_cluster == PEERS
+
+
+def patient_scene(**options):
+    usual = local_round()
+    return Scene(replace(usual, terms=usual.terms.with_patience(600, keep_join=False)), fan_out=1, **options)
+
+
+def test_with_a_grace_period_the_learner_asks_every_member():
+    scene = patient_scene()
+    scene.network.run(MAX_PERIODS / 2)
+    assert len(surveyed_peers(scene)) == PEERS
+    assert scene.facts(events.Surveyed)[0].knew_cluster == PEERS
+
+
+@pytest.mark.parametrize(("lost", "count"), [(Digest, 5), (RosterReply, 1)])
+def test_lost_requests_of_the_learner_change_neither_its_count_nor_who_gets_records(lost, count):
+    scene = Scene(local_round(), fan_out=1)
+    attempts = Counter()
+
+    def drop_the_first_attempts(sender, to, message):
+        if sender != scene.learner or not isinstance(message, lost) or (lost is Digest and not message.root):
+            return message
+        attempts[to] += 1
+        is_unlucky = scene.ids.index(to) % 2
+        return None if is_unlucky and attempts[to] <= count else message
+
+    scene.network.taps.append(drop_the_first_attempts)
+    scene.play()
+    assert scene.facts(events.Surveyed)[0].knew_cluster == PEERS
+    assert not peers_sent_records(scene)
+
+
+def test_the_learner_waits_beyond_its_periods_while_further_members_become_complete():
+    def let_one_member_finish_in_each_period(party, request, sender, reply):
+        if is_survey(scene, sender, request) and scene.network.now < scene.ids.index(party.peer_id):
+            return Offer((), b"", differs=True)
+        return reply
+
+    scene = patient_scene(tamper=let_one_member_finish_in_each_period)
+    scene.network.run(2 * PEERS)
+    assert signed_at(scene) > PEERS - 1 > MAX_PERIODS + 2
+    assert not peers_sent_records(scene)
+
+
+def test_the_time_in_which_all_parties_are_suspended_does_not_end_the_learners_wait():
+    scene = patient_scene()
+    for party in scene.learner, *scene.ids:
+        scene.network.at(1.2, scene.network.stop, party, MAX_PERIODS + 5.0)
+    scene.network.run(2 * MAX_PERIODS)
+    assert scene.facts(events.Surveyed)[0].knew_cluster == PEERS
+
+
+@pytest.mark.slow
+def test_a_member_that_feigns_progress_cannot_delay_the_rosters_for_ever():
+    def let_peer_0_claim_a_difference(party, request, sender, reply):
+        if party.peer_id == scene.ids[0] and is_survey(scene, sender, request):
+            own_record = scene.peers[0]._joining.gossip.own
+            registration = Push(own_record.content.round_id, Topic.DIRECTORY, (own_record.envelope,))
+            for delay in range(40):
+                scene.network.at(scene.network.now + delay, scene.network.inject, party.peer_id, sender, registration)
+            return Offer((), b"", differs=True)
+        return reply
+
+    scene = patient_scene(tamper=let_peer_0_claim_a_difference)
+    scene.network.run(LONGEST_PERIODS + 5)
+    assert LONGEST_PERIODS < signed_at(scene) < LONGEST_PERIODS + 2
 
 
 def test_a_member_outside_the_sample_counts_only_if_it_accepts_a_roster_without_records():
