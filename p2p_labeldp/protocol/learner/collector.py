@@ -471,6 +471,11 @@ class Collector(StateMachine):
         return self._intake.receipt_of(reporter)
 
     @property
+    def has_repeated_a_receipt(self) -> bool:
+        """Whether a peer has sent its report again, so that others may have missed their receipts too."""
+        return self._intake.has_repeated_a_receipt
+
+    @property
     def complete(self) -> bool:
         """Whether no further report is expected. The round goes on, so that peers can ask for lost receipts again."""
         if self._stragglers.are_given_up and self.state is not CollectorState.GATHERING:

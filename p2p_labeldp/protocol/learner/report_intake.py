@@ -50,6 +50,7 @@ class ReportIntake:
         self._stragglers = stragglers
 
         self.reports: dict[bytes, AcceptedReport] = {}
+        self.has_repeated_a_receipt = False  # which suggests that replies get lost
         self._receipts: dict[bytes, tuple[bytes, Receipt]] = {}  # each with the digest of its report
 
     def screen(self, message: Report, sender: bytes, now: float, *, is_accepting: bool) -> Message | None:
@@ -61,7 +62,10 @@ class ReportIntake:
             return Refusal("another_round")
         if sender in self._receipts:
             digest, receipt = self._receipts[sender]
-            return receipt if digest == report.digest(message) else Refusal("second_report")
+            if digest != report.digest(message):
+                return Refusal("second_report")
+            self.has_repeated_a_receipt = True
+            return receipt
         if self._out.over:
             return Refusal("too_late")
 

@@ -21,6 +21,10 @@ gets a reply, so that nobody else can take it after a restart.
     SERVING   every peer has the model   GetManifest, GetRound
     ENDED
 
+No peer acknowledges the trained model, so the learner cannot know whether that reply has arrived. Usually it ends when
+every peer has asked for it. But once a peer has asked twice for the same opening, messages seem to get lost. The
+learner then waits until nobody has asked for as long as a peer can take to retry, at most for ``round_seconds``.
+
 At the end of a round its updates are clipped to norm rho, added up, divided by the *expected* cohort, and get noise
 (``noisy_average``), even if there are none. The new model is signed as the opening of the next round and saved before
 it is sent. This is the checkpoint. A learner that crashes during a round has released nothing of it. After a restart it
@@ -130,7 +134,9 @@ class Aggregator(StateMachine):
         self._known: set[bytes] = set()
         self._expected: set[bytes] | None = None  # None: all peers of the population
         self._misses: dict[bytes, int] = {}  # consecutive rounds that a peer has missed
-        self._informed: set[bytes] = set()  # peers that have the trained model
+        self._informed: set[bytes] = set()  # peers that were sent the trained model
+        self._sent_opening: set[bytes] = set()  # peers that were sent the opening of this round
+        self._has_seen_loss = False
         self._started = False
         self._handlers = {"deadline": self._on_deadline, "end": self._on_end}
         self._log = list(log)
@@ -218,6 +224,7 @@ class Aggregator(StateMachine):
         self._rounds.add(self._round_id)
         self._answers = {}
         self._digests = {}
+        self._sent_opening = set()
         joining = self._join_seconds if self.number == 0 else 0.0
         self._set_deadline(now + max(self.opened.manifest.round_seconds, joining))
 
@@ -235,12 +242,19 @@ class Aggregator(StateMachine):
     def _on_get_round(self, sender: bytes, now: float) -> Message:
         if self._expected is not None and self._misses.get(sender, 0) < MAX_MISSES:
             self._expected.add(sender)
+        answered = sender in self._answers
+        if not answered:
+            self._has_seen_loss |= sender in self._sent_opening
+            self._sent_opening.add(sender)
         if self.state is not AggregatorState.OPEN:
             self._informed.add(sender)
-            if self.state is AggregatorState.SERVING and self._informed >= (self._expected or self._known):
-                self.set_alarm("end", now)
-        answered = sender in self._answers
+            if self._all_were_sent_the_model:
+                self.set_alarm("end", now + self._waiting_gap if self._has_seen_loss else now)
         return RoundReply(b"" if answered else self.opening, answered)  # short if it has the model
+
+    @property
+    def _all_were_sent_the_model(self) -> bool:
+        return self.state is AggregatorState.SERVING and self._informed >= (self._expected or self._known)
 
     def _admit(self, sender: bytes, enrolment: bytes, now: float) -> Refusal | None:
         """Gives a new sender one of the places, or returns why it gets none."""
@@ -315,7 +329,7 @@ class Aggregator(StateMachine):
 
     def _on_deadline(self, now: float) -> None:
         serving = self.state is AggregatorState.SERVING
-        if self.waits_until is None and self._has_outage(now):
+        if self.waits_until is None and self._has_outage(now) and not self._all_were_sent_the_model:
             self.waits_until = now + max(self._waiting_gap, 0.0 if serving else self._patience)
             self.set_alarm("deadline", self.waits_until)
             return

@@ -103,6 +103,7 @@ async def play(
     *,
     round_terms: RoundParameters | None = None,
     on_event: Callable[[Event], None] = lambda _event: None,
+    linger: float = 0.0,
     **peer_options: Any,
 ) -> RoundResult:
     """Runs one round. ``peer_options`` go to ``parties``; the peers have state files unless ``keep`` is None."""
@@ -127,7 +128,7 @@ async def play(
             sink=record,
             announce=announced_address.set_result,
             stopped=stopped,
-            linger=0.0,
+            linger=linger,
         )
     )
     learner_address = await announced_address

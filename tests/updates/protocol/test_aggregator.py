@@ -433,6 +433,21 @@ def test_the_run_ends_when_every_peer_has_the_model():
     assert sum(run.learner.cohorts) == sum(run.learner.participations.values())
 
 
+@pytest.mark.parametrize("was_lost", [True, False])
+def test_after_a_lost_opening_the_learner_stays_for_peers_whose_trained_model_is_lost_too(was_lost):
+    learner = started_learner(manifest_with(rounds=1, round_seconds=100.0))
+    poll = GetRound(learner.opened.run_id)
+    for _ in range(2 if was_lost else 1):
+        learner.receive(poll, keys(0).peer_id, 0.5)
+    contribute(learner, dict.fromkeys(range(4)))
+    for peer in range(4):
+        learner.receive(poll, keys(peer).peer_id, 2.0)
+    learner.wake(50.0)
+    assert learner.over != was_lost
+    learner.wake(60.0)
+    assert learner.over
+
+
 def test_the_trained_model_is_accurate():
     manifest = manifest_with(sampling_rate=1.0, rounds=40, sigma=0.01, epsilon_direction=30.0, epsilon_magnitude=20.0)
     run = run_all_rounds(manifest, peers=[new_contributor(i, manifest) for i in range(4)], until=500.0)
