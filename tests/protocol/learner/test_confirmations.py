@@ -28,16 +28,16 @@ DEADLINES = Deadlines(join=100.0, exchange=108.0, closing=116.0, report=124.0)
 OPENED = open_round(deadlines=DEADLINES, quorum=50, nonce=PATIENT_NONCE)
 
 
-def registration(number):
-    return Push(OPENED.round_id, Topic.DIRECTORY, (record(number, opened=OPENED),))
+def registration(number, opened=OPENED):
+    return Push(opened.round_id, Topic.DIRECTORY, (record(number, opened=opened),))
 
 
-def learner_with_registrations(*numbers):
+def learner_with_registrations(*numbers, opened=OPENED):
     rng = randomness.replay(0, 0).gossip()
-    learner = Driver(Collector(envelope=b"", opened=OPENED, keys=LEARNER, round_keys=ROUND, rng=rng, fan_out=1))
+    learner = Driver(Collector(envelope=b"", opened=opened, keys=LEARNER, round_keys=ROUND, rng=rng, fan_out=1))
     learner.start()
     for number in numbers:
-        assert learner.receive(registration(number), keys(number).peer_id, 0.0) == Done()
+        assert learner.receive(registration(number, opened), keys(number).peer_id, 0.0) == Done()
     return learner
 
 
@@ -86,6 +86,14 @@ def test_a_peer_that_has_shown_that_it_is_not_hidden_gets_no_confirmation(reques
     learner.receive(request_, keys(1).peer_id, 0.5)
     learner.run(1.0)
     assert confirmations(learner) == [registration(2)]
+
+
+def test_with_long_periods_a_repeated_registration_does_not_hurry_the_confirmations():
+    period = 15.0
+    opened = open_round(deadlines=DEADLINES, quorum=50, nonce=PATIENT_NONCE, gossip_period=period)
+    learner = learner_with_registrations(1, 2, 1, opened=opened)
+    learner.run(TRUSTING_PERIODS * period - 1.0)
+    assert not confirmations(learner)
 
 
 def test_a_silent_address_gets_only_a_few_confirmations():
