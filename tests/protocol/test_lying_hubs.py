@@ -6,7 +6,7 @@ from support.rounds.faulty_peers import Scene
 from support.rounds.round_setup import REPORTED
 from support.rounds.rules import RULE_OF_0_2_0
 
-from p2p_labeldp.legacy import closing_gossip
+from p2p_labeldp.legacy import closing_gossip, ready_records
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
 from p2p_labeldp.protocol.messages import Digest, Offer, Topic
 
@@ -26,14 +26,24 @@ def hub_ids(scene):
 
 
 def count_honest_reports(local_round, *, max_records):
-    """Runs a round whose hubs offer their members at most so many records, and counts the reports of the others."""
+    """Runs a round whose hubs offer their members at most so many records, and counts the reports of the others.
+
+    A hub always offers its own ready record. Any member could withhold that, hub or not, and the peers that have
+    selected it would then be right to abstain.
+    """
     scene = Scene(local_round)
     malicious_ids = hub_ids(scene)
+
+    def is_signed_by(party, record):
+        return scene.keys[0].verify(ready_records.KIND, record).peer_id == party.peer_id
 
     def withhold_records(party, request, sender, reply):
         is_offer = isinstance(request, Digest) and isinstance(reply, Offer)
         if is_offer and party.peer_id in malicious_ids and sender != scene.learner:
-            return Offer(reply.records[:max_records], b"", (), cluster=reply.cluster)
+            own_ready_records = tuple(
+                record for record in reply.records if request.topic is Topic.CLOSING and is_signed_by(party, record)
+            )
+            return Offer(reply.records[:max_records] or own_ready_records, b"", (), cluster=reply.cluster)
         return reply
 
     scene.tamper = withhold_records
