@@ -35,6 +35,8 @@ import tempfile
 import time
 from functools import partial
 
+from p2p_labeldp.results.gossip_spread import GossipResult
+
 PROGRAM = "-P", "-m", "p2p_labeldp"
 COMMAND = sys.executable, *PROGRAM
 TEN_THOUSAND = ["data.name=synthetic", "data.peers=10000", "clusters.count=100"]
@@ -69,7 +71,7 @@ def run(name: str, python: str = sys.executable) -> tuple[float, float]:
         f" {took * (os.cpu_count() or 1) / cpu:.2f} times the CPU time over the cores, {result['messages']:,} messages"
     )
     if "gossip" in result:
-        print("    {knew_cluster} of {members} knew their cluster after {periods} periods".format(**result["gossip"]))
+        print(f"    {GossipResult(**result['gossip'])}")
     print("   ", ", ".join(f"{phase} {seconds:.1f}" for phase, seconds in result["seconds"].items()), flush=True)
     return took, cpu
 

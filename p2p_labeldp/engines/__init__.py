@@ -9,5 +9,5 @@ processes/          with real processes and sockets
 ``table`` lists the engines. ``population_source`` and ``peer_source`` run the many rounds that an audit needs.
 ``tasks`` spreads work over processes or machines.
 
-The default deadlines of a round are in ``phase_lengths``.
+The default deadlines of a round are in ``phase_lengths``. ``phase_clock`` measures how long its phases really took.
 """

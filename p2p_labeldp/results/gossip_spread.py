@@ -24,8 +24,13 @@ class GossipResult(msgspec.Struct, frozen=True, kw_only=True):
     knew_cluster: int
     """Number of peers that had the records of their whole cluster from other peers when the rosters were signed."""
     periods: float | None
-    """Gossip periods from the joining of the last peer until the last of those peers knew its whole cluster. Null if
-    none did, and from a real learner without a quorum."""
+    """Gossip periods from the joining of the last peer until the last of those peers knew its whole cluster. If
+    ``knew_cluster`` is below ``members``, gossip did not finish for the other peers. They are not counted here, so a
+    worse network can then show fewer periods. Null if no peer knew its cluster, and from a real learner without a
+    quorum."""
+
+    def __str__(self) -> str:
+        return sentence(self)
 
 
 def of_events(events: Iterable[Event], *, fan_out: int) -> GossipResult | None:
@@ -81,9 +86,12 @@ def of_events(events: Iterable[Event], *, fan_out: int) -> GossipResult | None:
 
 def sentence(gossip: GossipResult) -> str:
     """Returns the result in words, for the terminal and the report page."""
-    text = f"{gossip.knew_cluster:,} of {gossip.members:,} peers knew their whole cluster"
+    knew = f"{gossip.knew_cluster:,} of {gossip.members:,} peers knew their whole cluster"
     if gossip.periods is not None:
-        text += f" after {gossip.periods:g} gossip periods"
-    if gossip.knew_cluster < gossip.members:
-        text += "; the learner supplied the missing records"
-    return text
+        knew += f" after {gossip.periods:g} gossip periods"
+    unfinished = gossip.members - gossip.knew_cluster
+    if unfinished <= 0:
+        return knew
+    if gossip.discovery == "learner":
+        return f"{knew}; the learner supplied the missing records"
+    return f"{knew}; gossip did not finish for {unfinished:,}, and the learner supplied the missing records"

@@ -196,8 +196,10 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     accuracy: Accuracy
     """Accuracy of the private model and the baselines."""
     seconds: dict[str, float]
-    """Length of each phase, and ``total``. The phases of a round on the virtual engine are those of its virtual clock;
-    ``total`` is always real time."""
+    """How long each phase took, and ``total``, which is always real time. A phase ends when the last cluster has
+    finished it: ``join`` with the rosters, ``exchange`` with the pools, ``closing`` when the reports are sent, and
+    ``report`` when all peers are done. On the virtual engine, these four are in simulated seconds. A real learner gives
+    only ``total``."""
     messages: int | None
     """Messages sent, requests and replies; null where there are none."""
     bytes: int | None

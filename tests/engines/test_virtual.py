@@ -87,7 +87,8 @@ def test_all_peers_of_a_round_report(round_of):
     assert [report.features for report in played.collected.reports] == [tuple(x) for x in local.features.tolist()]
     assert played.bytes is None
     assert played.messages > 80 * 8
-    assert played.seconds == {"join": 16.0, "exchange": 8.0, "closing": 8.0, "report": 8.0}
+    assert list(played.seconds) == ["join", "exchange", "closing", "report"]
+    assert played.seconds["join"] == local.terms.deadlines.join  # a round without a quorum waits for it
 
 
 def test_a_flipped_label_is_not_among_the_events_of_a_run(round_of):

@@ -227,9 +227,13 @@ def test_seconds_have_the_phases_and_a_total():
         "account",
         "total",
     ]
+
+
+def test_given_deadlines_are_the_lengths_of_the_phases_in_the_manifest():
     given = [f"exchange.deadlines.{name}={value}" for name, value in (("join", 30), ("exchange", 7), ("report", 9.5))]
-    seconds = run_small(*given, "network.gossip_period=2", engine="virtual", seed=0).result.seconds
-    assert [seconds[name] for name in ("join", "exchange", "closing", "report")] == [30, 7, 4, 9.5]
+    run = run_small(*given, "network.gossip_period=2", engine="virtual", seed=0)
+    [opened] = [event for event in run.facts if isinstance(event, events.Opened)]
+    assert opened.deadlines == (30, 37, 41, 50.5)
 
 
 def test_versions_name_the_package_and_its_libraries():

@@ -60,7 +60,8 @@ class MaskedRun:
             forwarded = len(network.facts)
         complete = sum(isinstance(event, Averaged) for event in network.facts) == self._manifest.rounds
         model = self._make_trained_model(learner.parameters, complete=complete)
-        return Trained(model=model, facts=network.facts, messages=network.messages, seconds=network.now)
+        over = max((event.at for event in network.facts), default=0.0)  # the clock runs on to timers of past rounds
+        return Trained(model=model, facts=network.facts, messages=network.messages, seconds=over)
 
     def parties(self) -> tuple[MaskedAggregator, dict[Address, MaskedContributor]]:
         """Creates the state machines of the learner and the peers."""
