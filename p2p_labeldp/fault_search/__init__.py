@@ -11,6 +11,7 @@ false_pools.py     the pools and quorum certificates that such a learner sends
 made_up_members.py a Sybil attack by the learner, and the enrolments that stop it
 scenario.py        draws a round and its faults from a seed
 scenario_run.py    runs one such round and checks it
+gossip_check.py    checks that gossip has finished, if it had the time
 pool_witness.py    records calls, votes and certificates for these checks
 letter_run.py      runs a round with relaying, whose faults letter_faults.py draws
 visit_run.py       runs a round of peers that connect hourly, whose faults visit_faults.py draws

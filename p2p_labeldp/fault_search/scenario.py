@@ -13,7 +13,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Outcome, Reason
-from p2p_labeldp.fault_search import letter_faults, made_up_members, pauses, presets, turnout_faults
+from p2p_labeldp.fault_search import gossip_check, letter_faults, made_up_members, pauses, presets, turnout_faults
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.randomness import Stream
@@ -26,7 +26,7 @@ _POOL_SECONDS = 3.0  # from the rosters to the last report, against a malicious 
 _FAN_OUTS = 0, 1, 1, 2  # of a round with early endings; with 0, the learner hands out the records
 MINIMUM_SIZE = 3
 PEERS = 5, 15
-WORLD, NETWORK, LIARS, COLLECTOR, COINS, RULE, _GOSSIP = range(10, 17)  # separate random streams for each purpose
+WORLD, NETWORK, LIARS, COLLECTOR, COINS, RULE, _GOSSIP, _JOINING = range(10, 18)  # a random stream for each purpose
 PRESETS = (*presets.NAMES, *made_up_members.PRESETS, pauses.PRESET, letter_faults.PRESET, turnout_faults.PRESET)
 """The values of ``--faults``. Masked counts and studies have only ``presets.NAMES``."""
 RELEASED = "released"
@@ -141,6 +141,8 @@ def draw(seed: int, preset: str, *, early_endings: bool = False, adversary: str 
     if preset == turnout_faults.PRESET:
         local, faults = turnout_faults.draw(local, rng, faults_of=faults_of)
         return Scenario(seed=seed, study=local, faults=faults)
+    if preset in gossip_check.PRESETS and generator(seed, _JOINING).random() < gossip_check.LONG_JOIN_SHARE:
+        local = gossip_check.with_long_join(local)
     if preset not in made_up_members.PRESETS:
         return Scenario(seed=seed, study=local, faults=faults_of(preset))
     lie = made_up_members.draw(preset, rng)

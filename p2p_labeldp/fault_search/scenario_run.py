@@ -14,6 +14,7 @@ from p2p_labeldp.errors import LabelDPError, ProtocolError
 from p2p_labeldp.events import Ended, Event, Flipped, Name, Outcome, Reason
 from p2p_labeldp.fault_search import made_up_members, misbehaviour, splitting, storms
 from p2p_labeldp.fault_search.accidents import Accidents
+from p2p_labeldp.fault_search.gossip_check import GossipCheck
 from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.fault_search.pool_witness import PoolWitness
 from p2p_labeldp.fault_search.scenario import (
@@ -104,6 +105,9 @@ class ScenarioRun:
         )
         storms.watch(self.network, parties=len(self._disks))
         self._witness = PoolWitness(self.cast, self._name)
+        self._gossip = GossipCheck(
+            self.network, parameters=local.terms, faults=scenario.faults, ids=self._ids, machines=self._machines
+        )
 
     @property
     def collector(self) -> Collector:
@@ -147,7 +151,7 @@ class ScenarioRun:
             messages=self.network.messages,
             outcomes=dict(sorted(outcomes.items())),
             reports=reports,
-            broken=raised or broken,
+            broken=raised or [*broken, *self._gossip.violations],
             shifts=shifts,
             adversary=None if self.study.terms.masking else self.study.terms.adversary or RELEASED,
         )
@@ -208,6 +212,7 @@ class ScenarioRun:
             address = Address(self._ids[party], setup.host, setup.port)
             self._witness.started(self._ids[party])
         self._starts[party] = starts
+        self._gossip.note_disturbance()
         self._machines[party] = machine
         faults = self._scenario.faults
         self.network.begin(
@@ -271,6 +276,7 @@ class ScenarioRun:
         number = self._parties[party]
         away, moved = self._next_start[number]
         self._moves[number] += moved
+        self._gossip.note_disturbance()
         if away is not None:
             self.network.at(self.network.now + away, self._start, number)
 
@@ -279,6 +285,7 @@ class ScenarioRun:
         event = fact
         name = self._name(party)
         self._events.append(event)
+        self._gossip.note(event)
         if isinstance(event, Flipped):
             self._flipped_in.setdefault(self._parties[party], self._starts[self._parties[party]])
         elif isinstance(event, stored_events.JoinedAs):  # a peer that joins again gets a new outcome
