@@ -12,7 +12,7 @@ import logging
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import Any, Protocol, cast
+from typing import Any, Protocol
 
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.crypto.identity import SigningKey
@@ -33,7 +33,7 @@ from p2p_labeldp.runtime.outgoing import Transit
 from p2p_labeldp.runtime.sockets import shared_clock
 from p2p_labeldp.runtime.sockets.computer_sleep import SleepCounter
 from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer, Rate
-from p2p_labeldp.runtime.sockets.http.client import TrafficCount, describe_remote_fault, reports_transit
+from p2p_labeldp.runtime.sockets.http.client import RateExceeded, TrafficCount, describe_remote_fault, reports_transit
 from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
 from p2p_labeldp.runtime.sockets.http.server import SENDER_RATE, TOTAL_RATE, Reply, Uncounted, refuse_as_gone
 from p2p_labeldp.runtime.sockets.lossy_sender import LossySender
@@ -309,34 +309,33 @@ class Host:
     async def _send_request(self, machine: StateMachine, send: Send) -> None:
         if send.message._padding:
             self._client.traffic.bytes_sent += send.message._padding
-        post = self._client.post
-        if not send.counted and isinstance(self._client, HttpClient | LossySender):
-            post = partial(self._client.post, counted=False)
-        if send.queued:
-            on_move = partial(self._report_move, machine, send.send_id)
-            post = partial(cast(HttpClient, self._client).post, counted=send.counted, on_move=on_move)
-        if send.message._unlogged and reports_transit(self._client):  # it is counted, but goes to the selected member
-            post = partial(cast(Callable[..., Any], post), private=True)
-        is_public = send.counted and not send.message._unlogged
         try:
-            if not has_port(send.to.host):
-                raise PeerUnreachable("it has no open port")
-            body = await post(self._key, send.to, self._codec.encode(send.message), timeout=send.timeout)
-            reply = self._codec.decode(body)
-        except DeadlineExceeded:
-            report = partial(machine.failed, send.send_id, "timeout")
+            reply = self._codec.decode(await self._post(machine, send))
         except (TransportError, RemoteProtocolError) as exc:  # also a response that does not verify
-            if is_public:
-                self._log_failure(send, exc)
-            report = partial(machine.failed, send.send_id, "unreachable")
+            self._note_result(send, exc)
+            reason = "timeout" if isinstance(exc, DeadlineExceeded) else "unreachable"
+            report = partial(machine.failed, send.send_id, reason)
         else:
-            if is_public:
-                self.last_failure = ""
+            self._note_result(send, None)
             report = partial(machine.answered, send.send_id, reply)
         if self._fatal_error is None:
             report(self.now)
             with suppress(OSError):  # ``finished`` raises it; here it would only add a traceback to the log
                 self._run_effects_and_set_timer()
+
+    async def _post(self, machine: StateMachine, send: Send) -> bytes:
+        """Sends a request with only the options that it needs, because a program's own client can lack them."""
+        if not has_port(send.to.host):
+            raise PeerUnreachable("it has no open port")
+        options: dict[str, Any] = {}
+        if not send.counted and isinstance(self._client, HttpClient | LossySender):
+            options["counted"] = False
+        if send.queued:
+            options |= {"counted": send.counted, "on_move": partial(self._report_move, machine, send.send_id)}
+        if send.message._unlogged and reports_transit(self._client):  # it is counted, but goes to the selected member
+            options["private"] = True
+        body = self._codec.encode(send.message)
+        return await self._client.post(self._key, send.to, body, timeout=send.timeout, **options)
 
     def _update_queue_quota(self, machine: StateMachine) -> None:
         """Applies backpressure (``runtime.outgoing``). The simulated clock needs none, as it waits for all requests."""
@@ -348,6 +347,21 @@ class Host:
             self._update_queue_quota(machine)
             machine.moved(send_id, transit, self.now)
             self._run_effects_and_set_timer()
+
+    def _note_result(self, send: Send, error: Exception | None) -> None:
+        """Keeps and logs what the operator may know of a request, which is nothing if it could show a selection."""
+        if not send.counted or send.message._unlogged:
+            return
+        if error is None:
+            self.last_failure = ""
+        elif not isinstance(error, DeadlineExceeded):
+            self._log_failure(send, error)
+        # A private kind of request is counted only if it goes to all members, or if a seed shows the selections anyway.
+        if send.message._private and self._clock is None and reports_transit(self._client):
+            if isinstance(error, TransportError) and not isinstance(error, RateExceeded):
+                self._client.failing_hosts.note_failure(send.to, error, asyncio.get_running_loop().time())
+            else:
+                self._client.failing_hosts.note_response(send.to.host)
 
     def _log_failure(self, send: Send, error: Exception) -> None:
         self.last_failure = str(error)

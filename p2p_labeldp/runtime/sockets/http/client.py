@@ -41,6 +41,7 @@ from p2p_labeldp.runtime.sockets.http.conventions import (
     TOO_MANY,
     USER_AGENT,
 )
+from p2p_labeldp.runtime.sockets.http.failing_hosts import FailingHosts
 from p2p_labeldp.runtime.sockets.http.host_names import HostNames
 from p2p_labeldp.runtime.sockets.http.posting import Unreadable
 from p2p_labeldp.runtime.sockets.shared_clock import NEVER_SECONDS, SharedClock
@@ -128,6 +129,7 @@ class HttpClient:
         if spare_connections < 0:
             raise ConfigurationError(f"{spare_connections} given; it must be 0 or more", field="spare_connections")
         self.traffic = TrafficCount()
+        self.failing_hosts = FailingHosts()
         self._clock = wall_clock if clock is None else clock.unix_time
         self._times_out = clock is None
         self._max_body = max_body_bytes
