@@ -14,6 +14,10 @@ RUN /opt/p2p/bin/pip install --quiet --no-index --find-links /wheels $PACKAGES p
     && /opt/p2p/bin/python -m compileall -q -j 0 /opt/p2p/lib
 
 FROM ${BASE} AS runtime
+# The official images of Python lack the compiled standard library, and a read-only container cannot keep what it
+# compiles. Every health check would then compile its imports again, and under load it would run into its timeout.
+RUN python3 -m compileall -q -j 0 -x '/(tests?|idle_test|site-packages)/' \
+    "$(python3 -c 'import sysconfig; print(sysconfig.get_path("stdlib"))')"
 COPY --from=build /opt/p2p /opt/p2p
 # Whoever runs it may bring a user of their own, to read secrets that are readable by that user alone; so the one folder
 # that is written to is open to all. In a container there is nobody else.

@@ -1,0 +1,47 @@
+"""``configs/deploy/build-image``, with programs that only stand in for Docker and Python."""
+
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+from support.features import needs
+
+SCRIPT = Path(__file__).parents[2] / "configs/deploy/build-image"
+WORKS, FAILS = "exit 0", "exit 1"
+
+pytestmark = needs("a Unix shell")
+
+
+def build(folder, programs):
+    """Runs the script as it lies in an environment in ``folder``. ``programs`` has their commands by relative path."""
+    scripts = folder / "env/lib/python3.11/site-packages/p2p_labeldp/configs/deploy"
+    shutil.copytree(SCRIPT.parent, scripts)
+    for name, text in programs.items():
+        program = folder / name
+        program.parent.mkdir(exist_ok=True)
+        program.write_text(f"#!/bin/sh\n{text}\n")
+        program.chmod(0o755)
+    environment = {"PATH": f"{folder}:{os.environ['PATH']}"}
+    return subprocess.run(["bash", scripts / SCRIPT.name], env=environment, capture_output=True, text=True)
+
+
+@pytest.mark.parametrize(
+    ("programs", "message"),
+    [
+        ({"python3": FAILS, "docker": WORKS}, "python3 has no pip; install pip, or set PYTHON"),
+        ({"python3": WORKS, "docker": FAILS}, "Docker does not answer"),
+        ({"python3": WORKS, "docker": '[ "$1" = version ]'}, "python:3.11-slim cannot be pulled; name another base"),
+    ],
+)
+def test_what_is_missing_is_named_with_its_remedy(tmp_path, programs, message):
+    done = build(tmp_path, programs)
+    assert done.returncode == 2
+    assert message in done.stderr.splitlines()[-1]
+
+
+def test_the_python_of_the_installation_serves_if_python3_has_no_pip_and_each_step_is_named(tmp_path):
+    done = build(tmp_path, {"python3": FAILS, "env/bin/python": WORKS, "docker": WORKS})
+    assert done.returncode == 0
+    assert done.stderr.count("build-image: step ") == 6
