@@ -11,6 +11,7 @@ from support.file_times import FileTimes
 from support.inputs import tiny_images
 from support.rounds.synthetic_round import make_round
 
+from p2p_labeldp.cli.output import progress
 from p2p_labeldp.runtime.sockets import event_loop
 
 # The time of an example depends on the computer's load, so only the number of examples limits a test.
@@ -84,6 +85,13 @@ def _state_of_the_session(tmp_path_factory):
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
         yield
+
+
+@pytest.fixture(autouse=True)
+def _no_progress_of_short_steps(monkeypatch):
+    """On a busy machine a short step can take longer than two seconds, and then prints a line that a test does not
+    expect."""
+    monkeypatch.setattr(progress, "SECONDS_UNNOTICED", 600.0)
 
 
 @pytest.fixture

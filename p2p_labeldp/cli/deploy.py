@@ -5,18 +5,19 @@ from __future__ import annotations
 import ipaddress
 import math
 import re
-from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, TypeAlias
+from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
 
 import typer
 from msgspec import structs
+from typer.core import TyperGroup
 
 from p2p_labeldp.cli.options import data_source, update_source
 from p2p_labeldp.cli.options.data_source import Overrides, TableOptions
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.output import next_commands, planned_effort
+from p2p_labeldp.cli.options.shard_count import Platform, ShardCount
+from p2p_labeldp.cli.output import next_commands, planned_effort, progress
 from p2p_labeldp.cli.output.new_file import warn_about_secrets
 from p2p_labeldp.config import Config, locate, text_files
 from p2p_labeldp.config.uses import Use
@@ -24,6 +25,7 @@ from p2p_labeldp.deployment import image_names, needs
 from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.runtime.processes import machine_limits
+from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.deployment.plan import Plan
@@ -62,7 +64,7 @@ Examples:
 K8S_HELP = """Write the files for a Kubernetes cluster.
 
 Writes peers.yaml and learner.yaml, which contain secrets, and result.yaml. Prints the next commands. The cluster needs
-the image: push it to a registry, and give its name with --image.
+a default storage class, and a registry from which it pulls the image: give the image's name there with --image.
 
 Examples:
 
@@ -71,7 +73,17 @@ Examples:
     p2p-labeldp deploy k8s breast-cancer --peers 400 --shards 8 --out round
 """
 
-app = typer.Typer(help=HELP, rich_markup_mode=None, add_completion=False)
+
+class _Platforms(TyperGroup):
+    """The command ``deploy``. Typer suggests only similar names, and ``k8s`` is not similar to what it stands for."""
+
+    def resolve_command(self, ctx: Any, args: list[str]) -> Any:
+        if args[0].lower().startswith("kube"):
+            ctx.fail(f"No such command {args[0]!r}; use `deploy k8s`")
+        return super().resolve_command(ctx, args)
+
+
+app = typer.Typer(cls=_Platforms, help=HELP, rich_markup_mode=None, add_completion=False)
 
 Configuration: TypeAlias = data_source.Configuration
 Peers: TypeAlias = Annotated[
@@ -80,7 +92,9 @@ Peers: TypeAlias = Annotated[
 Shards: TypeAlias = Annotated[
     int | None,
     typer.Option(
-        metavar="M", help=f"Number of containers for the peers. Default: {needs.SHARDS}; with --peers, one each."
+        metavar="M",
+        help=f"Number of containers for the peers. Default: {needs.SHARDS}, or more if their Kubernetes Secrets need"
+        " it; with --peers, one each if so many can run.",
     ),
 ]
 Out: TypeAlias = Annotated[str, typer.Option(metavar="DIR", help="New or empty directory for the files.")]
@@ -128,35 +142,34 @@ def compose(
     machine = machine_limits.read()
     memory_mib = machine.memory >> 20 if memory is None and machine.memory is not None else memory
 
-    def hosts(peers: int, shards: int, updates: bool) -> list[str]:
+    def check(peers: int, shards: int, updates: bool) -> None:
         # Too many containers for the memory are a mistake that is easily mended. Too many peers only get a warning.
         with_usual_shards = needs.total_mib(peers=peers, shards=needs.SHARDS, updates=updates)
         limit = memory_mib if memory_mib is not None and with_usual_shards <= memory_mib else None
         check_machine(peers=peers, shards=shards, memory_mib=limit, subnet=_network(subnet), updates=updates)
-        return [composing.shard_host(i) for i in range(shards)]
 
     _check_images(image, shard_image)
-    plan, chosen, settings = _plan(configuration, table, overrides, peers, shards, examples, hosts, composing.LEARNER)
+    platform = Platform(learner=composing.LEARNER, shard_host=composing.shard_host, check=check)
+    plan, chosen, settings = _plan(configuration, table, overrides, peers, shards, examples, platform)
     uid, gid = secrets_owner()
     if shard_image is None and image == IMAGE and not plan.updates:  # private updates need SciPy
         shard_image = SHARD_IMAGE
     document = composing.document(plan, image=image, shard_image=shard_image, user=f"{uid}:{gid}", subnet=subnet)
     what = f"{plan.peers} peers in {len(plan.shards)} containers, and a learner"
-    text = as_yaml([document], heading=f"{what}. Written by `p2p-labeldp deploy compose`.")
-    held_out = _held_out(plan, chosen, examples)
-    public = {"compose.yaml": text}
-    secret = composing.secrets(plan) | held_out
-    (secret if plan.updates else public)[composing.learner_path(plan)] = settings
-    write(out, public=public, secret=secret)
-    scored = _note_files(out, chosen, held_out)
+    with progress.long_step("writing the files"):
+        text = as_yaml([document], heading=f"{what}. Written by `p2p-labeldp deploy compose`.")
+        held_out = _held_out(plan, chosen, examples)
+        public = {"compose.yaml": text}
+        secret = composing.secrets(plan) | held_out
+        (secret if plan.updates else public)[composing.learner_path(plan)] = settings
+        write(out, public=public, secret=secret)
+    scored = _note_files(out, plan, chosen, held_out)
     _note(
         f"{Path(out, 'secrets')} has the keys and true labels of all peers, so this suits a trial or a single owner;"
         " deploying the same examples again releases their labels again"
     )
     _note_guarantee(plan, chosen)
-    if image == IMAGE:
-        _note(next_commands.for_building_images())
-    typer.echo(f"{out}/compose.yaml: {what}\n{next_commands.for_compose(out, table=scored)}")
+    typer.echo(f"{out}/compose.yaml: {what}\n{next_commands.for_compose(out, table=scored, build=image == IMAGE)}")
     _note(next_commands.for_ending(out, kubernetes=False))
     _note(planned_effort.summary(plan, cores=machine.cores))
     _note_losses(plan, chosen)
@@ -191,31 +204,42 @@ def k8s(
         )
     from p2p_labeldp.deployment import kubernetes
     from p2p_labeldp.deployment.files import as_yaml, write
+    from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE
 
-    def hosts(peers: int, shards: int, _updates: bool) -> list[str]:
-        kubernetes.check(shards)
-        return [kubernetes.shard_host(i) for i in range(shards)]
-
-    plan, chosen, settings = _plan(
-        configuration, table, overrides, peers, shards, examples, hosts, kubernetes.LEARNER, kubernetes.SECRET_BYTES
+    platform = Platform(
+        learner=kubernetes.LEARNER,
+        shard_host=kubernetes.shard_host,
+        check=lambda _peers, shards, _updates: kubernetes.check(shards),
+        file_bytes=kubernetes.SECRET_BYTES,
+        shards_return=True,
     )
+    plan, chosen, settings = _plan(configuration, table, overrides, peers, shards, examples, platform)
     what = f"{plan.peers} peers in {len(plan.shards)} pods"
-    of_peers = kubernetes.peers(plan, image=shard_image or image, storage_class=storage_class)
-    of_learner = kubernetes.learner(plan, image=image, storage_class=storage_class, configuration=settings)
-    reader = as_yaml([kubernetes.reader(image=image)], heading="For `kubectl cp`. Create it after the round.")
-    secret = {
-        "peers.yaml": as_yaml(of_peers, heading=f"{what}. Contains their keys and examples."),
-        "learner.yaml": as_yaml(of_learner, heading="The learner. Contains its key."),
-    }
-    held_out = _held_out(plan, chosen, examples)
-    write(out, public={"result.yaml": reader}, secret=secret | held_out)
-    scored = _note_files(out, chosen, held_out)
+    with progress.long_step("writing the files"):
+        of_peers = kubernetes.peers(plan, image=shard_image or image, storage_class=storage_class)
+        of_learner = kubernetes.learner(plan, image=image, storage_class=storage_class, configuration=settings)
+        reader = as_yaml([kubernetes.reader(image=image)], heading="For `kubectl cp`. Create it after the round.")
+        secret = {
+            "peers.yaml": as_yaml(of_peers, heading=f"{what}. Contains their keys and examples."),
+            "learner.yaml": as_yaml(of_learner, heading="The learner. Contains its key."),
+        }
+        held_out = _held_out(plan, chosen, examples)
+        write(out, public={"result.yaml": reader}, secret=secret | held_out)
+    scored = _note_files(out, plan, chosen, held_out)
+    images = {image: IMAGE}
+    images.setdefault(shard_image or image, IMAGE if plan.updates else SHARD_IMAGE)  # private updates need SciPy
     cores, mib = kubernetes.requested(plan)
     typer.echo(f"{out}: {what}, and a learner; together they request {cores:g} cores and {mib} MiB")
-    typer.echo(next_commands.for_kubernetes(out, table=scored, longest_seconds=plan.longest_seconds))
+    typer.echo(next_commands.for_kubernetes(out, table=scored, longest_seconds=plan.longest_seconds, images=images))
     _note_guarantee(plan, chosen)
     _note(next_commands.for_ending(out, kubernetes=True))
     _note(planned_effort.summary(plan, cores=machine_limits.read().cores))
+    _note_nodes(plan)
+    if image == IMAGE:
+        _note(
+            f"no registry has the image {IMAGE}, so load it into every node after the build, as `kind load docker-image"
+            f" {IMAGE}` does, or write the files again with --image REGISTRY/{IMAGE}:1"
+        )
     _note_losses(plan, chosen)
     _warn(*plan.warnings)
     if warning := planned_effort.warning_for_kubernetes(plan):
@@ -229,15 +253,9 @@ def _plan(
     peers: int | None,
     shards: int | None,
     examples: str | None,
-    hosts: Callable[[int, int, bool], list[str]],
-    learner: str,
-    file_bytes: int | None = None,
+    platform: Platform,
 ) -> tuple[Plan, Config, str]:
-    """Reads the data, and returns the plan, its configuration, and the text of the learner's file.
-
-    ``hosts`` checks the numbers of peers and shards against the platform's limits, and returns the shards' hosts. Its
-    third argument says whether they run private updates. ``file_bytes`` is the platform's limit for the learner's file.
-    """
+    """Reads the data, and returns the plan, its configuration, and the text of the learner's file."""
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.output import table_notes
     from p2p_labeldp.deployment import plan as planning
@@ -245,18 +263,16 @@ def _plan(
 
     shortcuts = {"data.peers": ("--peers", peers)}
     fields = {} if peers is None else {"data.peers": "--peers"}
-    if peers is not None and shards is None:
-        shards = peers
-        fields["--shards"] = "--shards (not given, so --peers)"
+    if shards is None:
+        fields["--shards"] = "--shards (not given)"
+    shard_count = ShardCount(platform=platform, given=shards, one_for_each_peer=peers is not None)
     with renaming_field(fields):
         source = table.subject(configuration, seed=None, overrides=overrides, deployed=True, shortcuts=shortcuts)
     if update_source.is_asked_for(source):
         source = update_source.for_updates(source, table, overrides or (), shortcuts)
         source.check_keys(Use("deploy", "updates"))
         with renaming_field(fields):
-            return _plan_updates(
-                replace(source, options={**source.options, **fields}), shards, examples, hosts, learner
-            )
+            return _plan_updates(replace(source, options={**source.options, **fields}), shard_count, examples)
     source.check_keys(Use("deploy"))
     chosen = source.config
     config_checks.check_run_by_peers(chosen)  # before a table is read and clustered
@@ -269,48 +285,40 @@ def _plan(
             table_notes.read_aloud(chosen, say=True, brief=True)
         elif source.own:
             chosen, _ = table_notes.chosen_clusters(
-                chosen, seed=None, fixed=False, say=True, brief=True, file_bytes=file_bytes
+                chosen, seed=None, fixed=False, say=True, brief=True, file_bytes=platform.file_bytes
             )
         else:
             table_notes.warn_of_revealing_columns(chosen)
         public_round.warn_of_configured_table(chosen, lambda line: typer.echo(line, err=True))
         peers = peers or len(experiment.split_of(chosen, seed=None).train_labels)
-        shards = min(peers, needs.SHARDS) if shards is None else shards
-        planning.check_sizes(peers=peers, shards=shards)
-        host_names = hosts(peers, shards, False)
-        cores = machine_limits.read().cores
-        held_examples = _read_examples(examples, peers)
-        plan = planning.make(
-            chosen,
-            peers=peers,
-            hosts=host_names,
-            learner=learner,
-            examples=held_examples,
-            settings=source.changes,
-            cores=cores,
-            has_fixed_count=source.fixed,
-            shards_return=file_bytes is not None,
-        )
+        hosts = shard_count.hosts(peers=peers, updates=False)
+        with progress.long_step("planning the round and making its keys"):
+            plan = planning.make(
+                chosen,
+                peers=peers,
+                hosts=hosts,
+                learner=platform.learner,
+                examples=_read_examples(examples, peers),
+                settings=source.changes,
+                cores=machine_limits.read().cores,
+                has_fixed_count=source.fixed,
+                shards_return=platform.shards_return,
+            )
     return plan, chosen, plan.public_round or text_files.read(locate(source.title), field="configuration")
 
 
 def _plan_updates(
-    source: data_source.Subject,
-    shards: int | None,
-    examples: str | None,
-    hosts: Callable[[int, int, bool], list[str]],
-    learner: str,
+    source: data_source.Subject, shard_count: ShardCount, examples: str | None
 ) -> tuple[Plan, Config, str]:
     """Like ``_plan``, for private updates."""
     from p2p_labeldp.deployment import update_plan
-    from p2p_labeldp.deployment.plan import check_sizes
 
     prepared = update_source.prepared(source, lambda line: typer.echo(line, err=True))
     peers = len(prepared.study)
-    shards = min(peers, needs.SHARDS) if shards is None else shards
-    check_sizes(peers=peers, shards=shards)
-    names = hosts(peers, shards, True)
-    plan = update_plan.make(prepared, hosts=names, learner=learner, examples=_read_examples(examples, peers))
+    hosts = shard_count.hosts(peers=peers, updates=True)
+    learner = shard_count.platform.learner
+    with progress.long_step("making the keys"):
+        plan = update_plan.make(prepared, hosts=hosts, learner=learner, examples=_read_examples(examples, peers))
     _note(update_plan.promise(prepared, plan))
     return plan, source.config, plan.public_round or ""
 
@@ -330,16 +338,22 @@ def _held_out(plan: Plan, chosen: Config, examples: str | None) -> dict[str, str
     return {HELD_OUT: held_out_csv(chosen)}
 
 
-def _note_files(out: str, chosen: Config, held_out: dict[str, str]) -> str | None:
+def _note_files(out: str, plan: Plan, chosen: Config, held_out: dict[str, str]) -> str | None:
     """Says what the written files hold besides the round. Returns the table to suggest for ``predict``."""
+    from p2p_labeldp import experiment
+
     warn_about_secrets(out)
     if not held_out:
         return chosen.data.csv
     file = str(Path(out, *held_out))
-    _note(
-        f"{chosen.data.test_share:.0%} of the rows get no peer. They are in {file} with their true labels, so that"
-        " `predict` can test the model; --set data.test_share=0 deploys all"
-    )
+    share = f"{chosen.data.test_share:.0%}"
+    purpose = f"in {file} with their true labels, so that `predict` can test the model"
+    if chosen.data.peers is None:
+        _note(f"{share} of the rows get no peer. They are {purpose}; --set data.test_share=0 deploys all")
+    else:
+        table = experiment.own_table(chosen)
+        assert table is not None
+        _note(f"{plan.peers:,} of {len(table.labels):,} labelled rows get a peer. Another {share} are {purpose}")
     return file
 
 
@@ -369,6 +383,17 @@ def _note_guarantee(plan: Plan, chosen: Config) -> None:
         f"the round is planned for epsilon {epsilon:g} (--epsilon), at delta 1/{plan.smallest_cluster**2:,} in its"
         f" smallest cluster, which has {plan.smallest_cluster} members; the features are public"
     )
+
+
+def _note_nodes(plan: Plan) -> None:
+    """Says how many shards may share a node, because they are lost together. ``_note_losses`` warns if none may."""
+    spare = 0 if plan.updates else plan.spare_shards
+    if spare:
+        shards = len(plan.shards)
+        _note(
+            f"the round can do without {spare} of its {shards} shards, so to outlast a node that never returns, at most"
+            f" {counted(spare, 'shard')} may run on each, which takes {math.ceil(shards / spare)} nodes"
+        )
 
 
 def _note_losses(plan: Plan, chosen: Config) -> None:

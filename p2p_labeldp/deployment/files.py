@@ -59,8 +59,8 @@ def as_yaml(documents: Sequence[Mapping[str, Any]], *, heading: str) -> str:
     return comment + yaml.dump_all(documents, Dumper=_DumperWithoutAnchors, sort_keys=False, width=120)
 
 
-class _DumperWithoutAnchors(yaml.SafeDumper):
-    """Writes shared values in full, without YAML anchors."""
+class _DumperWithoutAnchors(getattr(yaml, "CSafeDumper", yaml.SafeDumper)):  # type: ignore[misc]
+    """Writes shared values in full, without YAML anchors. For large Secrets, libyaml's emitter is much faster."""
 
     def ignore_aliases(self, data: object) -> bool:
         return True

@@ -32,3 +32,8 @@ def check(image: str | None, *, field: str) -> None:
     if scheme or not image.strip():
         raise ConfigurationError(f"{image[:200]!r} given; {remedy}", field=field)
     warn_caller([f"{field}: {image[:200]!r} is written as it is; unless you replace it later, {remedy}"], UserWarning)
+
+
+def is_taggable(image: str) -> bool:
+    """Returns whether ``docker tag`` can give an image this name. It refuses a digest and a placeholder."""
+    return "@" not in image and _IMAGE.fullmatch(image[:1000]) is not None

@@ -28,7 +28,7 @@ from p2p_labeldp.deployment.duration import START_SECONDS as START_SECONDS
 from p2p_labeldp.deployment.example_file import class_named
 from p2p_labeldp.deployment.needs import PEER_FILES as PEER_FILES
 from p2p_labeldp.deployment.needs import SHARED_FILES as SHARED_FILES
-from p2p_labeldp.deployment.shard import Member, Shard, ShardContent
+from p2p_labeldp.deployment.shard import HostsBySize, Member, Shard, ShardContent, member_bytes
 from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import config_checks, public_round, single_cluster, tolerated_colluders
@@ -130,10 +130,26 @@ class Plan:
     @property
     def shards_needed(self) -> int | None:
         """Smallest number of shards with which every cluster can lose one of them; None if no number is enough."""
-        spare = {size: size - holding_minimum(size, self.tolerated_loss) for size in self.cluster_sizes}
+        spare = self._spare_members()
         if not all(spare.values()):
             return None
         return max((math.ceil(size / members) for size, members in spare.items()), default=1)
+
+    @property
+    def spare_shards(self) -> int:
+        """Largest number of shards that every cluster can lose at once, whichever they are."""
+        shards = len(self.shards)
+        spare = self._spare_members()
+
+        def is_tolerated(lost: int) -> bool:
+            # Each shard has size // shards members of a cluster, and size % shards of them have one more.
+            return all(lost * (size // shards) + min(lost, size % shards) <= most for size, most in spare.items())
+
+        return max(filter(is_tolerated, range(shards)))
+
+    def _spare_members(self) -> dict[int, int]:
+        """Returns how many members a cluster can lose, by its size."""
+        return {size: size - holding_minimum(size, self.tolerated_loss) for size in self.cluster_sizes}
 
     @property
     def shard_mib(self) -> int:
@@ -225,7 +241,7 @@ def make(
     chosen: Config,
     *,
     peers: int,
-    hosts: Sequence[str],
+    hosts: Sequence[str] | HostsBySize,
     learner: str,
     examples: Sequence[ShardContent] | None,
     settings: Sequence[str],
@@ -241,7 +257,7 @@ def make(
     Args:
         chosen: The learner's configuration, with ``settings`` applied.
         peers: Number of all peers.
-        hosts: Host name of each container of peers.
+        hosts: Host name of each container of peers, or a function that chooses them.
         learner: Host name of the learner.
         examples: Features and label of each peer; by default rows of the configuration's data set.
         settings: Changes to the configuration file, as given on the command line.
@@ -271,6 +287,11 @@ def make(
             for row, label in zip(study.features, study.labels, strict=True)
         ]
     examples = check_examples(examples, classes=parameters.classes, dimension=study.features.shape[1])
+    if callable(hosts):
+        # The mean, because the hub of a star would otherwise make every peer seem as large as itself.
+        contacts = max(chosen.topology.degree, math.ceil(sum(map(len, study.neighbours)) / peers))
+        rows = [example.features for example in examples]
+        hosts = hosts(member_bytes(rows, classes=parameters.classes, contacts=contacts))
     # A peer's host and port are public and give its index, so the index must not show the order of the examples.
     examples = sorted(examples, key=lambda example: (example.features, example.label))
     random.SystemRandom().shuffle(examples)

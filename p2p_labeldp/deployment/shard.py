@@ -1,12 +1,24 @@
 """Settings and secrets of one container of peers, as a JSON file."""
 
+import math
+from collections.abc import Callable, Sequence
 from pathlib import Path
+from typing import TypeAlias
 
 import msgspec
 
 from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
 from p2p_labeldp.deployment import example_file
 from p2p_labeldp.errors import ConfigurationError, refusing_path
+
+HostsBySize: TypeAlias = Callable[[int], Sequence[str]]
+"""Returns the host names of the shards, given the most bytes that one peer can take in a shard's file."""
+
+LONGEST_NUMBER = -2.2250738585072014e-308
+"""No number takes more bytes in a file."""
+_CONTACT_BYTES = 100  # an id of 64 digits, a host name and a port
+_MEMBER_BYTES = 500  # the key, the port, the enrolment and the names of all fields
+_HEADER_BYTES = 32_000  # the learner's address, the host, the limits, and the names of even a thousand classes
 
 
 class ShardLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -62,6 +74,23 @@ class Shard(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tru
 def encoded(shard: msgspec.Struct) -> str:
     """Returns the settings of one container of peers as a line of JSON."""
     return msgspec.json.encode(shard).decode() + "\n"
+
+
+def member_bytes(features: Sequence[Sequence[float]], *, classes: Sequence[str], contacts: int) -> int:
+    """Returns the most bytes that a peer with one of these rows of features takes in a shard's file.
+
+    The number of shards follows from this and is public, so it must not depend on the labels. Every peer is therefore
+    counted with the longest name of a class.
+    """
+    longest_row = max(len(msgspec.json.encode(row)) for row in features)
+    longest_label = max(len(msgspec.json.encode(name)) for name in classes)
+    return _MEMBER_BYTES + longest_row + longest_label + contacts * _CONTACT_BYTES
+
+
+def count_that_fits(peers: int, *, member_bytes: int, file_bytes: int) -> int:
+    """Returns a number of shards whose files have at most ``file_bytes``, unless a single peer is too large."""
+    peers_per_shard = max((file_bytes - _HEADER_BYTES) // member_bytes, 1)
+    return math.ceil(peers / peers_per_shard)
 
 
 def read(file: str) -> Shard:

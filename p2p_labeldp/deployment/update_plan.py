@@ -17,7 +17,15 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.deployment import duration
 from p2p_labeldp.deployment.plan import LEARNER_PORT, Plan, check_examples, id_of
-from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
+from p2p_labeldp.deployment.shard import (
+    LONGEST_NUMBER,
+    HostsBySize,
+    Member,
+    Shard,
+    ShardContent,
+    ShardLimits,
+    member_bytes,
+)
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.randomness import secure
@@ -30,7 +38,9 @@ from p2p_labeldp.updates.protocol.policy import exceeds
 from p2p_labeldp.updates.shared_result import CENTRAL_ADVERSARY, LOCAL_ADVERSARY
 
 
-def make(prepared: Prepared, *, hosts: Sequence[str], learner: str, examples: Sequence[ShardContent] | None) -> Plan:
+def make(
+    prepared: Prepared, *, hosts: Sequence[str] | HostsBySize, learner: str, examples: Sequence[ShardContent] | None
+) -> Plan:
     """Creates all keys and assigns the peers to containers. The arguments are those of ``plan.make``.
 
     The peers are enrolled with a key that is forgotten at once, so that nobody else can ever take one of their places.
@@ -46,7 +56,10 @@ def make(prepared: Prepared, *, hosts: Sequence[str], learner: str, examples: Se
     if examples is None:
         rows = zip(local_run.features.tolist(), local_run.labels.tolist(), strict=True)
         examples = [ShardContent(features=row, label=classes[label]) for row, label in rows]
-    examples = check_examples(examples, classes=classes, dimension=len(local_run.terms.shift))
+    dimension = len(local_run.terms.shift)
+    examples = check_examples(examples, classes=classes, dimension=dimension)
+    if callable(hosts):  # the number of shards is public, so it must not depend on the protected features
+        hosts = hosts(member_bytes([[LONGEST_NUMBER] * dimension], classes=classes, contacts=0))
     limits = _limits(prepared)
     office = Keys(secure().identity())
     learner_key = secure().to_hex()

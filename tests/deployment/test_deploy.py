@@ -23,6 +23,7 @@ from p2p_labeldp.runtime.address import parse_address
 
 SMALL = ("breast-cancer", "--peers", "40", "--shards", "4", "--set", "clusters.count=2", "--set", "policy.epsilon=2")
 
+ONE_EACH = ["--peers", "40", "--shards", "40"]
 TOO_FEW = ["--peers", "10"]
 for _setting in ("clusters.count=1", "clusters.minimum_size=5", "policy.minimum_size=12"):
     TOO_FEW += ["--set", _setting]
@@ -159,10 +160,11 @@ def test_examples_of_the_user_are_deployed(deployed, tmp_path):
     [
         ("compose", ["--peers", "1"], "--peers: 1 given; it must be a whole number from 2"),
         ("compose", ["--peers", "30", "--shards", "31"], "--shards: 31 given; it must be from 1 to 30"),
-        ("compose", ["--peers", "1100"], "--shards (not given, so --peers): 1100 given; it must be at most 1022"),
-        ("compose", ["--peers", "101", "--memory", "99999"], "it must be at most 99"),
-        ("compose", ["--peers", "40", "--memory", "2000"], "41 containers need 2292 MiB, and 2000 MiB are available"),
-        ("compose", ["--peers", "40", "--subnet", "10.9.0.0/27"], "it has 29 free addresses, and 41 are needed"),
+        ("compose", ["--peers", "1100", "--shards", "1100"], "--shards: 1100 given; it must be at most 1022"),
+        ("compose", ["--peers", "101", "--shards", "101", "--memory", "99999"], "it must be at most 99"),
+        ("compose", [*ONE_EACH, "--memory", "2000"], "41 containers need 2292 MiB, and 2000 MiB are available"),
+        ("compose", [*ONE_EACH, "--subnet", "10.9.0.0/27"], "it has 29 free addresses, and 41 are needed"),
+        ("compose", ["--peers", "40", "--subnet", "10.9.0.0/29"], "it has 5 free addresses, and 9 are needed"),
         ("compose", ["--peers", "40", "--subnet", "10.9.0.1/27"], "--subnet: '10.9.0.1/27' given"),
         ("compose", TOO_FEW, "a cluster would have 10 members, and 12 are needed"),
         ("compose", ["--peers", "120000", "--shards", "2"], "one container would have 60000 peers; it has ports for"),
@@ -190,6 +192,20 @@ def test_an_impossible_deployment_is_refused_in_one_line_before_any_file_is_writ
     assert message in err
     assert err.count("\n") == 1
     assert not out.exists()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "arguments", ["--peers 101 --memory 99999", "--peers 40 --memory 2000", "--peers 40 --subnet 10.9.0.0/27"]
+)
+def test_peers_that_cannot_have_a_container_each_get_the_usual_shards(tmp_path, arguments):
+    assert main(["deploy", "compose", "breast-cancer", "--clusters=1", *arguments.split(), f"--out={tmp_path}"]) == 0
+    assert len(list(tmp_path.glob("secrets/shard-*.json"))) == 8
+
+
+def test_the_full_name_of_kubernetes_leads_to_the_command(capsys):
+    assert main(["deploy", "kubernetes", "iris"]) == 2
+    assert "use `deploy k8s`" in capsys.readouterr().err
 
 
 def test_a_shard_too_large_for_a_secret_is_refused(monkeypatch, tmp_path, capsys):
@@ -336,7 +352,8 @@ def test_the_printed_commands_name_the_written_files_and_a_new_place_for_the_res
     assert main(["deploy", platform, *table, "--shards", "2", "--out", "my round"]) == 0
     out, err = capsys.readouterr()
     commands = [shlex.split(line.partition(":")[2]) for line in out.splitlines()[1:]]
-    *run, fetch, verify, predict, clean = commands
+    build, *run, fetch, verify, predict, clean = commands
+    assert (build[0], Path(build[1]).name, Path(build[1]).is_file()) == ("bash", "build-image", True)
     named = {word for command in (*run, clean) for word in command if word.endswith(".yaml")}
     assert named == {str(file) for file in Path("my round").glob("*.yaml")}
     assert {command[0] for command in (*run, fetch, clean)} == {program}

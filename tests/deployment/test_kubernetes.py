@@ -2,6 +2,7 @@
 
 import copy
 import json
+import shlex
 from pathlib import Path
 
 import kubernetes_validate
@@ -178,3 +179,25 @@ def test_the_round_waits_a_quarter_of_an_hour_for_a_shard_that_it_could_do_witho
 )
 def test_the_exchange_stays_short_if_it_is_given_or_if_every_round_would_wait_for_its_end(tmp_path, setting):
     assert exchange_seconds(read(deployed(tmp_path, "--set", setting) / "learner.yaml")) < 60
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("images", "commands"),
+    [
+        ("", ["build"]),
+        ("--image r.example/p:1", ["build", "tag p2p-labeldp r.example/p:1", "push r.example/p:1"]),
+        (
+            "--image a:1 --shard-image b:1",
+            ["build", "tag p2p-labeldp a:1", "push a:1", "tag p2p-labeldp-shard b:1", "push b:1"],
+        ),
+        ("--image a@sha256:" + "0" * 64, []),
+        ("--image ${IMAGE}", []),
+    ],
+)
+def test_the_printed_commands_begin_with_the_images(tmp_path, capsys, images, commands):
+    deployed(tmp_path, *images.split())
+    out, err = capsys.readouterr()
+    printed = [shlex.split(line.partition(":")[2]) for line in out.partition("to start the round")[0].splitlines()[1:]]
+    assert ["build" if program == "bash" else " ".join(words) for program, *words in printed] == commands
+    assert ("no registry has the image" in err) == (not images)

@@ -100,6 +100,11 @@ def test_held_out_rows_are_exactly_the_labelled_rows_without_a_peer(deploy):
     assert sorted(found) == sorted((float(a), float(b), label) for a, b, _, label in csv.reader(lines))
 
 
+def test_the_note_on_held_out_rows_counts_the_rows_of_a_smaller_round(deploy):
+    said = "\n".join(deploy("compose", *TABLE, "--peers", "40", "--shards", "2"))
+    assert "40 of 300 labelled rows get a peer. Another 20% are in" in said
+
+
 def test_many_notes_on_columns_become_one_line_and_the_warning_comes_last(deploy):
     header, *lines = Path("t.csv").read_text().splitlines()
     gaps = [",".join("" if i % 20 == j else str(i * (j + 3) % 97) for j in range(9)) for i in range(len(lines))]
@@ -109,7 +114,7 @@ def test_many_notes_on_columns_become_one_line_and_the_warning_comes_last(deploy
     assert "notes on how the columns are read" in said[0]
     assert "'zip' may identify a person" in said[2]  # after the note that the classes become public
     assert said[-1].startswith("warning: one shard holds")
-    assert len(said) == 11  # the others are on held-out rows, secrets, the guarantee, the effort and further commands
+    assert len(said) == 10  # the others are on held-out rows, secrets, the guarantee, the effort and further commands
 
 
 def test_in_our_images_no_hint_names_a_path_of_the_container(monkeypatch):
@@ -119,9 +124,8 @@ def test_in_our_images_no_hint_names_a_path_of_the_container(monkeypatch):
 
 
 @pytest.mark.slow
-def test_deploy_names_the_build_script_the_secrets_and_the_guarantee(deploy):
+def test_deploy_names_the_secrets_and_the_guarantee(deploy):
     notes = "\n".join(deploy("compose", "breast-cancer", "--peers", "40", "--shards", "4", "--set", "clusters.count=1"))
-    assert "build-image" in notes
     assert "has the keys and true labels of all peers" in notes
     assert "planned for epsilon 1 (--epsilon), at delta 1/1,600 in its smallest cluster" in notes
 

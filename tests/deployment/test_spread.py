@@ -78,6 +78,13 @@ def test_too_few_shards_for_the_tolerated_loss_are_named_in_one_line(tmp_path, c
     assert [bool(re.search(note, line)) for line in lines] == ([True] if note else [])
 
 
+@pytest.mark.parametrize(("shards", "spare", "nodes"), [(5, 1, 5), (8, 1, 8), (12, 2, 6), (25, 6, 5)])
+def test_kubernetes_says_how_many_shards_may_share_a_node(tmp_path, capsys, shards, spare, nodes):
+    """The cluster can lose 6 of its 25 members, and two of eight shards have up to 7."""
+    assert deploy(tmp_path, f"--shards={shards}", "--set=mechanism.tolerated_loss=0.25") == 0
+    assert re.search(f"at most {spare} shards? may run on each, which takes {nodes} nodes", capsys.readouterr().err)
+
+
 def test_an_example_that_has_no_cluster_is_refused(tmp_path, capsys):
     for i in range(25):
         (tmp_path / f"{i}.json").write_text(json.dumps({"features": [1e200] * 30, "label": "benign"}))

@@ -76,14 +76,15 @@ def for_configuration(configuration: str, settings: Sequence[str], *, peers: int
     return formatted(commands)
 
 
-def for_compose(directory: str, *, table: str | None) -> str:
-    """Returns lines that say how to run the Compose file in a directory, use its result, and clean up."""
+def for_compose(directory: str, *, table: str | None, build: bool = False) -> str:
+    """Returns lines that say how to ``build`` the images, run a Compose file, use its result, and clean up."""
     from p2p_labeldp.deployment.compose import LEARNER, RESULT
 
     compose = ["docker", "compose", "-f", _file(directory, "compose.yaml")]
     result = _result_of(directory)
     return formatted(
         {
+            **(_building() if build else {}),
             "run the round": [*compose, "up"],
             "fetch the result": [*compose, "cp", f"{LEARNER}:{RESULT}", result],
             **_with_result(result, table),
@@ -92,19 +93,13 @@ def for_compose(directory: str, *, table: str | None) -> str:
     )
 
 
-def for_building_images() -> str:
-    """Returns the line that says how to build the images, with the script of this installation."""
-    from p2p_labeldp.config.reading import bundled_folder
-    from p2p_labeldp.data.user_tables.findings import quoted
-
-    script = bundled_folder() / "deploy" / "build-image"
-    return f"`up` needs the images; to build them once: {quoted(['bash', str(script)])}"
-
-
-def for_kubernetes(directory: str, *, table: str | None, longest_seconds: float = 0.0) -> str:
+def for_kubernetes(
+    directory: str, *, table: str | None, longest_seconds: float = 0.0, images: Mapping[str, str] | None = None
+) -> str:
     """Returns lines that say how to run the Kubernetes files in a directory, use their result, and clean up.
 
-    The command that waits allows for a round of ``longest_seconds``.
+    The command that waits allows for a round of ``longest_seconds``. ``images`` maps each image that the files name
+    to the one of ``build-image`` that it stands for. With it, the lines begin with building and pushing them.
     """
     from p2p_labeldp.deployment.compose import RESULT
     from p2p_labeldp.deployment.kubernetes import LEARNER, READER
@@ -114,6 +109,7 @@ def for_kubernetes(directory: str, *, table: str | None, longest_seconds: float 
     timeout = f"--timeout={_START_MINUTES + math.ceil(longest_seconds / 60)}m"
     return formatted(
         {
+            **_publishing(images or {}),
             "start the round": ["kubectl", "create", *peers, *learner],
             "wait for its end": ["kubectl", "wait", timeout, "--for=condition=complete", f"job/{LEARNER}"],
             "mount the result": ["kubectl", "create", *reader],
@@ -134,6 +130,26 @@ def for_ending(directory: str, *, kubernetes: bool) -> str:
     return formatted({"end a round that waits in vain": ["kubectl", *END_ROUND] if kubernetes else with_compose})
 
 
+def _building() -> dict[str, list[str]]:
+    """Returns the command that builds the images, with the script of this installation."""
+    from p2p_labeldp.config.reading import bundled_folder
+
+    return {"build the images": ["bash", str(bundled_folder() / "deploy" / "build-image")]}
+
+
+def _publishing(images: Mapping[str, str]) -> dict[str, list[str]]:
+    """Returns the commands that build the images, and bring those with a name of the user's into their registry."""
+    from p2p_labeldp.deployment.image_names import is_taggable
+    from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE
+
+    commands = _building() if any(map(is_taggable, images)) else {}
+    for (name, built), which in zip(images.items(), ("the image", "the shards' image"), strict=False):
+        if name not in (IMAGE, SHARD_IMAGE) and is_taggable(name):
+            commands[f"name {which}"] = ["docker", "tag", built, name]
+            commands[f"push {which}"] = ["docker", "push", name]
+    return commands
+
+
 def _file(directory: str, name: str) -> str:
     return _argument(str(Path(directory, name)))
 
@@ -149,7 +165,7 @@ def _with_result(result: str, table: str | None) -> dict[str, list[str]]:
 
 
 def formatted(commands: Mapping[str, Sequence[str]]) -> str:
-    """Formats each command as one line, after its purpose. All are ours, except those of Docker and Kubernetes."""
+    """Formats each command as one line, after its purpose. All are ours, unless they begin with another program."""
     width = max(map(len, commands)) + 1
     return "\n".join(f"to {purpose + ':':<{width}} {_line(words)}" for purpose, words in commands.items())
 
@@ -157,7 +173,7 @@ def formatted(commands: Mapping[str, Sequence[str]]) -> str:
 def _line(words: Sequence[str]) -> str:
     from p2p_labeldp.data.user_tables.findings import quoted
 
-    line = quoted(words if words[0] in ("docker", "kubectl") else [*_program(), *words])
+    line = quoted(words if words[0] in ("bash", "docker", "kubectl") else [*_program(), *words])
     # PowerShell takes a line that begins with quotes for a text, unless its operator & comes first.
     return f"& {line}" if sys.platform == "win32" and line.startswith('"') else line
 

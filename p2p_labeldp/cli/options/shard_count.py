@@ -1,0 +1,72 @@
+"""Chooses the number of shards of a deployment if ``--shards`` is not given, and checks it against the platform."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from p2p_labeldp.deployment import needs, shard
+from p2p_labeldp.errors import ConfigurationError
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Platform:
+    """What a plan must know about Compose or Kubernetes.
+
+    Args:
+        learner: Host name of the learner.
+        shard_host: Returns the host name of the shard with an index.
+        check: Refuses numbers of peers and shards that the platform cannot run. Its third argument says whether they
+            run private updates.
+        file_bytes: Limit for the file of a shard or of the learner, if there is one.
+        shards_return: Whether a shard that is missing can be expected to come back by itself.
+    """
+
+    learner: str
+    shard_host: Callable[[int], str]
+    check: Callable[[int, int, bool], None]
+    file_bytes: int | None = None
+    shards_return: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ShardCount:
+    """The user's choice of shards on a platform. ``one_for_each_peer`` is the default if ``--peers`` is given."""
+
+    platform: Platform
+    given: int | None
+    one_for_each_peer: bool
+
+    def hosts(self, *, peers: int, updates: bool) -> shard.HostsBySize:
+        """Checks the number of shards, and returns a function that names their hosts.
+
+        Unless the number is given, that function raises it until each shard's file fits. It is called once the size of
+        an example is known, so that the keys and the clusters need not be made twice.
+        """
+        wanted = self._default(peers, updates) if self.given is None else self.given
+        self._check(peers, wanted, updates)
+        file_bytes = self.platform.file_bytes
+
+        def hosts_by_size(member_bytes: int) -> list[str]:
+            count = wanted
+            if self.given is None and file_bytes is not None:
+                count = max(wanted, shard.count_that_fits(peers, member_bytes=member_bytes, file_bytes=file_bytes))
+            return [self.platform.shard_host(index) for index in range(count)]
+
+        return hosts_by_size
+
+    def _default(self, peers: int, updates: bool) -> int:
+        usual = min(peers, needs.SHARDS)
+        if not self.one_for_each_peer:
+            return usual
+        try:
+            self._check(peers, peers, updates)
+        except ConfigurationError:
+            return usual
+        return peers
+
+    def _check(self, peers: int, shards: int, updates: bool) -> None:
+        from p2p_labeldp.deployment.plan import check_sizes
+
+        check_sizes(peers=peers, shards=shards)
+        self.platform.check(peers, shards, updates)
