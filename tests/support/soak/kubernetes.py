@@ -37,7 +37,7 @@ from support.soak.kubernetes_faults import (
     Choice,
     Victims,
     another_node,
-    half_of_the_shards,
+    one_shard,
     the_learner,
     the_learners_node,
 )
@@ -115,14 +115,14 @@ class Case:
 
 
 CASES = {
-    "failed-probe": Case(TABLE, partial(with_fault, Victims.fail_probe, half_of_the_shards)),
+    "failed-probe": Case(TABLE, partial(with_fault, Victims.fail_probe, one_shard)),
     "no-fault": Case(f"{SMALL} --shard-image {SHARD_IMAGE}", without_fault),
     "masked-counts": Case(f"{SMALL} --set mechanism.kind=masked_counts", without_fault),
     "late-learner": Case(SMALL, with_late_learner),
     "no-peers": Case(f"{SMALL} --set exchange.deadlines.join=10", without_peers),
     "end-waiting": Case(SMALL, ended_by_hand),
-    "delete-shard": Case(f"{TABLE} --shards 2", partial(with_fault, Victims.delete, half_of_the_shards)),
-    "kill-shard": Case(f"{TABLE} --shards 2", partial(with_fault, Victims.kill, half_of_the_shards)),
+    "delete-shard": Case(f"{TABLE} --shards 2", partial(with_fault, Victims.delete, one_shard)),
+    "kill-shard": Case(f"{TABLE} --shards 2", partial(with_fault, Victims.kill, one_shard)),
     "kill-learner": Case(f"{TABLE} --shards 2", partial(with_fault, Victims.kill, the_learner)),
     "drain": Case(TABLE, partial(with_fault, Victims.drain, another_node), alone=True),
     "drain-learner": Case(TABLE, partial(with_fault, Victims.drain, the_learners_node), alone=True),

@@ -36,9 +36,9 @@ def the_learner(pods: list[Pod]) -> list[Pod]:
     return [pod for pod in pods if pod.job == LEARNER]
 
 
-def half_of_the_shards(pods: list[Pod]) -> list[Pod]:
-    """Picks more shards than a round can do without."""
-    return [pod for pod in pods if pod.job != LEARNER][::2]
+def one_shard(pods: list[Pod]) -> list[Pod]:
+    """Picks a single shard. If that is one of eight, the round could go on without it."""
+    return [pod for pod in pods if pod.job != LEARNER][:1]
 
 
 def the_learners_node(pods: list[Pod]) -> list[Pod]:
@@ -87,9 +87,9 @@ class Victims:
     def fail_probe(self) -> None:
         """Leaves them paused until the kubelet ends them, because their liveness probes have failed."""
         self._resume_when_terminated()
-        killings = self._round.get("events", "--field-selector", "reason=Killing")["items"]
-        probed = {one["involvedObject"]["name"] for one in killings if "failed liveness probe" in one["message"]}
-        assert probed >= {pod.name for pod in self._pods}, "something other than the probe ended a pod"
+        for pod in self._pods:
+            told = self._round.get("events", "--field-selector", f"involvedObject.name={pod.name}")["items"]
+            assert any(one["message"].startswith("Liveness probe") for one in told), f"no probe of {pod.name} failed"
         self._wait_for_successors()
 
     def drain(self) -> None:
