@@ -316,9 +316,14 @@ def _plan_updates(
     prepared = update_source.prepared(source, lambda line: typer.echo(line, err=True))
     peers = len(prepared.study)
     hosts = shard_count.hosts(peers=peers, updates=True)
-    learner = shard_count.platform.learner
     with progress.long_step("making the keys"):
-        plan = update_plan.make(prepared, hosts=hosts, learner=learner, examples=_read_examples(examples, peers))
+        plan = update_plan.make(
+            prepared,
+            hosts=hosts,
+            learner=shard_count.platform.learner,
+            examples=_read_examples(examples, peers),
+            shards_return=shard_count.platform.shards_return,
+        )
     _note(update_plan.promise(prepared, plan))
     return plan, source.config, plan.public_round or ""
 

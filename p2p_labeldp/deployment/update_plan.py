@@ -30,6 +30,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.randomness import secure
 from p2p_labeldp.reports.rounding import places_up
+from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.updates import public_run
 from p2p_labeldp.updates.experiment import Prepared
@@ -39,7 +40,12 @@ from p2p_labeldp.updates.shared_result import CENTRAL_ADVERSARY, LOCAL_ADVERSARY
 
 
 def make(
-    prepared: Prepared, *, hosts: Sequence[str] | HostsBySize, learner: str, examples: Sequence[ShardContent] | None
+    prepared: Prepared,
+    *,
+    hosts: Sequence[str] | HostsBySize,
+    learner: str,
+    examples: Sequence[ShardContent] | None,
+    shards_return: bool = False,
 ) -> Plan:
     """Creates all keys and assigns the peers to containers. The arguments are those of ``plan.make``.
 
@@ -50,6 +56,8 @@ def make(
     """
     run = public_run.of(prepared)
     local_run = prepared.study
+    if shards_return:
+        run = _waiting_for_shards(run, usual_seconds=local_run.terms.round_seconds)
     policy = prepared.config.policy
     unused_keys.refuse(prepared.config, Use("deploy", "updates"))
     classes = list(local_run.terms.classes)
@@ -84,7 +92,8 @@ def make(
     )
     run = replace(run, config=replace(run.config, policy=replace(policy, enrolment_key=office.peer_id.hex())))
     # The first round also waits for peers to join, and after the last one the learner hands out the model.
-    longest = run.join_seconds + run.patience + (local_run.terms.rounds + 1) * local_run.terms.round_seconds
+    round_seconds = run.config.updates.round_seconds or local_run.terms.round_seconds
+    longest = run.join_seconds + run.patience + (local_run.terms.rounds + 1) * round_seconds
     parameters = local_run.terms
     effort = duration.of_updates(
         peers=len(members), shards=len(hosts), rounds=parameters.rounds, poll_seconds=parameters.poll_seconds
@@ -112,6 +121,19 @@ def promise(prepared: Prepared, plan: Plan) -> str:
         f" delta {updates.delta:g} against {CENTRAL_ADVERSARY} ({compared_rows(changed)}); local epsilon at most"
         f" {places_up(total)} against {LOCAL_ADVERSARY}"
     )
+
+
+def _waiting_for_shards(run: public_run.PublicRun, *, usual_seconds: float) -> public_run.PublicRun:
+    """Returns the run with rounds that outlast a drain, unless its user has chosen how long it waits.
+
+    Only the first round that a shard misses waits for it. The others take seconds, so the run would end without it.
+    """
+    config = run.config
+    if config.updates.round_seconds is not None or not run.patience:
+        return run
+    updates = replace(config.updates, round_seconds=usual_seconds + waiting.gone_timeout(run.patience))
+    exchange = replace(config.exchange, patience=run.patience)  # a given length of a round would otherwise cancel it
+    return replace(run, config=replace(config, updates=updates, exchange=exchange))
 
 
 def _limits(prepared: Prepared) -> ShardLimits:

@@ -11,6 +11,7 @@ import yaml
 from support.features import has_mode
 
 from p2p_labeldp.cli.app import main
+from p2p_labeldp.updates import public_run
 
 SMALL = ("breast-cancer", "--peers", "40", "--shards", "4", "--set", "clusters.count=2")
 SITE = Path(__file__).parents[2] / "configs/deploy/site.yaml"
@@ -201,3 +202,26 @@ def test_the_printed_commands_begin_with_the_images(tmp_path, capsys, images, co
     printed = [shlex.split(line.partition(":")[2]) for line in out.partition("to start the round")[0].splitlines()[1:]]
     assert ["build" if program == "bash" else " ".join(words) for program, *words in printed] == commands
     assert ("no registry has the image" in err) == (not images)
+
+
+def run_of_updates(out, *settings):
+    arguments = ["breast-cancer", "--peers", "40", "--shards", "4", "--set", "updates.central_epsilon=2", *settings]
+    assert main(["deploy", "k8s", *arguments, "--out", str(out)]) == 0
+    ((name, text),) = named(read(out / "learner.yaml"), "ConfigMap")["p2p-learner"]["data"].items()
+    (out / name).write_text(text, encoding="utf-8")
+    return public_run.read(str(out / name), [])
+
+
+@pytest.mark.slow
+def test_a_round_of_updates_waits_a_quarter_of_an_hour_for_a_shard_and_still_a_day_for_all(tmp_path):
+    run = run_of_updates(tmp_path)
+    assert 900 < run.parameters().round_seconds < 1000
+    assert run.patience == run.parameters().patience == 86_400
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("setting", ["updates.round_seconds=40", "exchange.patience=0", "exchange.deadlines.join=30"])
+def test_a_round_of_updates_stays_short_if_its_user_has_limited_the_waiting(tmp_path, setting):
+    run = run_of_updates(tmp_path, "--set", setting)
+    assert run.parameters().round_seconds < 100
+    assert run.patience == 0
