@@ -72,28 +72,26 @@ def test_a_record_is_stored_before_it_is_confirmed_and_only_after_some_periods()
     assert is_stored.index(True) < is_confirmed.index(True)
 
 
-def test_after_a_repeated_registration_all_records_are_confirmed_within_a_period():
-    learner = learner_with_registrations(1, 2, 1)
-    learner.run(1.0)
-    assert confirmations(learner) == [registration(1), registration(2)]
+@pytest.mark.parametrize(("period", "is_hurried"), [(1.0, True), (10.0, False)])
+def test_after_a_retry_the_learner_confirms_within_a_period_unless_that_is_long(period, is_hurried):
+    opened = open_round(deadlines=DEADLINES, quorum=50, nonce=PATIENT_NONCE, gossip_period=period)
+    learner = learner_with_registrations(1, opened=opened)
+    now = (TRUSTING_PERIODS + 2.5) * period
+    learner.run(now)
+    assert len(confirmations(learner)) > 1
+    learner.receive(registration(2, opened), keys(2).peer_id, now)
+    learner.run(now + period)
+    assert (registration(2, opened) in confirmations(learner)) == is_hurried
 
 
 @pytest.mark.parametrize(
     "request_", [GetRoster(OPENED.round_id, 0), Digest(OPENED.round_id, Topic.DIRECTORY, 0, b"", ())]
 )
 def test_a_peer_that_has_shown_that_it_is_not_hidden_gets_no_confirmation(request_):
-    learner = learner_with_registrations(1, 2, 1)
+    learner = learner_with_registrations(1, 2)
     learner.receive(request_, keys(1).peer_id, 0.5)
-    learner.run(1.0)
+    learner.run(TRUSTING_PERIODS)
     assert confirmations(learner) == [registration(2)]
-
-
-def test_with_long_periods_a_repeated_registration_does_not_hurry_the_confirmations():
-    period = 15.0
-    opened = open_round(deadlines=DEADLINES, quorum=50, nonce=PATIENT_NONCE, gossip_period=period)
-    learner = learner_with_registrations(1, 2, 1, opened=opened)
-    learner.run(TRUSTING_PERIODS * period - 1.0)
-    assert not confirmations(learner)
 
 
 def test_a_silent_address_gets_only_a_few_confirmations():
@@ -103,7 +101,7 @@ def test_a_silent_address_gets_only_a_few_confirmations():
 
 
 def test_a_learner_makes_no_more_confirmations_than_its_send_queue_takes():
-    learner = learner_with_registrations(*range(1, 20), 1)
+    learner = learner_with_registrations(*range(1, 20))
     learner.machine.queue_quota = 3
     learner.run(60.0)
     assert len(confirmations(learner)) == 3
