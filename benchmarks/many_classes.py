@@ -32,7 +32,6 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import msgspec
 import numpy as np
 import pandas as pd
 from sklearn import datasets
@@ -41,7 +40,7 @@ from p2p_labeldp import experiment
 from p2p_labeldp.api.chosen_data import chosen_data, with_settings
 from p2p_labeldp.data.datasets.split import Split
 from p2p_labeldp.errors import PrivacyWarning
-from p2p_labeldp.experiment import PreparedRun, run_round, training
+from p2p_labeldp.experiment import PreparedRun, preparation, run_round, training
 from p2p_labeldp.mechanisms import kinds
 
 TARGETS = {
@@ -84,8 +83,6 @@ def prepare(features: Any, labels: Any, mechanism: str, epsilon: float, seed: in
     base, table = chosen_data(features, labels, None, np.unique(labels).tolist(), [])
     kind = kinds.named(mechanism)
     resamples = mechanism == kinds.RESAMPLING
-    if resamples:
-        base = msgspec.structs.replace(base, exchange=msgspec.structs.replace(base.exchange, adversary="malicious"))
     config = with_settings(
         experiment.with_kind(base, kind),
         table,
@@ -97,6 +94,7 @@ def prepare(features: Any, labels: Any, mechanism: str, epsilon: float, seed: in
         model="logistic_regression",
         seed=seed,
     )
+    config = preparation.with_deployed_adversary(config)  # only now, so that it changes the flips but not the clusters
     return experiment.prepare(config, engine="population", seed=seed, table=table, kind=kind)
 
 
