@@ -12,8 +12,9 @@ labels.
 
 Against a malicious learner, each peer calls every member of its cluster, so the size decides how long a round takes.
 Clusters of 50 are as accurate there as larger ones at epsilon 1. A smaller epsilon needs more flips, which only larger
-clusters make up for. So there is at least one cluster for every 50 peers, or for every 50 / sqrt(epsilon) below epsilon
-1. ``benchmarks/smaller_clusters.py`` measures what this costs and saves.
+clusters make up for. So there is at least one cluster for every 50 peers. Below epsilon 1, that size is divided by
+sqrt(epsilon) for two classes, and by epsilon for more, whose labels are flipped more often.
+``benchmarks/smaller_clusters.py`` measures what this costs and saves.
 
 Masked counts have the same noise in every count, whatever the size of the cluster. Smaller clusters mix fewer classes.
 So the size of a cluster is ten times the scale of the noise, and at least 20. This rule replaces that for many
@@ -115,9 +116,13 @@ def count_for(
     elif num_classes > 2:
         members = max(MIN_MEMBERS, MEMBERS_AT_EPSILON_1 / math.sqrt(target_epsilon))
         count = max(count, min(CLUSTERS_PER_CLASS * num_classes, int(rows / members)))
-    called_members = CALLED_MEMBERS / math.sqrt(min(target_epsilon, 1.0))
-    count = max(count, min(int(rows / called_members), most_to_save_calls))
+    count = max(count, min(int(rows / _called_members(num_classes, target_epsilon)), most_to_save_calls))
     return max(1, min(count, rows // minimum_size, count if most is None else most))
+
+
+def _called_members(num_classes: int, target_epsilon: float) -> float:
+    epsilon = min(target_epsilon, 1.0)
+    return CALLED_MEMBERS / (math.sqrt(epsilon) if num_classes == 2 else epsilon)
 
 
 def max_clusters_for_engine(engine: str, split: Split, file_bytes: int | None = None) -> int | None:

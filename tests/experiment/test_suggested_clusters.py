@@ -34,7 +34,7 @@ def test_many_classes_get_four_clusters_each_as_far_as_the_rows_allow(rows, clas
 
 @pytest.mark.parametrize(
     ("rows", "classes", "epsilon", "count"),
-    [(455, 2, 1.0, 14), (10_000, 2, 1.0, 200), (10_000, 2, 4.0, 200), (10_000, 2, 0.25, 100), (10_000, 5, 0.5, 141),
+    [(455, 2, 1.0, 14), (10_000, 2, 1.0, 200), (10_000, 2, 4.0, 200), (10_000, 2, 0.25, 100), (10_000, 5, 0.5, 100),
     (10_000, 77, 1.0, 250), (10**6, 2, 1.0, 6666), (200_000, 2, 1.0, 2000)],
 )  # fmt: skip
 def test_peers_that_call_all_members_get_clusters_of_fifty_or_more_for_a_small_epsilon(rows, classes, epsilon, count):
