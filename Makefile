@@ -100,7 +100,7 @@ soak-containers: install  ## kills, pauses, disconnects and restarts containers 
 	PYTHON=$(BIN)/python configs/deploy/build-image $(BASE)
 	PYTHONPATH=tests $(BIN)/python -m support.soak.containers $(SOAK)
 
-soak-kubernetes: install  ## drains and cuts off nodes and ends pods during rounds, on three nodes of its own; SOAK=--help lists its cases; needs root and says what else; about 45 minutes
+soak-kubernetes: install  ## drains and cuts off nodes and ends pods during rounds, on three nodes of its own; SOAK=--help lists its cases; needs root and says what else; most of an hour
 	PYTHONPATH=tests $(BIN)/python -m support.soak.kubernetes $(SOAK)
 
 clean:  ## remove what make made

@@ -119,7 +119,7 @@ CASES = {
     "no-fault": Case(f"{SMALL} --shard-image {SHARD_IMAGE}", without_fault),
     "masked-counts": Case(f"{SMALL} --set mechanism.kind=masked_counts", without_fault),
     "late-learner": Case(SMALL, with_late_learner),
-    "no-peers": Case(f"{SMALL} --set exchange.deadlines.join=10", without_peers),
+    "no-peers": Case(f"{SMALL} --set exchange.deadlines.join=10 --set exchange.deadlines.exchange=10", without_peers),
     "end-waiting": Case(SMALL, ended_by_hand),
     "delete-shard": Case(f"{TABLE} --shards 2", partial(with_fault, Victims.delete, one_shard)),
     "kill-shard": Case(f"{TABLE} --shards 2", partial(with_fault, Victims.kill, one_shard)),
