@@ -7,6 +7,7 @@ from msgspec import structs
 
 from p2p_labeldp.fault_search import gossip_check, scenario, scenario_run, search
 from p2p_labeldp.protocol.gossip.exchanges import Exchanges
+from p2p_labeldp.protocol.gossip.other_clusters import OtherClusters
 from p2p_labeldp.runtime.virtual.faults import Crash, Partition
 
 UNFINISHED = "gossip did not finish"
@@ -45,3 +46,13 @@ def test_the_search_finds_a_peer_that_gives_up_after_a_lost_message(early):
 def test_gossip_need_not_finish_during_a_partition_or_with_a_peer_that_is_gone():
     assert violations(cut_off(0, seconds=100.0)) == []
     assert violations(Crash(party=0, effect=12, about="", before=True, away=None, moved=False)) == []
+
+
+@pytest.mark.parametrize("asks_again", [True, False])
+def test_peers_without_bootstrap_peers_meet_although_the_first_members_that_the_learner_named_have_left(
+    asks_again, monkeypatch
+):
+    if not asks_again:
+        monkeypatch.setattr(OtherClusters, "forget_silence", lambda _self: None)
+    broken = search.play(search.draw(49, "pauses", mechanism="resampling", early_endings=False)).broken
+    assert {line.partition(":")[0] for line in broken} == (set() if asks_again else {UNFINISHED})
