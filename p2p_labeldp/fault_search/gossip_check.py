@@ -6,9 +6,6 @@ at all. This check therefore looks at what the peers know at the moment when the
 Gossip must have finished by then if nobody is Byzantine, and if the last ``CALM_PERIODS`` were *calm*: no party
 started, crashed, paused or was cut off, and the learner got no new record. Messages may be lost, delayed, repeated and
 reordered all the time. An ordinary scenario is too short for that, so some get a longer join phase.
-
-Peers that have waited long without news back off, and gossip only about once a minute. So after a long disturbance, the
-calm time is counted in those longer pauses.
 """
 
 from collections.abc import Mapping, Sequence
@@ -22,7 +19,6 @@ from p2p_labeldp.protocol.learner import gossip_survey
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import Recorded, Rostered
-from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.machine import StateMachine
 from p2p_labeldp.runtime.virtual.faults import AnyFault, Lie, Partition
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
@@ -86,8 +82,7 @@ class GossipCheck:
         partitions = [fault for fault in self._faults if isinstance(fault, Partition) and fault.start < now]
         healed = [partition.start + partition.seconds for partition in partitions]
         calm_since = max([self._disturbed_at, *self._network.unable_until.values(), *healed])
-        idle_pause = waiting.idle_backoff(calm_since, kinds=2)  # of a peer that has had no news since the opening
-        return now - calm_since >= CALM_PERIODS * max(self._parameters.gossip_period, idle_pause)
+        return now - calm_since >= CALM_PERIODS * self._parameters.gossip_period
 
     def _is_living(self, party: int) -> bool:
         return self._network.alive(self._ids[party]) and not self._machines[party].over
