@@ -6,6 +6,9 @@ at all. This check therefore looks at what the peers know at the moment when the
 Gossip must have finished by then if nobody is Byzantine, and if the last ``CALM_PERIODS`` were *calm*: no party
 started, crashed, paused or was cut off, and the learner got no new record. Messages may be lost, delayed, repeated and
 reordered all the time. An ordinary scenario is too short for that, so some get a longer join phase.
+
+If a peer and its bootstrap peer both restart at new addresses, neither can tell the other. No gossip can join the parts
+of a graph that falls apart in this way, so such a scenario is not checked.
 """
 
 from collections.abc import Mapping, Sequence
@@ -20,7 +23,7 @@ from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import Recorded, Rostered
 from p2p_labeldp.runtime.machine import StateMachine
-from p2p_labeldp.runtime.virtual.faults import AnyFault, Lie, Partition
+from p2p_labeldp.runtime.virtual.faults import AnyFault, Crash, Lie, Partition, Restart
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 PRESETS = ("network", "partitions", "crashes")
@@ -41,6 +44,7 @@ class GossipCheck:
     """Watches one scenario. ``violations`` gets a line for each living member that lacks the record of another.
 
     Args:
+        neighbours: Bootstrap peers of each peer.
         ids: Id of each party, by its index.
         machines: State machine of each party since its last start.
     """
@@ -51,6 +55,7 @@ class GossipCheck:
         *,
         parameters: RoundParameters,
         faults: Sequence[AnyFault],
+        neighbours: Sequence[Sequence[int]],
         ids: Mapping[int, bytes],
         machines: Mapping[int, StateMachine],
     ) -> None:
@@ -58,6 +63,7 @@ class GossipCheck:
         self._network = network
         self._parameters = parameters
         self._faults = faults
+        self._neighbours = neighbours
         self._ids = ids
         self._machines = machines
         self._disturbed_at = 0.0
@@ -78,11 +84,17 @@ class GossipCheck:
         everyone_gossips = self._parameters.fan_out and not self._parameters.mail
         if not everyone_gossips or any(isinstance(fault, Lie) for fault in self._faults):
             return False
+        if self._loses_a_bootstrap_link():
+            return False
         now = self._network.now
         partitions = [fault for fault in self._faults if isinstance(fault, Partition) and fault.start < now]
         healed = [partition.start + partition.seconds for partition in partitions]
         calm_since = max([self._disturbed_at, *self._network.unable_until.values(), *healed])
         return now - calm_since >= CALM_PERIODS * self._parameters.gossip_period
+
+    def _loses_a_bootstrap_link(self) -> bool:
+        moving = {fault.party for fault in self._faults if isinstance(fault, Crash | Restart) and fault.moved}
+        return any(peer in moving and not moving.isdisjoint(others) for peer, others in enumerate(self._neighbours))
 
     def _is_living(self, party: int) -> bool:
         return self._network.alive(self._ids[party]) and not self._machines[party].over

@@ -106,7 +106,12 @@ class ScenarioRun:
         storms.watch(self.network, parties=len(self._disks))
         self._witness = PoolWitness(self.cast, self._name)
         self._gossip = GossipCheck(
-            self.network, parameters=local.terms, faults=scenario.faults, ids=self._ids, machines=self._machines
+            self.network,
+            parameters=local.terms,
+            faults=scenario.faults,
+            neighbours=local.neighbours,
+            ids=self._ids,
+            machines=self._machines,
         )
 
     @property

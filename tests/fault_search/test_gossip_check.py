@@ -48,11 +48,22 @@ def test_gossip_need_not_finish_during_a_partition_or_with_a_peer_that_is_gone()
     assert violations(Crash(party=0, effect=12, about="", before=True, away=None, moved=False)) == []
 
 
-@pytest.mark.parametrize("asks_again", [True, False])
-def test_peers_without_bootstrap_peers_meet_although_the_first_members_that_the_learner_named_have_left(
-    asks_again, monkeypatch
-):
-    if not asks_again:
-        monkeypatch.setattr(OtherClusters, "forget_silence", lambda _self: None)
-    broken = search.play(search.draw(49, "pauses", mechanism="resampling", early_endings=False)).broken
-    assert {line.partition(":")[0] for line in broken} == (set() if asks_again else {UNFINISHED})
+def found_in_pauses(seed, *, early):
+    """Returns the kinds of violations in one scenario of the preset ``pauses``."""
+    broken = search.play(search.draw(seed, "pauses", mechanism="resampling", early_endings=early)).broken
+    return {line.partition(":")[0] for line in broken}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("seed", "early"), [(49, False), (36, True)], ids=["left", "restarted"])
+def test_peers_without_bootstrap_peers_meet_although_the_first_members_that_they_got_fail(seed, early, monkeypatch):
+    assert not found_in_pauses(seed, early=early)
+    monkeypatch.setattr(OtherClusters, "return_to_bootstrap_peers", lambda _self: None)
+    assert found_in_pauses(seed, early=early) == {UNFINISHED}
+
+
+@pytest.mark.slow
+def test_gossip_need_not_finish_if_both_ends_of_a_bootstrap_link_move(monkeypatch):
+    assert not found_in_pauses(53, early=True)
+    monkeypatch.setattr(gossip_check.GossipCheck, "_loses_a_bootstrap_link", lambda _self: False)
+    assert found_in_pauses(53, early=True) == {UNFINISHED}
