@@ -53,6 +53,8 @@ class FirstContacts:
 
     def take(self, count: int) -> list[Address]:
         """Removes and returns up to ``count`` random addresses to ask now."""
+        if not count:  # saves a copy of thousands of addresses for each peer that has to wait
+            return []
         chosen = self._rng.sample(list(self._waiting.values()), min(count, len(self._waiting)))
         for address in chosen:
             self.remove(address.peer_id)
