@@ -170,7 +170,10 @@ def test_no_member_refuses_a_roster_because_of_a_peer_that_the_learner_could_not
 
 def test_a_peer_hardly_repeats_its_registration_to_a_silent_learner():
     played = WaitingRound()
-    with played.dropping(lambda _sender, _to, message: isinstance(message, Push)) as pushes:
+    with (
+        played.dropping(lambda sender, _to, message: sender == 0 and isinstance(message, Push)) as pushes,
+        played.dropping(lambda sender, _to, message: sender == THE_LEARNER and isinstance(message, Push)),
+    ):  # the learner's pushes would confirm the record that it has fetched
         played.start(0)
         played.wait(600)
     assert 4 <= len(pushes) <= 9  # with a retry every half minute, the peers of the demo would swamp a slow learner
