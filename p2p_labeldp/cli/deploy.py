@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 import math
 import re
+from contextlib import AbstractContextManager
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
@@ -17,7 +18,7 @@ from p2p_labeldp.cli.options import data_source, update_source
 from p2p_labeldp.cli.options.data_source import Overrides, TableOptions
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.shard_count import Platform, ShardCount
-from p2p_labeldp.cli.output import next_commands, planned_effort, progress
+from p2p_labeldp.cli.output import next_commands, planned_effort
 from p2p_labeldp.cli.output.new_file import warn_about_secrets
 from p2p_labeldp.config import Config, locate, text_files
 from p2p_labeldp.config.uses import Use
@@ -156,7 +157,7 @@ def compose(
         shard_image = SHARD_IMAGE
     document = composing.document(plan, image=image, shard_image=shard_image, user=f"{uid}:{gid}", subnet=subnet)
     what = f"{plan.peers} peers in {len(plan.shards)} containers, and a learner"
-    with progress.long_step("writing the files"):
+    with _long_step("writing the files"):
         text = as_yaml([document], heading=f"{what}. Written by `p2p-labeldp deploy compose`.")
         held_out = _held_out(plan, chosen, examples)
         public = {"compose.yaml": text}
@@ -215,7 +216,7 @@ def k8s(
     )
     plan, chosen, settings = _plan(configuration, table, overrides, peers, shards, examples, platform)
     what = f"{plan.peers} peers in {len(plan.shards)} pods"
-    with progress.long_step("writing the files"):
+    with _long_step("writing the files"):
         of_peers = kubernetes.peers(plan, image=shard_image or image, storage_class=storage_class)
         of_learner = kubernetes.learner(plan, image=image, storage_class=storage_class, configuration=settings)
         reader = as_yaml([kubernetes.reader(image=image)], heading="For `kubectl cp`. Create it after the round.")
@@ -292,7 +293,7 @@ def _plan(
         public_round.warn_of_configured_table(chosen, lambda line: typer.echo(line, err=True))
         peers = peers or len(experiment.split_of(chosen, seed=None).train_labels)
         hosts = shard_count.hosts(peers=peers, updates=False)
-        with progress.long_step("planning the round and making its keys"):
+        with _long_step("planning the round and making its keys"):
             plan = planning.make(
                 chosen,
                 peers=peers,
@@ -316,7 +317,7 @@ def _plan_updates(
     prepared = update_source.prepared(source, lambda line: typer.echo(line, err=True))
     peers = len(prepared.study)
     hosts = shard_count.hosts(peers=peers, updates=True)
-    with progress.long_step("making the keys"):
+    with _long_step("making the keys"):
         plan = update_plan.make(
             prepared,
             hosts=hosts,
@@ -428,6 +429,12 @@ def _note_losses(plan: Plan, chosen: Config) -> None:
             f"one shard holds up to {share:.0%} of a cluster, and mechanism.tolerated_loss is {plan.tolerated_loss:g},"
             f" so losing a shard can spend labels without reports; {more_shards}raise the tolerated loss"
         )
+
+
+def _long_step(what: str) -> AbstractContextManager[object]:
+    from p2p_labeldp.cli.output import progress  # it imports the engines, which would slow the help down
+
+    return progress.long_step(what)
 
 
 def _note(text: str) -> None:
