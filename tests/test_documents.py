@@ -340,6 +340,8 @@ def test_dead_links_are_found(tmp_path):
 def test_every_shown_line_must_have_been_printed():
     assert is_in_output(["one", "three"], "one\ntwo\nthree\n")
     assert not is_in_output(["one", "four"], "one\ntwo\nthree\n")
+    assert is_in_output(["done in 3", "  s, at last", "", "two"], "done in 41 s, at last\ntwo\n")
+    assert not is_in_output(["done in 3 s,", "two"], "done in 41 s, at last\ntwo\n")
 
 
 def test_only_estimates_may_differ():

@@ -19,6 +19,11 @@ This page lists the commands of `p2p-labeldp` and their exit statuses. `p2p-labe
 of a command, with examples. In the site that `make docs` builds, this page continues with these texts.
 
 {commands}
+## Output
+
+An answer goes to stdout, and `--verbose` adds its details. Notes, warnings and progress go to stderr. A pipe gets each
+paragraph on one line, and a line of progress every ten seconds in place of the bar. `NO_COLOR=1` turns colours off.
+
 ## Exit statuses
 
 A command that has finished exits with status 0, and its result is on stdout. An error is printed as one line on stderr.

@@ -23,6 +23,8 @@ from p2p_labeldp.data.user_tables.table import cell_text, rows_of
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.reports import updates_summary
+from p2p_labeldp.reports.html.text_sections import html_of
+from p2p_labeldp.reports.terminal import layout, updates_table
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.updates import given_rows, saved_run
 from p2p_labeldp.updates.shared_result import Finished, SharedResult
@@ -177,7 +179,10 @@ class FederatedModel(Tabular, ResultWithModel):
         ]
 
     def __repr__(self) -> str:
-        return "\n".join(updates_summary.lines(self.result))
+        return layout.as_text(updates_table.of_shared(self.result, verbose=True))
+
+    def _repr_html_(self) -> str:
+        return html_of(updates_table.of_shared(self.result))
 
 
 def _values(texts: Sequence[str]) -> Sequence[Any]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from html import escape
 from typing import TYPE_CHECKING, Any
 
@@ -27,18 +27,6 @@ def frame_of(rows: Iterable[Mapping[str, Any]]) -> pd.DataFrame:
     return pd.DataFrame.from_records(list(rows))
 
 
-def html_table(cells: Sequence[Sequence[str]]) -> str:
-    """Returns a table of texts for a notebook. The first row has the headings."""
-    headings, *rows = cells
-    body = "".join(_html_row(row, "td") for row in rows)
-    return f"<table><thead>{_html_row(headings, 'th')}</thead><tbody>{body}</tbody></table>"
-
-
-def _html_row(cells: Sequence[str], tag: str) -> str:
-    style = "padding: .2em .6em; text-align: right; white-space: nowrap"
-    return "<tr>" + "".join(f'<{tag} style="{style}">{escape(cell)}</{tag}>' for cell in cells) + "</tr>"
-
-
 class Tabular:
     """A result that a notebook shows as a summary and a table. Each subclass defines ``_rows``.
 
@@ -54,19 +42,15 @@ class Tabular:
     def _rows(self) -> Iterable[Mapping[str, Any]]:
         raise NotImplementedError  # abstract; each subclass has its own columns
 
-    def _summary(self) -> str:
-        """Returns the text that a notebook shows above the table."""
-        return repr(self)
-
     def _html_table(self) -> str:
-        """Returns the table that a notebook shows. A result with many columns overrides this to show the main ones."""
+        """Returns the table that a notebook shows."""
         try:
             return str(self.frame().to_html(index=False, max_rows=20))
         except ConfigurationError:  # pandas is not installed
             return ""
 
     def _repr_html_(self) -> str | None:
-        return f'<pre style="white-space: pre-wrap">{escape(self._summary())}</pre>{self._html_table()}'
+        return f'<pre style="white-space: pre-wrap">{escape(repr(self))}</pre>{self._html_table()}'
 
 
 def feature_matrix(X: Any, reading: TableReading | None) -> npt.NDArray[np.float64]:

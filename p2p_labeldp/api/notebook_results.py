@@ -10,9 +10,11 @@ import msgspec
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.api.accountant import Accountant, conditions_of_rounds
-from p2p_labeldp.api.frames import Tabular, html_table
-from p2p_labeldp.api.measuring import Row, printed_tables, result_files
+from p2p_labeldp.api.frames import Tabular
+from p2p_labeldp.api.measuring import Row, printed_tables, result_files, short_answer
+from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.reports.terminal.layout import TextSection
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -86,12 +88,9 @@ class MeasureResult(Tabular):
     def _resamples(self) -> bool:
         return self.rows[0].flip_probability is not None
 
-    def _summary(self) -> str:
-        notes = printed_tables.notes(self.rows, all_tables=False)
-        return "\n".join([*notes, "frame() has all columns, such as the local epsilon, and figure() draws the result"])
-
-    def _html_table(self) -> str:
-        return html_table(printed_tables.cells(self.rows, resamples=self._resamples)[0])
+    def _repr_html_(self) -> str:
+        more = TextSection("Next", ["frame() has all columns, print() all notes, and figure() draws the result."])
+        return html_of([*short_answer.sections(self.rows, resamples=self._resamples), more])
 
     def __repr__(self) -> str:
         return printed_tables.text(self.rows, resamples=self._resamples)

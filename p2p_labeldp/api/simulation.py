@@ -43,7 +43,9 @@ from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.remedies import for_python
 from p2p_labeldp.reports import losses, privacy_answer, summary
+from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.reports.terminal import result_table
 from p2p_labeldp.results import central_mechanisms
 from p2p_labeldp.results.result import NoisyReports, Result, ViewResult
 from p2p_labeldp.results.turnout import count_stranded
@@ -223,14 +225,8 @@ class Simulated(Tabular, ResultWithModel):
         lines += summary.unconverged(result)
         return "\n".join(lines)
 
-    def _summary(self) -> str:
-        from p2p_labeldp.reports.terminal import result_table  # it imports rich
-
-        verdict = [summary.usefulness(self.result, for_python)]
-        if self.result.seed is not None:
-            verdict.append(f"{result_table.SEEDED} (anyone who knows seed {self.result.seed} can compute every flip)")
-        blocks = (verdict, result_table.accuracy_lines(self.result), [repr(self)])
-        return "\n\n".join("\n".join(lines) for lines in blocks if lines)
+    def _repr_html_(self) -> str:
+        return html_of(result_table.sections(self.result, reader=for_python)) + self._html_table()
 
     def _guarantee_against(self, name: str) -> ViewResult:
         for view in self.result.views:

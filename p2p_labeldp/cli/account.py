@@ -124,6 +124,7 @@ def resampling(
     as_json: Json = False,
     tolerated_loss: ToleratedLoss = None,
     adversary: Adversary = None,
+    verbose: answers.Verbose = False,
 ) -> None:
     options = {
         "cluster_size": cluster_size,
@@ -134,7 +135,9 @@ def resampling(
         "fresh": fresh,
         "num_classes": classes,
     }
-    with refusing("adversary"):
+    from p2p_labeldp.cli.output.progress import long_step
+
+    with refusing("adversary"), long_step("computing the guarantees"):
         rule, tolerated_loss = completed(adversary, tolerated_loss)
         options |= {"tolerated_loss": tolerated_loss, "rule": rule}
         record = _resampling_record(options, delta, colluders, epsilons or [])
@@ -147,7 +150,7 @@ def resampling(
     from p2p_labeldp.reports.terminal import answers as tables
 
     mechanism = "permute" if exchange == "permute" else "resampling"
-    answers.answer(record, *tables.accounted(record, mechanism=mechanism), as_json=as_json)
+    answers.answer(record, *tables.accounted(record, mechanism=mechanism, verbose=verbose), as_json=as_json)
 
 
 def _resampling_record(

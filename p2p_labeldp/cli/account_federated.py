@@ -8,6 +8,7 @@ import typer
 
 from p2p_labeldp.cli.output.answers import EVERYONE, Json, refusing, state
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.reports.terminal import layout
 
 if TYPE_CHECKING:
     from p2p_labeldp.updates.accounting.epsilon import Rounds
@@ -103,10 +104,9 @@ def command(
             **_peer(planned, mechanism, budget, alpha),
         }
     if shrunk > 0:
-        typer.echo(
+        layout.say(
             f"warning: a share of up to {shrunk:.3g} of the reports is shrunk, which biases the average;"
-            f" --projection {safe:.6g} shrinks none",
-            err=True,
+            f" --projection {safe:.6g} shrinks none"
         )
     state(record, as_json, _ADVERSARIES)
 

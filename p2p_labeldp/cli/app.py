@@ -24,7 +24,6 @@ from p2p_labeldp.cli.options.dashboard import Watchable
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, printing_warnings
 from p2p_labeldp.plain_values import plain
 from p2p_labeldp.runtime.sockets import open_files
-from p2p_labeldp.wording import printable
 
 NAME = "p2p-labeldp"
 FAILED = 1
@@ -200,7 +199,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         return _print_error(f"arguments: {reprlib.repr(arguments)} given; a list of words is needed", BAD_INPUT)
     words = sys.argv[1:] if arguments is None else [str(word) for word in plain(list(arguments))]
     if words[:1] == ["simulate"]:  # the guide and Python use this word for a round
-        print(_NOT_A_ROUND, file=sys.stderr)
+        _say(_NOT_A_ROUND)
     try:
         _check_installed(words)
         with printing_warnings(cache(_print_warning)):  # each once, although a command can read a file twice
@@ -277,12 +276,18 @@ def _message(error: Any) -> str:
 
 
 def _print_warning(sentence: str) -> None:
-    print(f"warning: {printable(sentence)}", file=sys.stderr)
+    _say(f"warning: {sentence}")
+
+
+def _say(message: str) -> None:
+    from p2p_labeldp.reports.terminal import layout  # only now, so that --help and a peer start without it
+
+    layout.say(message)
 
 
 def _print_error(text: str, status: int) -> int:
     """Prints the error as one line, even if the user's input in it has line breaks or control characters."""
     if "Permission denied" in text and "KUBERNETES_SERVICE_HOST" in os.environ:  # every pod has this variable
         text += _STORAGE_HINT
-    print(f"{NAME}: {printable(' '.join(text.split()))}", file=sys.stderr)
+    _say(f"{NAME}: {' '.join(text.split())}")
     return status

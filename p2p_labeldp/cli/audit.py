@@ -11,7 +11,7 @@ import typer
 from p2p_labeldp import config
 from p2p_labeldp.cli.options import measuring
 from p2p_labeldp.cli.options.data_source import Mechanism, warn_of_keys
-from p2p_labeldp.cli.output.answers import Json, Quiet, answer, refusing
+from p2p_labeldp.cli.output.answers import Json, Quiet, Verbose, answer, refusing
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
@@ -90,6 +90,7 @@ def command(
     ] = False,
     pool: Annotated[int | None, typer.Option(metavar="M", help="Members that stay in the pool. Default: all.")] = None,
     classes: Annotated[int, typer.Option(metavar="K", help="Number of classes, 2 to 256.")] = 2,
+    verbose: Verbose = False,
 ) -> None:
     with refusing():
         clock, conditions, adversary = _settings(overrides or [], engine)
@@ -103,12 +104,13 @@ def command(
         check_audited_rounds(cluster_size, 2 if trials is None else trials)
 
     from p2p_labeldp.api.audits import audit
+    from p2p_labeldp.cli.output import progress
     from p2p_labeldp.reports.terminal import answers
 
     trial_options: dict[str, Any] = {} if trials is None else {"trials": trials}
     with (
         refusing("mechanism", "honest", "steps", "pool", **{"mechanism.target_epsilon": "--epsilon"}),
-        measuring.rounds_of_peers(engine, quiet),
+        progress.long_step("auditing", say=not quiet) as step,
     ):
         outcome = inspect.unwrap(audit)(  # its decorator would reword the errors for Python
             cluster_size=cluster_size,
@@ -127,8 +129,8 @@ def command(
             steps=steps,
             pool=pool,
             num_classes=classes,
-            progress=measuring.progress_lines(quiet),
-            on_round=measuring.round_lines(quiet),
+            progress=step.update,
+            on_round=lambda number, of: step.update(f"round {number} of {of}", (number - 1) / of),
             **trial_options,
         )
     record = {name: value for name, value in asdict(outcome).items() if name not in ("threshold", "failed")}
@@ -136,7 +138,9 @@ def command(
         del record["contract"]
     if outcome.pool is None:
         del record["pool"]
-    answer(record, *answers.audited(record, failed=outcome.failed, threshold=outcome.threshold), as_json=as_json)
+    about = f"For one label in a cluster of {cluster_size:,}, against a learner that sees the reports:"
+    sections = answers.audited(record, failed=outcome.failed, threshold=outcome.threshold, about=about, verbose=verbose)
+    answer(record, *sections, as_json=as_json)
     if exit_status and outcome.verdict == "fail":
         raise typer.Exit(1)
 

@@ -8,7 +8,8 @@ import typer
 
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.output import answers
+from p2p_labeldp.cli.output import answers, next_commands
+from p2p_labeldp.config import Config
 from p2p_labeldp.config.uses import Use
 
 HELP = """\
@@ -19,8 +20,9 @@ confidence interval of the mean accuracy accounts for rows that trials share.
 The verdict compares resampling with flipping alone, by the AUC if there are two classes. There, flipping alone also
 gets fits that know the flip probability, which `run` does not have, and its best fit counts.
 
-The same epsilon does not mean the same protection. The second table says against whom epsilon holds, and which
-mechanisms real peers can run. --json also says who sees the true labels, and what is released.
+The same epsilon does not mean the same protection. The table says against whom epsilon holds, and the answer ends
+with the command that trains the best mechanism as it was scored. --json also says who sees the true labels, and what is
+released.
 
 The options are those of `run`. No setting depends on labels, but the accuracies do: they are computed from the true
 labels of all rows. Only compare on data that you may see, and do not publish the accuracies as private results.
@@ -51,6 +53,7 @@ def command(
     quiet: answers.Quiet = False,
     mechanism: data_source.Mechanism = None,
     dask: answers.Dask = None,
+    verbose: answers.Verbose = False,
     *,
     table: _Options,
 ) -> None:
@@ -59,29 +62,69 @@ def command(
 
     from p2p_labeldp.api import comparing, own_mechanism
     from p2p_labeldp.cli.output import progress, table_notes
-    from p2p_labeldp.reports.terminal import comparison_table
-
-    def say(number: int) -> None:
-        if not quiet:
-            typer.echo(f"trial {number} of {trials}", err=True)
+    from p2p_labeldp.reports.terminal import comparison_table, layout
 
     config = source.config
     kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
     with answers.refusing(**source.options):
         comparing.check(config, seed=source.seed, trials=trials)
         if source.own and source.fixed:
-            table_notes.read_aloud(config, say=not quiet)
+            table_notes.read_aloud(config, say=not quiet, brief=not verbose)
         elif source.own:
             config, suggestion = table_notes.chosen_clusters(
-                config, seed=source.seed, fixed=False, say=not quiet, engine="population"
+                config, seed=source.seed, fixed=False, say=not quiet, brief=not verbose, engine="population"
             )
             if not quiet:
-                typer.echo(f"note: {table_notes.sentence(suggestion, noise=True)}", err=True)
+                table_notes.say_suggestion(suggestion, noise=True, verbose=verbose)
         else:
             table_notes.warn_of_revealing_columns(config, say=not quiet)
-        with progress.long_step("comparing the mechanisms", say=not quiet):  # DP-SGD runs after all trials
+        with progress.long_step(f"0 of {trials} trials done", say=not quiet) as step:
+
+            def on_trial(number: int) -> None:
+                last = "; DP-SGD is left" if number == trials else ""  # it runs after all trials
+                step.update(f"{number} of {trials} trials done{last}", number / (trials + 1))
+
             comparison = comparing.compare(
-                config, seed=source.seed, trials=trials, data_directory=data_dir, on_trial=say, kind=kind, dask=dask
+                config,
+                seed=source.seed,
+                trials=trials,
+                data_directory=data_dir,
+                on_trial=on_trial,
+                kind=kind,
+                dask=dask,
             )
     record = comparing.plain(comparison)
-    answers.answer(record, *(() if as_json else comparison_table.compared(record, title=source.title)), as_json=as_json)
+    if as_json:
+        answers.answer(record, as_json=True)
+        return
+    best = comparison_table.recommended(record)
+    purpose = f"train {comparison_table.name_of(best)}, the best private mechanism that `run` has"
+    words = _training_words(source, table, config, mechanism=best["key"], method=best["method"], data_dir=data_dir)
+    following = next_commands.section([next_commands.NextCommand(purpose, words)])
+    layout.show([*comparison_table.compared(record, title=source.title, verbose=verbose), following])
+
+
+def _training_words(
+    source: data_source.Subject, table: _Options, config: Config, *, mechanism: str, method: str, data_dir: str | None
+) -> list[str]:
+    """Returns the ``run`` command that trains a row of the comparison, with the same clusters and the same method."""
+    from msgspec.structs import replace
+
+    from p2p_labeldp.config.reading import parsed
+    from p2p_labeldp.config.scopes import SCOPES
+    from p2p_labeldp.data.user_tables.ready_command import reading_options
+
+    words = ["run", next_commands.as_argument(source.title)]
+    if source.own:
+        named = words[1:] if source.title.lower().endswith(data_source.TABLES) else ["--csv", words[1]]
+        words = ["run", *named, "--label", str(table.label), *reading_options(table.choices())]
+    if source.own and not source.fixed:
+        words += ["--clusters", str(config.clusters.count)]
+    trained = replace(config, mechanism=replace(config.mechanism, kind=mechanism))
+    for setting in source.changes:
+        key = parsed(setting)[0]
+        if key != "learner.method" and SCOPES[key].includes(trained, Use("run", engine="population")):
+            words += ["--set", setting]
+    words += [] if data_dir is None else ["--data-dir", data_dir]
+    words += ["--mechanism", mechanism, "--set", f"learner.method={method}", "--engine", "population"]
+    return [*words, "--out", next_commands.first_free_name("trained")]

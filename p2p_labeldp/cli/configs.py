@@ -1,8 +1,7 @@
 """``configs``: lists the bundled configurations."""
 
-import typer
-
 from p2p_labeldp import config
+from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.wording import counted
 
 HELP = """\
@@ -16,10 +15,8 @@ Example:
 
 
 def command() -> None:
-    names = config.known()
-    width = max(len(name) for name in names)
-    for name in names:
-        typer.echo(f"{name:<{width}}  {_describe_config(config.load(name))}")
+    rows = [(name, _describe_config(config.load(name))) for name in config.known()]
+    layout.show([layout.TextSection("", [layout.listing(rows)])])
 
 
 def _describe_config(configuration: config.Config) -> str:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from p2p_labeldp.cli.output.answers import Json, to_json
+from p2p_labeldp.cli.output.answers import Json, answer
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.reports.terminal import layout
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.datasets.catalogue import ImageSet
@@ -103,9 +105,7 @@ def fetch(
     place = local_files.data_directory(data_dir)
     written = list[Path]()
     for dataset in _image_sets_named(names):
-        written += download.fetch(
-            dataset, place, sources=None if source is None else [source], say=lambda line: typer.echo(line, err=True)
-        )
+        written += download.fetch(dataset, place, sources=None if source is None else [source], say=layout.say)
     paths = [str(path) for path in written]
     _print({"directory": str(place), "written": paths}, paths or ["no file was missing"], as_json)
 
@@ -122,8 +122,8 @@ def check(names: Names = None, data_dir: Directory = None, as_json: Json = False
             local_file = local_files.look(dataset, file, place)  # one at a time, because the contents are large
             rows.append(_row(dataset, local_file))
             problems += [local_file.detail] if local_file.detail else []
-    lines = [f"{row['set'] + '/' + row['file']:<40}{row['state']:<12}{row['path'] or ''}".rstrip() for row in rows]
-    _print({"directory": str(place), "verified": not problems, "files": rows}, lines, as_json)
+    files = layout.listing((f"{row['set']}/{row['file']}", row["state"], row["path"] or "") for row in rows)
+    _print({"directory": str(place), "verified": not problems, "files": rows}, [files], as_json)
     if problems:
         more = f" (and {len(problems) - 1} more)" if len(problems) > 1 else ""
         raise ConfigurationError(f"{problems[0]}{more}", field="data check")
@@ -145,5 +145,5 @@ def _row(dataset: ImageSet, local_file: Found) -> dict[str, Any]:
     }
 
 
-def _print(record: dict[str, Any], lines: list[str], as_json: bool) -> None:
-    typer.echo(to_json(record) if as_json else "\n".join(lines))
+def _print(record: dict[str, Any], parts: Sequence[layout.Part], as_json: bool) -> None:
+    answer(record, layout.TextSection("", parts), as_json=as_json)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 import math
 import re
+from collections.abc import Iterator
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from pathlib import Path
@@ -19,12 +20,14 @@ from p2p_labeldp.cli.options.data_source import Overrides, TableOptions
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.shard_count import Platform, ShardCount
 from p2p_labeldp.cli.output import next_commands, planned_effort
+from p2p_labeldp.cli.output.answers import Verbose
 from p2p_labeldp.cli.output.new_file import warn_about_secrets
 from p2p_labeldp.config import Config, locate, text_files
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.deployment import image_names, needs
 from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.runtime.processes import machine_limits
 from p2p_labeldp.wording import counted
 
@@ -134,8 +137,10 @@ def compose(
     overrides: Overrides = None,
     *,
     shard_image: ShardImage = None,
+    verbose: Verbose = False,
     table: TableOptions,
 ) -> None:
+    from p2p_labeldp.cli.output import planned_round
     from p2p_labeldp.deployment import compose as composing
     from p2p_labeldp.deployment.files import as_yaml, secrets_owner, write
     from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE, check_machine
@@ -151,7 +156,9 @@ def compose(
 
     _check_images(image, shard_image)
     platform = Platform(learner=composing.LEARNER, shard_host=composing.shard_host, check=check)
-    plan, chosen, settings = _plan(configuration, table, overrides, peers, shards, examples, platform)
+    plan, chosen, settings = _plan(
+        configuration, table, overrides, peers, shards, examples, platform, brief=not verbose
+    )
     uid, gid = secrets_owner()
     if shard_image is None and image == IMAGE and not plan.updates:  # private updates need SciPy
         shard_image = SHARD_IMAGE
@@ -165,19 +172,20 @@ def compose(
         (secret if plan.updates else public)[composing.learner_path(plan)] = settings
         write(out, public=public, secret=secret)
     scored = _note_files(out, plan, chosen, held_out)
-    _note(
-        f"{Path(out, 'secrets')} has the keys and true labels of all peers, so this suits a trial or a single owner;"
-        " deploying the same examples again releases their labels again"
-    )
-    _note_guarantee(plan, chosen)
-    typer.echo(f"{out}/compose.yaml: {what}\n{next_commands.for_compose(out, table=scored, build=image == IMAGE)}")
-    _note(next_commands.for_ending(out, kubernetes=False))
-    _note(planned_effort.summary(plan, cores=machine.cores))
-    _note_losses(plan, chosen)
-    _warn(*plan.warnings)
-    _warn_about_machine(plan, this_one=memory is None)
+    warnings = [*_about_losses(plan, chosen), *plan.warnings, *_about_machine(plan, this_one=memory is None)]
     if warning := planned_effort.warning_for_compose(plan, cores=machine.cores, memory_mib=memory_mib):
-        _warn(warning)
+        warnings.append(warning)
+    effort = planned_effort.summary(plan, cores=machine.cores, verbose=verbose)
+    planned_round.show(
+        plan,
+        chosen,
+        written=f"{Path(out, 'compose.yaml')}: {what}. {effort}",
+        secrets=f"{Path(out, 'secrets')} has",
+        warnings=warnings,
+        steps=next_commands.with_compose(out, table=scored, build=image == IMAGE),
+        ending=next_commands.ending(out, kubernetes=False),
+        verbose=verbose,
+    )
 
 
 @app.command("k8s", help=K8S_HELP)
@@ -196,6 +204,7 @@ def k8s(
     ] = None,
     *,
     shard_image: ShardImage = None,
+    verbose: Verbose = False,
     table: TableOptions,
 ) -> None:
     _check_images(image, shard_image)
@@ -203,6 +212,7 @@ def k8s(
         raise ConfigurationError(
             f"{storage_class[:80]!r} given; `kubectl get storageclass` lists the names", field="--storage-class"
         )
+    from p2p_labeldp.cli.output import planned_round
     from p2p_labeldp.deployment import kubernetes
     from p2p_labeldp.deployment.files import as_yaml, write
     from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE
@@ -214,7 +224,9 @@ def k8s(
         file_bytes=kubernetes.SECRET_BYTES,
         shards_return=True,
     )
-    plan, chosen, settings = _plan(configuration, table, overrides, peers, shards, examples, platform)
+    plan, chosen, settings = _plan(
+        configuration, table, overrides, peers, shards, examples, platform, brief=not verbose
+    )
     what = f"{plan.peers} peers in {len(plan.shards)} pods"
     with _long_step("writing the files"):
         of_peers = kubernetes.peers(plan, image=shard_image or image, storage_class=storage_class)
@@ -230,21 +242,27 @@ def k8s(
     images = {image: IMAGE}
     images.setdefault(shard_image or image, IMAGE if plan.updates else SHARD_IMAGE)  # private updates need SciPy
     cores, mib = kubernetes.requested(plan)
-    typer.echo(f"{out}: {what}, and a learner; together they request {cores:g} cores and {mib} MiB")
-    typer.echo(next_commands.for_kubernetes(out, table=scored, longest_seconds=plan.longest_seconds, images=images))
-    _note_guarantee(plan, chosen)
-    _note(next_commands.for_ending(out, kubernetes=True))
-    _note(planned_effort.summary(plan, cores=machine_limits.read().cores))
     _note_nodes(plan)
     if image == IMAGE:
         _note(
             f"no registry has the image {IMAGE}, so load it into every node after the build, as `kind load docker-image"
             f" {IMAGE}` does, or write the files again with --image REGISTRY/{IMAGE}:1"
         )
-    _note_losses(plan, chosen)
-    _warn(*plan.warnings)
+    warnings = [*_about_losses(plan, chosen), *plan.warnings]
     if warning := planned_effort.warning_for_kubernetes(plan):
-        _warn(warning)
+        warnings.append(warning)
+    effort = planned_effort.summary(plan, cores=machine_limits.read().cores, verbose=verbose)
+    requests = f" Together they request {cores:g} cores and {mib:,} MiB." if verbose else ""
+    planned_round.show(
+        plan,
+        chosen,
+        written=f"{out}: {what}, and a learner. {effort}{requests}",
+        secrets=f"{Path(out, 'peers.yaml')} has",
+        warnings=warnings,
+        steps=next_commands.with_kubernetes(out, table=scored, longest_seconds=plan.longest_seconds, images=images),
+        ending=next_commands.ending(out, kubernetes=True),
+        verbose=verbose,
+    )
 
 
 def _plan(
@@ -255,8 +273,13 @@ def _plan(
     shards: int | None,
     examples: str | None,
     platform: Platform,
+    *,
+    brief: bool,
 ) -> tuple[Plan, Config, str]:
-    """Reads the data, and returns the plan, its configuration, and the text of the learner's file."""
+    """Reads the data, and returns the plan, its configuration, and the text of the learner's file.
+
+    With ``brief``, many notes on how columns are read become one line.
+    """
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.output import table_notes
     from p2p_labeldp.deployment import plan as planning
@@ -273,7 +296,8 @@ def _plan(
         source = update_source.for_updates(source, table, overrides or (), shortcuts)
         source.check_keys(Use("deploy", "updates"))
         with renaming_field(fields):
-            return _plan_updates(replace(source, options={**source.options, **fields}), shard_count, examples)
+            source = replace(source, options={**source.options, **fields})
+            return _plan_updates(source, shard_count, examples, brief=brief)
     source.check_keys(Use("deploy"))
     chosen = source.config
     config_checks.check_run_by_peers(chosen)  # before a table is read and clustered
@@ -283,14 +307,14 @@ def _plan(
         chosen = structs.replace(chosen, topology=structs.replace(chosen.topology, kind="seeds"))
     with renaming_field({**source.options, **fields}):
         if source.own and source.fixed:
-            table_notes.read_aloud(chosen, say=True, brief=True)
+            table_notes.read_aloud(chosen, say=True, brief=brief)
         elif source.own:
             chosen, _ = table_notes.chosen_clusters(
-                chosen, seed=None, fixed=False, say=True, brief=True, file_bytes=platform.file_bytes
+                chosen, seed=None, fixed=False, say=True, brief=brief, file_bytes=platform.file_bytes
             )
         else:
             table_notes.warn_of_revealing_columns(chosen)
-        public_round.warn_of_configured_table(chosen, lambda line: typer.echo(line, err=True))
+        public_round.warn_of_configured_table(chosen, layout.say)
         peers = peers or len(experiment.split_of(chosen, seed=None).train_labels)
         hosts = shard_count.hosts(peers=peers, updates=False)
         with _long_step("planning the round and making its keys"):
@@ -309,12 +333,12 @@ def _plan(
 
 
 def _plan_updates(
-    source: data_source.Subject, shard_count: ShardCount, examples: str | None
+    source: data_source.Subject, shard_count: ShardCount, examples: str | None, *, brief: bool
 ) -> tuple[Plan, Config, str]:
     """Like ``_plan``, for private updates."""
     from p2p_labeldp.deployment import update_plan
 
-    prepared = update_source.prepared(source, lambda line: typer.echo(line, err=True))
+    prepared = update_source.prepared(source, layout.say, brief=brief)
     peers = len(prepared.study)
     hosts = shard_count.hosts(peers=peers, updates=True)
     with _long_step("making the keys"):
@@ -325,7 +349,6 @@ def _plan_updates(
             examples=_read_examples(examples, peers),
             shards_return=shard_count.platform.shards_return,
         )
-    _note(update_plan.promise(prepared, plan))
     return plan, source.config, plan.public_round or ""
 
 
@@ -353,7 +376,7 @@ def _note_files(out: str, plan: Plan, chosen: Config, held_out: dict[str, str]) 
         return chosen.data.csv
     file = str(Path(out, *held_out))
     share = f"{chosen.data.test_share:.0%}"
-    purpose = f"in {file} with their true labels, so that `predict` can test the model"
+    purpose = f"in {file} with their true labels, which are not protected, so that `predict` can test the model"
     if chosen.data.peers is None:
         _note(f"{share} of the rows get no peer. They are {purpose}; --set data.test_share=0 deploys all")
     else:
@@ -363,36 +386,25 @@ def _note_files(out: str, plan: Plan, chosen: Config, held_out: dict[str, str]) 
     return file
 
 
-def _warn_about_machine(plan: Plan, *, this_one: bool) -> None:
-    """Warns of limits of the system that the containers would exceed. Another computer is taken to have defaults."""
+def _about_machine(plan: Plan, *, this_one: bool) -> Iterator[str]:
+    """Yields the limits of the system that the containers would exceed. Another computer is taken to have defaults."""
     files = machine_limits.read().descriptors
     if this_one and files is not None and plan.open_files > files:
-        _warn(
+        yield (
             f"a container asks for {plan.open_files:,} open files, and the hard limit here is {files:,}; Docker cannot"
             " start it unless its own limit is higher"
         )
     entries = needs.neighbours(len(plan.shards))
     limit = needs.neighbour_limit() if this_one else needs.USUAL_NEIGHBOURS
     if entries > limit and not plan.updates:  # there, peers talk only to the learner
-        _warn(
+        yield (
             f"the containers need {entries:,} entries in Linux's table of neighbours, and above {limit:,} connections"
             f" fail at random; use fewer shards, or run sysctl -w net.ipv4.neigh.default.gc_thresh3={2 * entries}"
         )
 
 
-def _note_guarantee(plan: Plan, chosen: Config) -> None:
-    """Says which epsilon a round of resampling is planned for, because the default is easy to overlook."""
-    epsilon = chosen.mechanism.target_epsilon
-    if plan.updates or not chosen.resamples or epsilon is None or chosen.mechanism.flip_probability is not None:
-        return
-    _note(
-        f"the round is planned for epsilon {epsilon:g} (--epsilon), at delta 1/{plan.smallest_cluster**2:,} in its"
-        f" smallest cluster, which has {plan.smallest_cluster} members; the features are public"
-    )
-
-
 def _note_nodes(plan: Plan) -> None:
-    """Says how many shards may share a node, because they are lost together. ``_note_losses`` warns if none may."""
+    """Says how many shards may share a node, because they are lost together. ``_about_losses`` warns if none may."""
     spare = 0 if plan.updates else plan.spare_shards
     if spare:
         shards = len(plan.shards)
@@ -402,30 +414,19 @@ def _note_nodes(plan: Plan) -> None:
         )
 
 
-def _note_losses(plan: Plan, chosen: Config) -> None:
-    """Says if the round cannot do without one of its shards, and how to plan for peers that leave."""
+def _about_losses(plan: Plan, chosen: Config) -> Iterator[str]:
+    """Yields warnings if the round can do without fewer peers than it seems, or not without one of its shards."""
     from p2p_labeldp.experiment import config_checks, preparation
 
     if plan.updates:  # there, peers that leave cost only their own reports
         return
+    yield from config_checks.majority_notes(preparation.with_deployed_adversary(chosen))
     shards = len(plan.shards)
     shards_needed = plan.shards_needed
-    mechanism = chosen.mechanism
-    cluster_options = ["--cluster-size", str(plan.smallest_cluster), "--epsilon", f"{mechanism.target_epsilon or 1:g}"]
-    deployed = preparation.with_deployed_adversary(chosen)
-    if deployed.exchange.adversary is not None:  # against a malicious learner, a majority of the members must remain
-        cluster_options += ["--adversary", deployed.exchange.adversary]
-    _note(
-        next_commands.formatted(
-            {"find the tolerated loss if peers leave": ["plan", *cluster_options, "--leaving", "0.1"]}
-        )
-    )
-    for note in config_checks.majority_notes(deployed):
-        _note(note)
     if shards_needed is None or shards < shards_needed:
         share = max(math.ceil(size / shards) / size for size in plan.cluster_sizes)
         more_shards = "" if shards_needed is None else f"use --shards {shards_needed} or more, or "
-        _warn(
+        yield (
             f"one shard holds up to {share:.0%} of a cluster, and mechanism.tolerated_loss is {plan.tolerated_loss:g},"
             f" so losing a shard can spend labels without reports; {more_shards}raise the tolerated loss"
         )
@@ -438,13 +439,7 @@ def _long_step(what: str) -> AbstractContextManager[object]:
 
 
 def _note(text: str) -> None:
-    typer.echo(f"note: {text}", err=True)
-
-
-def _warn(*texts: str) -> None:
-    """Prints what can make the round fail, or weakens it. The commands do so last, so that it stays in view."""
-    for text in texts:
-        typer.echo(f"warning: {text}", err=True)
+    layout.say(f"note: {text}")
 
 
 def _check_images(image: str, shard_image: str | None) -> None:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.reports.terminal import layout
 
 if TYPE_CHECKING:
     from p2p_labeldp.engines.processes.capacity import Capacity
@@ -61,21 +62,22 @@ def command(
     if as_json:
         typer.echo(json.dumps({"limits": asdict(limits), "capacity": asdict(fits), "enough": enough}))
     else:
-        typer.echo("\n".join([*_lines(limits, fits), _deploy_line(limits, peers or _USUAL_PEERS)]))
+        rows = [*_rows(limits, fits), ("deploy", _about_deploying(limits, peers or _USUAL_PEERS))]
+        layout.show([layout.TextSection("", [layout.listing(rows)])])
     if not enough:
         why = f"the limit on {fits.bound_by} allows {fits.peers:,}"
         if peers is not None and peers <= _if_sharing(limits).peers:
             why += " with a process each; they fit if they share processes"
-        typer.echo(f"p2p-labeldp: {peers:,} peers can't run here: {why}", err=True)
+        layout.say(f"p2p-labeldp: {peers:,} peers can't run here: {why}")
     return 0 if enough else NOT_ENOUGH
 
 
-def _lines(limits: MachineLimits, fits: Capacity) -> list[str]:
+def _rows(limits: MachineLimits, fits: Capacity) -> list[tuple[str, str]]:
     from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 
-    def line(resource: str, amount: int | None, text: Callable[[int], str]) -> str:
+    def row(resource: str, amount: int | None, text: Callable[[int], str]) -> tuple[str, str]:
         peers = f"enough for {fits.by[resource]:,} peers" if resource in fits.by else "enough for any number"
-        return f"{resource:<12} {'unknown' if amount is None else f'{text(amount)}: {peers}'}"
+        return resource, "unknown" if amount is None else f"{text(amount)}: {peers}"
 
     clock = "not synchronised" if sys.platform == "linux" else "accuracy unknown"
     if limits.clock_error_seconds is not None:
@@ -84,14 +86,14 @@ def _lines(limits: MachineLimits, fits: Capacity) -> list[str]:
     if limits.memory is None:
         largest += "; fewer if the memory is short"
     return [
-        line("memory", limits.memory, lambda left: f"{left / 1e9:.2f} GB left ({limits.memory_of})"),
-        line("processes", limits.processes, lambda left: f"{left:,} left ({limits.processes_of})"),
-        line("descriptors", limits.descriptors, lambda most: f"{most:,} open files for each process"),
-        line("addresses", limits.addresses, lambda count: f"{count:,} local network addresses"),
-        f"clock        {clock}; a peer whose clock is more than {ALLOWED_SKEW_SECONDS:g} s off cannot take part",
-        f"cores        {limits.cores:g}",
-        _sharing_line(limits, fits.shared_processes),
-        f"largest      {largest}",
+        row("memory", limits.memory, lambda left: f"{left / 1e9:.2f} GB left ({limits.memory_of})"),
+        row("processes", limits.processes, lambda left: f"{left:,} left ({limits.processes_of})"),
+        row("descriptors", limits.descriptors, lambda most: f"{most:,} open files for each process"),
+        row("addresses", limits.addresses, lambda count: f"{count:,} local network addresses"),
+        ("clock", f"{clock}; a peer whose clock is more than {ALLOWED_SKEW_SECONDS:g} s off cannot take part"),
+        ("cores", f"{limits.cores:g}"),
+        ("sharing", _about_sharing(limits, fits.shared_processes)),
+        ("largest", largest),
     ]
 
 
@@ -101,19 +103,19 @@ def _if_sharing(limits: MachineLimits) -> Capacity:
     return capacity.of(limits, shared=sharing.default_processes())
 
 
-def _sharing_line(limits: MachineLimits, processes: int | None) -> str:
+def _about_sharing(limits: MachineLimits, processes: int | None) -> str:
     from p2p_labeldp.engines.processes.capacity import SHARING_PEER_BYTES
     from p2p_labeldp.runtime.processes import SPAWNED_BYTES
 
     if processes is None:
         shared = _if_sharing(limits)
         fit = f"{shared.peers:,} peers fit if they share {shared.shared_processes} processes"
-        return f"sharing      {fit}; the other lines count a process for each peer"
+        return f"{fit}; the other lines count a process for each peer"
     costs = f"a process needs {SPAWNED_BYTES / 1e6:.0f} MB here, and each of its peers {SHARING_PEER_BYTES / 1e6:g} MB"
-    return f"sharing      the peers share {processes} processes; {costs}"
+    return f"the peers share {processes} processes; {costs}"
 
 
-def _deploy_line(limits: MachineLimits, peers: int) -> str:
+def _about_deploying(limits: MachineLimits, peers: int) -> str:
     """Says what ``deploy compose`` would ask for with its default number of shards, and what is short here."""
     from p2p_labeldp.deployment import needs
 
@@ -123,4 +125,4 @@ def _deploy_line(limits: MachineLimits, peers: int) -> str:
     resources = (("memory", mib << 20, limits.memory), ("open files", files, limits.descriptors))
     short = " and ".join(name for name, needed, left in resources if left is not None and needed > left)
     need = f"{peers:,} peers in {shards} containers need {mib:,} MiB in all, and {files:,} open files in each"
-    return f"deploy       {need}{f'; this machine is short of {short}' if short else ''}"
+    return f"{need}{f'; this machine is short of {short}' if short else ''}"

@@ -13,6 +13,7 @@ from p2p_labeldp.cli.options.study import keys_in
 from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.network.options import keys_of, peer_id
+from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.wording import counted
 
 HELP = """\
@@ -90,7 +91,7 @@ def _enrol_folder(folder: str, key: str, out: str, *, as_json: bool) -> None:
     for file, one in new.items():
         new_file.write(str(file), one, mode=0o666, field="--out")
     for name in skipped:
-        typer.echo(f"note: {name!r} is left out, because it is not a peer's id file", err=True)
+        layout.say(f"note: {name!r} is left out, because it is not a peer's id file")
     peers = [{"peer": one.hex(), "file": str(files[name])} for name, one in ids.items()]
     summary = f"{counted(len(ids), 'peer')} enrolled by key {keys.peer_id.hex()}; the enrolments are in {out!r}"
     typer.echo(json.dumps({"enrolment_key": keys.peer_id.hex(), "peers": peers}) if as_json else summary)

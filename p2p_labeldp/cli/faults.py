@@ -8,6 +8,7 @@ import typer
 
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.errors import ConfigurationError, check_integer, renaming_field
+from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
@@ -65,6 +66,7 @@ Examples:
     p2p-labeldp faults --sites 6 --scenarios 100
 """
 
+_ALL_HOLD = layout.Marked(layout.Tone.GOOD, "every invariant holds")
 MAX_SCENARIOS = 10**6
 BROKEN = 1
 
@@ -131,16 +133,19 @@ def command(
         failure = search.failure(scenario, verdict) if verdict.broken else None
         record = {**msgspec.to_builtins(verdict), "preset": faults, "shrunk": msgspec.to_builtins(failure)}
         del record["shifts"]
-        lines = _scenario_lines(verdict, failure)
+        parts = _about_scenario(verdict, failure)
         is_broken = bool(verdict.broken)
     else:
         with renaming_field({"dask": "--dask"}), progress.long_step(f"running {scenarios:,} scenarios"):
             summary = search.search(seed, faults, scenarios, dask=dask, adversary=adversary, sites=sites, **kind)
         record = {**msgspec.to_builtins(summary), "failed": summary.failed}
-        lines = _summary_lines(summary, **kind)
+        parts = _about_search(summary, **kind)
         is_broken = summary.failed
     record["outcomes"] = with_all_outcomes(record["outcomes"])
-    typer.echo(msgspec.json.encode(record).decode() if as_json else "\n".join(lines))
+    if as_json:
+        typer.echo(msgspec.json.encode(record).decode())
+    else:
+        layout.show([layout.TextSection("", parts)])
     return BROKEN if is_broken else 0
 
 
@@ -151,22 +156,23 @@ def _parse_indices(text: str) -> list[int]:
         raise ConfigurationError(f"{text!r} given; numbers separated by commas are needed", field="--only") from None
 
 
-def _scenario_lines(verdict: ScenarioResult, failure: Failure | None) -> list[str]:
+def _about_scenario(verdict: ScenarioResult, failure: Failure | None) -> list[layout.Part]:
     clusters = counted(verdict.clusters, "cluster")
     members = f"{verdict.peers} peers" if verdict.sites is None else f"{verdict.sites} sites with {verdict.peers} rows"
-    lines = [
-        f"seed        {verdict.seed}: {members} in {clusters}",
-        *([f"rounds      {verdict.rounds}"] if verdict.sites else []),
-        *([f"adversary   {verdict.adversary}"] if verdict.adversary else []),
-        f"trace       {verdict.trace_hash}",
-        f"messages    {verdict.messages:,}",
-        *(f"fault {i:<5} {_describe_fault(fault)}" for i, fault in enumerate(verdict.faults)),
-        *(f"outcome     {count} {outcome}" for outcome, count in verdict.outcomes.items()),
-        *(f"BROKEN      {line}" for line in verdict.broken),
+    rows = [
+        ("seed", f"{verdict.seed}: {members} in {clusters}"),
+        *([("rounds", str(verdict.rounds))] if verdict.sites else []),
+        *([("adversary", verdict.adversary)] if verdict.adversary else []),
+        ("trace", verdict.trace_hash),
+        ("messages", f"{verdict.messages:,}"),
+        *((f"fault {i}", _describe_fault(fault)) for i, fault in enumerate(verdict.faults)),
+        *(("outcome", f"{count} {outcome}") for outcome, count in verdict.outcomes.items()),
+        *(("BROKEN", line) for line in verdict.broken),
     ]
     if failure is None:
-        return [*lines, "every invariant holds"]
-    return [*lines, f"sufficient  faults {', '.join(map(str, failure.kept)) or 'none'} of these"]
+        return [layout.listing(rows), _ALL_HOLD]
+    kept = ", ".join(map(str, failure.kept)) or "none"
+    return [layout.listing([*rows, ("sufficient", f"faults {kept} of these")])]
 
 
 def _describe_fault(fault: AnyFault) -> str:
@@ -185,7 +191,7 @@ def _describe_fault(fault: AnyFault) -> str:
     return f"{_PLAIN_WORDS.get(kind, kind)}: {', '.join(parts)}"
 
 
-def _summary_lines(summary: Summary, *, mechanism: str, early_endings: bool) -> list[str]:
+def _about_search(summary: Summary, *, mechanism: str, early_endings: bool) -> list[layout.Part]:
     options = f"--faults {summary.preset}"
     if mechanism != "resampling":
         options += f" --mechanism {mechanism}"
@@ -196,19 +202,19 @@ def _summary_lines(summary: Summary, *, mechanism: str, early_endings: bool) -> 
     if summary.sites:
         options += f" --sites {summary.sites}"
 
-    lines = [f"scenarios   {summary.scenarios:,} from seed {summary.first_seed}, faults {summary.preset}"]
+    rows = [("scenarios", f"{summary.scenarios:,} from seed {summary.first_seed}, faults {summary.preset}")]
     if summary.sites:
-        lines.append(f"studies     {summary.sites} sites each; {summary.rounds:,} rounds in all")
+        rows.append(("studies", f"{summary.sites} sites each; {summary.rounds:,} rounds in all"))
     if mechanism == "resampling":
         default_adversary = "malicious" if summary.sites else "chosen by each seed"
-        lines.append(f"adversary   {summary.adversary or default_adversary}")
-    lines.append(f"messages    {summary.messages:,}")
+        rows.append(("adversary", summary.adversary or default_adversary))
+    rows.append(("messages", f"{summary.messages:,}"))
     if mechanism == "resampling":
         uniformity = f"test of uniform selection: p = {summary.mate_p_value:.3g}"
-        lines.append(f"members     {summary.mates_drawn:,} selected; {uniformity}")
-    lines += [f"outcome     {count:,} {outcome}" for outcome, count in summary.outcomes.items()]
+        rows.append(("members", f"{summary.mates_drawn:,} selected; {uniformity}"))
+    rows += [("outcome", f"{count:,} {outcome}") for outcome, count in summary.outcomes.items()]
     for failure in summary.failures:
         kept = ",".join(map(str, failure.kept))
-        lines += [f"BROKEN      seed {failure.seed}: {line}" for line in failure.broken]
-        lines.append(f"replay      p2p-labeldp faults --seed {failure.seed} {options} --only '{kept}'")
-    return lines if summary.failed else [*lines, "every invariant holds"]
+        rows += [("BROKEN", f"seed {failure.seed}: {line}") for line in failure.broken]
+        rows.append(("replay", f"p2p-labeldp faults --seed {failure.seed} {options} --only '{kept}'"))
+    return [layout.listing(rows)] if summary.failed else [layout.listing(rows), _ALL_HOLD]

@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 import sys
-import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import IO, TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from p2p_labeldp.api.arguments import Default
-from p2p_labeldp.cli.options import data_source, measuring, named_engine
+from p2p_labeldp.cli.options import data_source, named_engine
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import answers, next_commands
 from p2p_labeldp.config.public_features import given_updates
@@ -22,7 +20,7 @@ from p2p_labeldp.engines import table as engines
 from p2p_labeldp.engines.failed_rounds import missed_deadlines, none_reported
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.events import Averaged, Event
-from p2p_labeldp.wording import counted
+from p2p_labeldp.reports.terminal import layout
 
 if TYPE_CHECKING:
     from p2p_labeldp.updates.engines.interface import Trained
@@ -125,6 +123,7 @@ def command(
     out: Annotated[
         str | None, typer.Option(metavar="DIR", help="Save model, guarantee and result in a new or empty directory.")
     ] = None,
+    verbose: answers.Verbose = False,
     *,
     table: _TableOptions,
 ) -> None:
@@ -153,7 +152,7 @@ def command(
     chosen = source.config
     given = given_updates(source.changes, source=source.file)
     with run_directory.claimed(out) if out is not None else nullcontext() as directory:
-        with renaming_field(source.options):
+        with renaming_field(source.options), progress.long_step("reading the data", say=not quiet):
             if out is not None:
                 experiment.refuse_masks(chosen)
             prepare = partial(experiment.prepare, seed=source.seed, data_directory=data_dir, given=given)
@@ -166,131 +165,84 @@ def command(
                 if (engine, chosen) != (prepared.engine, source.config):
                     prepared = prepare(chosen, engine=engine)
             prepared.check_processes()
-        trained = _run_rounds(prepared, quiet=quiet)
-        done = None
-        if prepared.own is not None or directory is not None:
-            with progress.long_step("testing the model", say=not quiet):
-                done = experiment.finish(prepared, trained)
-            if directory is not None:
+        trained = _run_rounds(prepared, quiet=quiet, verbose=verbose)
+        result: SharedResult | FederatedResult
+        with progress.long_step("testing the model", say=not quiet):
+            done = experiment.finish(prepared, trained) if prepared.own is not None or out is not None else None
+            if done is not None and directory is not None:
                 saved_run.save(done, directory, keys=trained.keys, manifest=trained.manifest)
-    if done is not None and prepared.own is not None:
-        _print_shared(done.result, as_json=as_json)
+            result = done.result if done and prepared.own is not None else experiment.conclude(prepared, trained)
+    missed = missed_deadlines(trained.facts)
+    following = [] if missed else [_next(prepared, out)]
+    if as_json:
+        _print_json(result)
+        layout.show(following if out is not None and not quiet else [], sys.stderr)
     else:
-        _print_seeded(experiment.conclude(prepared, trained), title=source.title, as_json=as_json)
-    if missed := missed_deadlines(trained.facts):
+        layout.show([*_sections(result, title=source.title, verbose=verbose), *following])
+    if missed:
         raise none_reported(missed, real_clock=engines.named(engine).has_processes and chosen.network.clock == "real")
-    if out is not None and not (as_json and quiet):
-        typer.echo(next_commands.for_saved_run(out, table=chosen.data.csv), err=as_json)
-    elif prepared.own is not None and not as_json:
-        typer.echo("nothing was saved; to keep the model and the guarantee of a run, add --out DIR")
 
 
-def _run_rounds(prepared: Prepared, *, quiet: bool) -> Trained:
+def _run_rounds(prepared: Prepared, *, quiet: bool, verbose: bool) -> Trained:
     """Prints notes and warnings, and runs the rounds."""
+    from p2p_labeldp.cli.output import progress
     from p2p_labeldp.updates import experiment
 
-    for note in prepared.notes:
-        typer.echo(f"note: {note}", err=True)
+    for note in prepared.notes if verbose else prepared.brief_notes:
+        layout.say(f"note: {note}")
     for warning in prepared.warnings:
-        typer.echo(f"warning: {warning}", err=True)
-    if quiet:
-        return experiment.play(prepared)
+        layout.say(f"warning: {warning}")
+    rounds = prepared.planned.rounds
+    with progress.long_step("starting the peers", say=not quiet) as step:
+
+        def on_event(event: Event) -> None:
+            if isinstance(event, Averaged):
+                step.update(f"{event.round + 1} of {rounds} rounds done", (event.round + 1) / rounds)
+
+        step.announce(_heading(prepared), verbose=verbose)
+        return experiment.play(prepared, on_fact=on_event)
+
+
+def _heading(prepared: Prepared) -> str:
+    """Says how large the run is, and how it is run."""
     from p2p_labeldp.engines.processes import sharing
 
     planned = prepared.planned
     engine = prepared.engine
     network = prepared.config.network
-    shared = sharing.described(planned.population, sharing.processes(planned.population, network.peers_per_process))
     cohort = f"{planned.expected_cohort:.3g}" if planned.expected_cohort < 999 else f"{planned.expected_cohort:.0f}"
     heading = f"{planned.population} peers, {planned.rounds} rounds of about {cohort} each, on the {engine} engine"
-    if engines.named(engine).has_processes:
-        heading += f", with the {network.clock} clock{shared}"
-    typer.echo(heading, err=True)
-    with watching(sys.stderr, rounds=planned.rounds) as on_event:
-        return experiment.play(prepared, on_fact=on_event)
+    if not engines.named(engine).has_processes:
+        return heading
+    shared = sharing.described(planned.population, sharing.processes(planned.population, network.peers_per_process))
+    return f"{heading}, with the {network.clock} clock{shared}"
 
 
-def _print_shared(result: SharedResult, *, as_json: bool) -> None:
-    from p2p_labeldp.reports import updates_summary
+def _print_json(result: SharedResult | FederatedResult) -> None:
+    from p2p_labeldp.updates import result as seeded_result
     from p2p_labeldp.updates import shared_result
 
-    if as_json and result.seed is not None:
-        typer.echo(f"{STUDY} (seed {result.seed} determines every update)", err=True)
-    typer.echo(shared_result.to_json(result) if as_json else "\n".join(updates_summary.lines(result)))
-
-
-def _print_seeded(done: FederatedResult, *, title: str, as_json: bool) -> None:
-    from p2p_labeldp.updates import result
-
-    if as_json:
-        typer.echo(f"{STUDY} (seed {done.seed} determines every update)", err=True)
-        typer.echo(result.to_json(done))
+    if result.seed is not None:
+        layout.say(f"{STUDY} (seed {result.seed} determines every update)")
+    if isinstance(result, shared_result.SharedResult):
+        typer.echo(shared_result.to_json(result))
     else:
-        typer.echo("\n".join(told(done, title=f"{title} on the {done.engine} engine")))
-        if done.masks is None:
-            typer.echo(next_commands.formatted({"hide the updates from the learner": _MASKED}))
+        typer.echo(seeded_result.to_json(result))
 
 
-@contextmanager
-def watching(file: IO[str], *, rounds: int) -> Iterator[Callable[[Event], None]]:
-    """Yields a callback that prints the last finished round: on a terminal in place, elsewhere every few seconds."""
-    from rich.console import Console
-    from rich.text import Text
+def _sections(result: SharedResult | FederatedResult, *, title: str, verbose: bool) -> list[layout.TextSection]:
+    from p2p_labeldp.reports.terminal import updates_table
+    from p2p_labeldp.updates.shared_result import SharedResult
 
-    status = Console(file=file, highlight=False).status("peers are starting") if file.isatty() else None
-    write = measuring.progress_lines(False, time.monotonic, file)
-
-    def on_event(event: Event) -> None:
-        if isinstance(event, Averaged):
-            line = f"round {event.round + 1} of {rounds}: {event.answers} peers answered"
-            if status is None:
-                write(line)
-            else:
-                status.update(Text(line))
-
-    with status or nullcontext():
-        yield on_event
+    if isinstance(result, SharedResult):
+        return updates_table.of_shared(result, verbose=verbose)
+    return updates_table.of_seeded(result, title=f"{title} on the {result.engine} engine", verbose=verbose)
 
 
-def told(done: FederatedResult, *, title: str) -> list[str]:
-    """Formats a training result as lines: accuracy, and the central and local guarantees, rounded up."""
-    from p2p_labeldp.reports.rounding import digits_up, places_up
-    from p2p_labeldp.updates.guarantees import compared_rows
-
-    accuracy = done.accuracy
-    central = done.central
-    local = done.local
-    noise = f"noise sigma {central.sigma:.4g}"
-    if central.reduced:
-        noise += f", reduced: epsilon {central.target_epsilon:g} takes {central.honest_sigma:.4g}"
-    adversary = "anyone who sees only the models"
-    if done.masks is not None:
-        adversary = f"the learner and {counted(done.masks.colluders, 'malicious peer')}"
-    at_delta = f"at delta {digits_up(central.delta)}"
-    rows = {"central": f"epsilon {places_up(central.epsilon)} {at_delta}, against {adversary} ({noise})"}
-    if central.sigma:
-        rows["central"] += f"; {compared_rows(central.epsilon_changed_row)}"
-    if done.masks is not None:
-        with_all = places_up(done.masks.epsilon_with_all)
-        rows["local"] = f"epsilon {with_all} {at_delta}, against the learner and any number of malicious peers"
-    if local is not None:
-        budget = "no budget" if local.budget is None else f"budget {local.budget:g}"
-        rows["local"] = (
-            f"epsilon {places_up(local.epsilon)} at delta 0, against the learner: at most {local.participations}"
-            f" reports of a peer at {local.epsilon_report:g} ({budget})"
-        )
-    messages = "" if done.messages is None else f"; {done.messages:,} messages"
-    size = "" if done.bytes is None else f", {done.bytes / 1e6:,.1f} MB"
-    unfinished = "" if done.complete else ", ended early"
-    return [
-        f"The model's accuracy is {accuracy.private:.3f}; without privacy {accuracy.non_private:.3f}; always predicting"
-        f" the most frequent class gets {accuracy.majority:.3f}.",
-        f"{STUDY} (seed {done.seed} determines every update)",
-        "",
-        "the guarantee without a seed",
-        *(f"{name:<10}{text}" for name, text in rows.items()),
-        "",
-        f"{done.model.replace('_', ' ')} with {done.dimension} parameters, digest {done.parameters_digest[:16]}",
-        f"{title}: {done.peers} peers, {done.rounds} rounds of about {sum(done.cohorts) / max(1, done.rounds):.1f}"
-        f"{unfinished}{messages}{size}; {done.seconds:.1f} s",
-    ]
+def _next(prepared: Prepared, out: str | None) -> layout.TextSection:
+    if out is not None:
+        return next_commands.of_saved_run(out, table=prepared.config.data.csv)
+    if prepared.own is not None:
+        return next_commands.section([], "Nothing was saved. To keep the model and its guarantee, add --out DIR.")
+    masking = next_commands.NextCommand("hide the updates from the learner", _MASKED)
+    return next_commands.section([masking] if prepared.masked is None else [])

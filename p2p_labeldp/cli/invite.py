@@ -10,6 +10,7 @@ import typer
 from p2p_labeldp.cli.options import misplaced
 from p2p_labeldp.cli.options.study import SUFFIX, KeyFile, keys_in
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.reports.terminal import layout
 
 HELP = """\
 STUDY is a TOML file with the sites, columns, start rule, learner and relays; docs/optional/sites.md has an example. The
@@ -37,8 +38,8 @@ def command(
         text = office.invite(Path(description), keys_in(key))
     made = invitation.opened(text)
     new_file.write(out, text.encode(), mode=0o644, field="--out", kind=new_file.INVITATION)
-    typer.echo(f'{out}: "{made.study.title}", {len(made.study.sites)} sites')
-    typer.echo("\n".join(guarantee.sentences(made)))
+    heading = f'{out}: "{made.study.title}", {len(made.study.sites)} sites'
+    layout.show([layout.TextSection("", [heading, *guarantee.sentences(made)])])
     for warning in guarantee.advice(made.study):
-        typer.echo(warning, err=True)
+        layout.say(warning)
     typer.echo(f"Study code, to read out by telephone: {codes.code_of(made.digest)}")

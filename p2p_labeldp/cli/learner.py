@@ -141,7 +141,7 @@ def command(
     )
     from p2p_labeldp.randomness import secure
     from p2p_labeldp.reports import summary
-    from p2p_labeldp.reports.terminal import result_table
+    from p2p_labeldp.reports.terminal import layout, result_table
     from p2p_labeldp.results import result, run_directory
     from p2p_labeldp.runtime.address import parse_place
     from p2p_labeldp.runtime.sockets import event_loop
@@ -243,9 +243,9 @@ def command(
                 typer.echo(text, err=True)
             typer.echo(result.to_json(done.result))
         else:
-            result_table.show(done.result, title=f"{configuration}, with peers of their own", file=sys.stdout)
-            if out is not None:
-                typer.echo(next_commands.for_saved_run(out))
+            # A real round cannot be run again for its details, so they are always printed.
+            sections = result_table.sections(done.result, verbose=True, title=configuration)
+            layout.show(sections if out is None else [*sections, next_commands.of_saved_run(out)])
         if store is not None:
             store.forget()
         stopping.expect_another()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import json
 import math
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
@@ -12,9 +13,10 @@ import typer
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import new_file
-from p2p_labeldp.cli.output.answers import refuse_given
+from p2p_labeldp.cli.output.answers import Verbose, refuse_given
 from p2p_labeldp.config import Clusters, Data
 from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.reports.terminal import layout
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import Finding, Look, UserTable
@@ -39,7 +41,7 @@ Examples:
     p2p-labeldp look patients.xlsx --label diagnosis --public-table published.csv
 """
 SCREEN_ONLY = " (on this screen only: it depends on single labels)"
-MOST = 40  # columns or remarks that are shown; --json has all
+MOST = 40  # columns or remarks that are shown without --verbose
 _MOST_LABELS = 8  # columns that are listed as possible labels
 _OF_FINDING = ("kind", "text", "column", "answer", "open", "reads_labels")  # its keys in --json
 
@@ -58,12 +60,13 @@ def command(
     public_table: Annotated[
         str | None, typer.Option(metavar="FILE", help="Compare the table with this public one, for private updates.")
     ] = None,
+    verbose: Verbose = False,
     *,
     table: data_source.TableOptions,
 ) -> None:
     if public_table is not None:
         refuse_given({"page": page}, "given, but a comparison shows protected cells and is not saved; leave it out")
-        _compare(file, public_table, table, as_json=as_json)
+        _compare(file, public_table, table, as_json=as_json, verbose=verbose)
         return
     from p2p_labeldp.cli.output import progress
     from p2p_labeldp.data import user_tables
@@ -91,20 +94,21 @@ def command(
     if as_json:
         typer.echo(json.dumps(plain(file, examination, continued), ensure_ascii=False))
     else:
-        typer.echo("\n".join(lines(file, examination, continued)))
+        layout.show(sections(file, examination, continued, verbose=verbose))
 
 
-def _compare(file: str, public: str, table: data_source.TableOptions, *, as_json: bool) -> None:
+def _compare(file: str, public: str, table: data_source.TableOptions, *, as_json: bool, verbose: bool) -> None:
     """Prints what a public table would not match in a protected one."""
     if table.label is None:
         raise ConfigurationError("missing; name the column that the model is to predict", field="--label")
-    from p2p_labeldp.cli.output import table_notes
+    from p2p_labeldp.cli.output import progress, table_notes
     from p2p_labeldp.data.user_tables import UnsettledTable, ready_command
     from p2p_labeldp.updates import table_comparison
 
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "FILE", "updates.public_table": "--public-table"}):
         try:
-            comparison = table_comparison.look(file, public, label=table.label, choices=table.choices())
+            with progress.long_step(f"reading {file}"):
+                comparison = table_comparison.look(file, public, label=table.label, choices=table.choices())
         except UnsettledTable as exc:
             raise table_notes.unsettled(exc) from exc
     continued = (
@@ -113,29 +117,16 @@ def _compare(file: str, public: str, table: data_source.TableOptions, *, as_json
     if as_json:
         typer.echo(json.dumps(plain(file, comparison, continued), ensure_ascii=False))
     else:
-        heading, *rest = lines(file, comparison, continued)
-        typer.echo("\n".join([heading, f"Types, ranges and categories are taken from {public}.", *rest]))
-
-
-def _finding_line(finding: Finding) -> str:
-    suffix = SCREEN_ONLY if finding.reads_labels else ""
-    return f"- {finding.text}{suffix}"
+        origin = layout.TextSection("Public", [f"Types, ranges and categories are taken from {public}."])
+        layout.show([origin, *sections(file, comparison, continued, verbose=verbose)])
 
 
 def _for_cluster_size(table: UserTable) -> tuple[list[str], list[Finding]]:
-    """Returns a setting for `run` and a note about it, if the table is too small or too large for usual clusters."""
+    """Returns a setting for `run` and a note about it, if the table is too small for usual clusters."""
     from p2p_labeldp.data.user_tables import Finding
-    from p2p_labeldp.reports import epsilon_scale
 
     usual_size = Clusters().minimum_size
     peers = len(table) - math.ceil(len(table) * Data(name="any").test_share)
-    needed_size = epsilon_scale.size_for_small_delta(peers)
-    if needed_size > usual_size:
-        text = (
-            f"delta should be below 1/{peers:,} for {peers:,} peers, which needs clusters of {needed_size} or more, so"
-            f" the command raises clusters.minimum_size; {epsilon_scale.COST_OF_LARGER_CLUSTERS}"
-        )
-        return [f"clusters.minimum_size={needed_size}"], [Finding(text=text, kind="delta")]
     if peers >= usual_size:
         return [], []
     text = (
@@ -160,27 +151,36 @@ def plain(file: str, found: Look, continued: str | None) -> dict[str, Any]:
     }
 
 
-def lines(file: str, found: Look, continued: str | None) -> list[str]:
-    """Returns the lines of text for the terminal: columns, open questions, remarks and the next step."""
+def sections(file: str, found: Look, continued: str | None, *, verbose: bool = False) -> list[layout.TextSection]:
+    """Returns the answer for the terminal: columns, remarks, open questions and the next step."""
     from p2p_labeldp.data.user_tables.findings import short
+    from p2p_labeldp.data.user_tables.merged_notes import merged
 
-    output = [
+    most = None if verbose else MOST
+    shown = [(short(column.name, 30), str(column)) for column in found.columns[:most]]
+    table: list[layout.Part] = [
         f"{short(file, 80)}: {len(found.rows):,} rows, {len(found.columns)} columns. The file is not changed.",
-        "",
+        layout.listing(shown, ("column", "read as")),
     ]
-    shown = [(short(column.name, 30), str(column)) for column in found.columns[:MOST]]
-    width = max(len(name) for name, _ in [("column", ""), *shown])
-    output += [f"{'column':{width}}  read as", *(f"{name:{width}}  {what}" for name, what in shown)]
-    if len(found.columns) > MOST:
-        output.append(f"and {len(found.columns) - MOST} more columns; --json shows all")
+    if len(shown) < len(found.columns):
+        table.append(f"and {len(found.columns) - len(shown)} more columns; --verbose shows all")
     known = [finding for finding in found.findings if not finding.open]
-    for title, findings in (("To settle before a run:", found.questions), ("To know:", known)):
-        if findings:
-            output += ["", title, *map(_finding_line, findings[:MOST])]
-        if len(findings) > MOST:
-            output.append(f"- and {len(findings) - MOST} more; --json shows all")
+    questions = _listed(found.questions, most)
     sentence, next_command = next_step(file, found, continued)
-    return [*output, "", sentence, *([f"  {next_command}"] if next_command else [])]
+    return [
+        layout.TextSection("Table", table),
+        # The table above has the number of gaps in each column.
+        layout.TextSection("To know", _listed(known if verbose else merged(known, ["gaps"]), most)),
+        layout.TextSection("Settle", ["These questions need an answer before a run:", *questions] if questions else []),
+        layout.TextSection("Next", [sentence, layout.Commands([next_command] if next_command else [])]),
+    ]
+
+
+def _listed(findings: Sequence[Finding], most: int | None) -> list[layout.Part]:
+    texts = [f"{finding.text}{SCREEN_ONLY if finding.reads_labels else ''}" for finding in findings[:most]]
+    if len(texts) < len(findings):
+        texts.append(f"and {len(findings) - len(texts)} more; --verbose shows all")
+    return [layout.Bullets(texts)] if texts else []
 
 
 def next_step(file: str, found: Look, continued: str | None) -> tuple[str, str]:

@@ -22,7 +22,8 @@ from p2p_labeldp.cli.peer import label_space_of
 from p2p_labeldp.errors import ConfigurationError, cause, check_integer, refusing_path
 from p2p_labeldp.network.options import bytes_of, peer_id
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE, MAX_ENVELOPE_BYTES
-from p2p_labeldp.wording import in_utc, printable
+from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.wording import in_utc
 
 if TYPE_CHECKING:
     from p2p_labeldp.events import Adversary
@@ -100,7 +101,7 @@ def create(
     *,
     table: round_source.RoundOptions,
 ) -> None:
-    chosen = round_source.chosen(configuration, overrides, table, lambda line: typer.echo(printable(line), err=True))
+    chosen = round_source.chosen(configuration, overrides, table, layout.say)
 
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment import config_checks, public_round
@@ -113,9 +114,9 @@ def create(
     prepared = public_round.prepare_deployed(chosen)
     config_checks.check_deployable(prepared.config)
     for note in config_checks.majority_notes(prepared.config):
-        typer.echo(f"note: {note}", err=True)
+        layout.say(f"note: {note}")
     for warning in round_source.early_warnings(prepared, configuration, overrides, table):
-        typer.echo(f"warning: {warning}", err=True)
+        layout.say(f"warning: {warning}")
     parameters = prepared.deployed_terms
     secret = os.urandom(ROUND_KEY_BYTES)
     manifest = parameters.manifest(round_key=Keys(secret).sealing_public, opened=time.time())
@@ -140,14 +141,14 @@ def show(
     if as_json:
         typer.echo(json.dumps(described))
         return
-    width = max(len(name) for name in described)
+    rows = []
     opened = described["opened"]
     described["opened"] = f"{opened} ({in_utc(opened):%Y-%m-%d %H:%M:%S} UTC)"
     for name, value in described.items():
         text = ", ".join(f"{k} {v:g} s" for k, v in value.items()) if isinstance(value, dict) else value
         text = json.dumps(text) if isinstance(text, list) else text
-        line = f"{name.replace('_', ' '):<{width}}  {'none' if text is None else text}"
-        typer.echo(printable(line))
+        rows.append((name.replace("_", " "), "none" if text is None else str(text)))
+    layout.show([layout.TextSection("", [layout.listing(rows)])])
 
 
 @app.command("check", help=CHECK_HELP)
@@ -178,14 +179,14 @@ def check(
     else:
         reasons = _reasons(opened, policy, size or [], "malicious")
         if opened.manifest.masking is None:
-            typer.echo(f"note: {_other_rules(opened, policy, size or [], takes_part=not reasons)}", err=True)
+            layout.say(f"note: {_other_rules(opened, policy, size or [], takes_part=not reasons)}")
         warn_without_limit(policy)
         if not reasons and (warning := colluder_warning(opened, policy)):
             warn(warning, log_json=False)
     if as_json:
         typer.echo(json.dumps({"takes_part": not reasons, "reasons": reasons}))
     else:
-        typer.echo("\n".join(reasons) if reasons else "would take part")
+        layout.show([layout.TextSection("", reasons or ["would take part"])])
     return 1 if reasons else 0
 
 

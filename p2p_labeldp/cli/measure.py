@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -19,6 +20,7 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.engines import table
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.reports.terminal import layout
 
 if TYPE_CHECKING:
     from p2p_labeldp.api.measuring import MeasureSettings, Row
@@ -31,7 +33,7 @@ The command runs many plain rounds, and attacks their reports to measure how muc
 check on the exact one, and is not itself a guarantee.
 
 \b
-For each cluster size, the result has
+For each cluster size, the result has these figures, and --verbose prints all:
   - the exact epsilon against the learner, at delta = 1/size^2
   - the measured epsilon, with a confidence interval
   - a lower bound on epsilon from plain rounds ("at least"), and whether
@@ -106,6 +108,7 @@ def command(
         int, typer.Option(metavar="N", help=f"{measuring.STEPS_HELP} For cluster-sizes: {size_sweep.QUICK.steps:,}.")
     ] = size_sweep.USUAL.steps,
     context: typer.Context = None,  # type: ignore[assignment]  # typer passes it; other callers need not
+    verbose: answers.Verbose = False,
     *,
     source: data_source.TableOptions,
 ) -> None:
@@ -115,18 +118,25 @@ def command(
     defaults = size_sweep.defaults_for(named)
     cluster_sizes = _parse_sizes(defaults.sizes if _is_default(context, "sizes") else sizes)
 
-    from p2p_labeldp.api.measuring import MeasureSettings, check, printed_tables, result_files, saved_rows, sweep
+    from p2p_labeldp.api.measuring import (
+        MeasureSettings,
+        check,
+        printed_tables,
+        result_files,
+        saved_rows,
+        short_answer,
+        sweep,
+    )
     from p2p_labeldp.api.measuring.row import plain
-    from p2p_labeldp.cli.output import table_notes
+    from p2p_labeldp.cli.output import progress, table_notes
     from p2p_labeldp.engines.peer_source import PEERS
-    from p2p_labeldp.reports import measurements
 
     with answers.refusing("steps", **subject.options):
         table.check_peers(engine, peers)
         if trials is None and engine == "population":  # real peers have a default of their own
             trials = defaults.trials
         if config.data.csv is not None:
-            table_notes.read_aloud(config, say=not quiet)
+            table_notes.read_aloud(config, say=not quiet, brief=not verbose)
         settings = MeasureSettings(
             config=config,
             trials=trials,
@@ -149,22 +159,20 @@ def command(
         saved_sizes = sorted(set(cluster_sizes) & set(rows.answers(settings)))
         count = len(set(cluster_sizes))
         done_count = len(saved_sizes)
+        if not quiet and config.mechanism.flip_probability is None and settings.kind is None and settings.code is None:
+            _say_that_epsilon_is_fixed(subject)
+        with progress.long_step("measuring", say=not quiet) as step:
 
-        def say(line: str) -> None:
-            if not quiet:
-                typer.echo(line, err=True)
+            def show(doing: str = "") -> None:
+                step.update(f"{done_count} of {count} sizes done{doing and '; '}{doing}", done_count / count)
 
-        def on_row(row: Row) -> None:
-            nonlocal done_count
-            done_count += 1
-            say(f"{done_count} of {count} sizes done; size {row.cluster_size}: {measurements.measured(plain(row))}")
+            def on_row(_row: Row) -> None:
+                nonlocal done_count
+                done_count += 1
+                show()
 
-        again = f", {', '.join(map(str, saved_sizes))} measured already" if saved_sizes else ""
-        say(f"sizes: {count}, {_trials_text(settings, cluster_sizes)}{again}")
-        if config.mechanism.flip_probability is None and settings.kind is None and settings.code is None:
-            say(_fixed_epsilon_note(subject))
-
-        with measuring.rounds_of_peers(engine, quiet):
+            again = f", {', '.join(map(str, saved_sizes))} measured already" if saved_sizes else ""
+            step.announce(f"sizes: {count}, {_trials_text(settings, cluster_sizes)}{again}")
             measured_rows = sweep(
                 settings,
                 sizes=cluster_sizes,
@@ -172,19 +180,39 @@ def command(
                 jobs=jobs,
                 dask=dask,
                 on_row=on_row,
-                playing=measuring.round_lines(quiet),
-                progress=measuring.progress_lines(quiet),
+                playing=lambda number, of: show(f"round {number} of {of}"),
+                progress=show,
             )
-        result_files.write(measured_rows, directory)
-        say(f"the figure is {directory / 'measure.png'}, also as SVG and PDF; its numbers are in measure.csv")
+            step.update("drawing the figure")
+            result_files.write(measured_rows, directory)
+    saved = f"{directory / 'measure.png'} has the figure, and measure.csv its numbers."
     if as_json:
+        if not quiet:
+            layout.say(saved)
         typer.echo(json.dumps({"rows": [plain(row) for row in measured_rows]}, allow_nan=False))
-    else:
+        return
+    if verbose:
         runs = mechanism or (f"{engine} engine" if settings.kind is None else settings.kind.key)
-        about = (
-            f"{subject.title}, {runs}, {_trials_text(settings, cluster_sizes)}, confidence {confidence:g}, seed {seed}"
-        )
-        typer.echo(f"{about}\n\n{printed_tables.text(measured_rows, resamples=settings.resamples)}")
+        trials_text = _trials_text(settings, cluster_sizes)
+        about = f"{subject.title}, {runs}, {trials_text}, confidence {confidence:g}, seed {seed}"
+        tables = printed_tables.sections(measured_rows, resamples=settings.resamples)
+        sections = [layout.TextSection("", [about]), *tables, short_answer.verdict(measured_rows)]
+        saved += " The figure is also there as SVG and PDF."
+    else:
+        sections = short_answer.sections(measured_rows, resamples=settings.resamples)
+    layout.show([*sections, layout.TextSection("Saved", [saved]), _next(measured_rows, settings, verbose=verbose)])
+
+
+def _next(rows: Sequence[Row], settings: MeasureSettings, *, verbose: bool) -> layout.TextSection:
+    """Suggests planning a real round for the middle one of the measured sizes."""
+    more = [] if verbose else ["The same command with --verbose prints all figures at once."]
+    if not settings.resamples or settings.code is not None:
+        return next_commands.section([], *more)
+    middle = rows[(len(rows) - 1) // 2]
+    words = ["plan", "--cluster-size", str(middle.cluster_size), "--epsilon", "1", "--adversary", "malicious"]
+    words += ["--classes", str(middle.classes)] if middle.classes > 2 else []
+    planning = next_commands.NextCommand("choose a size, and find the noise that it needs in a real round", words)
+    return next_commands.section([planning], *more)
 
 
 def _is_default(context: typer.Context | None, option: str) -> bool:
@@ -193,16 +221,16 @@ def _is_default(context: typer.Context | None, option: str) -> bool:
     return source is not None and source.name == "DEFAULT"
 
 
-def _fixed_epsilon_note(subject: data_source.Subject) -> str:
-    """Returns lines that say what a measurement with a target epsilon shows, and how to see epsilon fall instead."""
+def _say_that_epsilon_is_fixed(subject: data_source.Subject) -> None:
+    """Says what a measurement with a target epsilon shows, and how to see epsilon fall instead."""
     has_typed_epsilon = "mechanism.target_epsilon" in subject.given.typed
     place = " in place of the epsilon" if has_typed_epsilon else ""
-    return (
-        f"epsilon is fixed at {subject.config.mechanism.target_epsilon:g}, so the figure will show a flat epsilon, and"
-        " the flip probability that each size needs\n"
-        f"to see epsilon fall with the size, add --set {size_sweep.FIXED_FLIP}{place}, or run this, which is quick:\n"
-        f"    {next_commands.quick_measurement()}"
+    note = (
+        f"note: epsilon is fixed at {subject.config.mechanism.target_epsilon:g}, so the figure will show a flat"
+        " epsilon, and the flip probability that each size needs. To see epsilon fall with the size, add --set"
+        f" {size_sweep.FIXED_FLIP}{place}, or run this, which is quick:"
     )
+    layout.show([layout.TextSection("", [note, layout.Commands([next_commands.quick_measurement()])])], sys.stderr)
 
 
 def _trials_text(settings: MeasureSettings, sizes: Sequence[int]) -> str:

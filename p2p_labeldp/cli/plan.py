@@ -7,7 +7,16 @@ from typing import Annotated, Any
 import typer
 
 from p2p_labeldp.cli.options.accounted_round import Adversary, ToleratedLoss, completed
-from p2p_labeldp.cli.output.answers import Json, answer, check_colluders, check_flip, check_size, delta_of, refusing
+from p2p_labeldp.cli.output.answers import (
+    Json,
+    Verbose,
+    answer,
+    check_colluders,
+    check_flip,
+    check_size,
+    delta_of,
+    refusing,
+)
 from p2p_labeldp.errors import ConfigurationError
 
 HELP = """\
@@ -16,7 +25,7 @@ that flip probability.
 
 The target holds against the learner at delta, which is 1/s^2 unless given. With --colluders it also holds against the
 learner and that many members that follow the protocol. --local-epsilon is a second target, against the learner and
-malicious members. `binding` names the target that needs the most noise.
+malicious members. In --json, `binding` names the target that needs the most noise.
 
 With --adversary or --tolerated-loss, the plan is that of a round in which members may fail. The remaining members
 form a pool, and nobody reports unless it has `holding_minimum` members. Both adversaries need the same flips at the
@@ -59,6 +68,7 @@ def command(
         float | None, typer.Option(metavar="P", help="Share of members that leave; sets the tolerated loss.")
     ] = None,
     adversary: Adversary = None,
+    verbose: Verbose = False,
 ) -> None:
     if (cluster_size is None) == (flip is None):
         raise ConfigurationError("give either --cluster-size or --flip")
@@ -72,9 +82,11 @@ def command(
 
     from p2p_labeldp.accounting import cluster, remaining_pool, targets
     from p2p_labeldp.accounting.ranges import check_target
+    from p2p_labeldp.cli.output.progress import long_step
+    from p2p_labeldp.mechanisms import randomized_response
 
     record: dict[str, Any] = {}
-    with refusing("leaving", "adversary"):
+    with refusing("leaving", "adversary"), long_step("planning the noise"):
         if flip is not None:
             size = targets.least_size(flip_probability=check_flip(flip), target_epsilon=epsilon, delta=delta)
             at = delta_of(size, delta)
@@ -109,4 +121,6 @@ def command(
                 }
     from p2p_labeldp.reports.terminal import answers
 
-    answer(record, *answers.planned(record, delta=at, colluders=colluders), as_json=as_json)
+    local = randomized_response.local_epsilon(record["flip"] if flip is None else flip, classes)
+    sections = answers.planned(record, delta=at, colluders=colluders, local_epsilon=local, verbose=verbose)
+    answer(record, *sections, as_json=as_json)

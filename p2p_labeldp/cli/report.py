@@ -11,6 +11,7 @@ import typer
 
 from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.reports.terminal import layout
 
 if TYPE_CHECKING:
     from p2p_labeldp.reports.plots import Band
@@ -58,7 +59,10 @@ def command(
             f" {directories[of_updates.index(False)]!r} is not; write a page for each",
             field="DIR",
         )
-    html, warnings = _of_updates(directories) if all(of_updates) else _of_labels(directories)
+    from p2p_labeldp.cli.output.progress import long_step
+
+    with long_step("writing the page"):
+        html, warnings = _of_updates(directories) if all(of_updates) else _of_labels(directories)
     target = Path(directories[0]) / NAME if out is None else Path(out)
     new_file.write(str(target), html.encode(), mode=0o666, field="--out", kind=new_file.PAGE)
     if as_json:
@@ -66,10 +70,14 @@ def command(
         typer.echo(json.dumps({"page": str(target), "warnings": stated}))
         return
     typer.echo(str(target))
+    parts: list[layout.Part] = []
     for name, one in sorted(warnings, key=lambda named: not named[1].remedy):
-        typer.echo(f"{name}: {'warning' if one.remedy else 'limit of the method'}: {one.text}")
         if one.remedy:
-            typer.echo(f"  What to do{f' ({one.option})' if one.option else ''}: {one.remedy}")
+            parts.append(layout.Marked(layout.Tone.WARNING, f"{name}: warning:", one.text))
+            parts.append(layout.Bullets([f"What to do{f' ({one.option})' if one.option else ''}: {one.remedy}"]))
+        else:
+            parts.append(f"{name}: limit of the method: {one.text}")
+    layout.show([layout.TextSection("", parts)])
 
 
 def _of_labels(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution]]]:
@@ -83,11 +91,7 @@ def _of_labels(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution
         _read_measurements(Path(directory), run.result.config_hash)
         for directory, run in zip(directories, runs, strict=True)
     ]
-    warnings = []
-    for run in runs:
-        count = run.config.get("clusters", {}).get("count")
-        due = result_warnings.due(run.result, cluster_count=count if isinstance(count, int) else 1)
-        warnings += [(run.name, one) for one in due]
+    warnings = [(run.name, one) for run in runs for one in result_warnings.due(run.result)]
     return page.render(runs, measured), warnings
 
 

@@ -7,13 +7,13 @@ import time
 from pathlib import Path
 
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.sites import codes, site_state
 from p2p_labeldp.sites.invitation import Invitation, read
 from p2p_labeldp.sites.lobby import wrong_clock
 from p2p_labeldp.sites.messages import Hello, Listed, Status
 from p2p_labeldp.sites.services import FAILURES, ServiceClient
 from p2p_labeldp.sites.site_list import SiteList
-from p2p_labeldp.wording import printable
 
 
 def passes(file: str, state: str | None, *, as_json: bool) -> bool:
@@ -24,8 +24,8 @@ def passes(file: str, state: str | None, *, as_json: bool) -> bool:
     if as_json:
         print(json.dumps({"checks": [{"check": name, "ok": ok, "text": text} for name, ok, text in results]}))
     else:
-        for name, ok, text in results:
-            print(printable(f"{name:<9} {'ok' if ok else 'FAILED':<7} {text}"))
+        rows = [(name, "ok" if ok else "FAILED", text) for name, ok, text in results]
+        layout.show([layout.TextSection("", [layout.listing(rows)])])
     return all(ok for _, ok, _ in results)
 
 

@@ -12,7 +12,7 @@ from p2p_labeldp.cli.output import next_commands, owner_instructions
 from p2p_labeldp.data import datasets
 from p2p_labeldp.network.learner import LearnerSetup
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.reports import updates_summary
+from p2p_labeldp.reports.terminal import layout, updates_table
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets import event_loop
@@ -57,9 +57,11 @@ def lead(
     if ended is None:
         statuses.end_stopped(say)
     done, _, peers = ended
-    typer.echo(shared_result.to_json(done.result) if as_json else "\n".join(updates_summary.lines(done.result)))
-    if out is not None and not as_json:
-        typer.echo(next_commands.for_saved_run(str(out.path)))
+    if as_json:
+        typer.echo(shared_result.to_json(done.result))
+    else:
+        sections = updates_table.of_shared(done.result, verbose=True)  # a real run cannot be repeated for its details
+        layout.show(sections if out is None else [*sections, next_commands.of_saved_run(str(out.path))])
     if setup.store is not None:
         setup.store.forget()
     if exit_status and not peers:

@@ -8,9 +8,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from p2p_labeldp.cli.output.answers import refuse_given
+from p2p_labeldp.cli.output.answers import Verbose, refuse_given
 from p2p_labeldp.network.options import peer_id
-from p2p_labeldp.wording import printable
 
 if TYPE_CHECKING:
     from p2p_labeldp.results.statement.content import Statement
@@ -18,7 +17,7 @@ if TYPE_CHECKING:
 
 HELP = """\
 The command computes every number again, checks the signature, and compares the guarantee with the files of the run:
-configuration, result, events, reports, receipts and model. It prints one line for each check, also for those that are
+configuration, result, events, reports, receipts and model. It prints the guarantee, and each check that failed or was
 not possible. The exit status is 1 if a check fails. A seeded run can pass every check, but it protects no label: --json
 then says "private": false. The line `rule` says what the learner must not do if epsilon is to hold, and how much is
 proved. The rule is compared with the signed rosters, but no file can show that the learner kept to it. The line
@@ -43,15 +42,6 @@ Examples:
     p2p-labeldp verify guarantee.json --receipt alice.key.state --learner-key ID
 """
 
-_PRINTED_NAMES = {
-    "terms": "settings",
-    "holding minima": "fewest members",
-    "views": "adversaries",
-    "facts": "events",
-    "coins": "randomness",
-}
-"""Plain names of checks, by the names that ``--json`` has kept for programs since the first release."""
-
 
 def command(
     directory: Annotated[str, typer.Argument(metavar="DIR", help="Directory of a run, or its guarantee.json.")],
@@ -62,8 +52,11 @@ def command(
         str | None, typer.Option(metavar="FILE", help="State file of a peer, KEY.state, with its receipt.")
     ] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the checks as one JSON object.")] = False,
+    verbose: Verbose = False,
 ) -> int:
+    from p2p_labeldp.cli.output.progress import long_step
     from p2p_labeldp.network import store
+    from p2p_labeldp.reports.terminal import checks_table, layout
     from p2p_labeldp.results import pipelines, statement
 
     learner = None if learner_key is None else peer_id(learner_key, field="--learner-key").hex()
@@ -72,18 +65,16 @@ def command(
         from p2p_labeldp.updates.statement import verify
 
         refuse_given({"receipt": receipt}, "given, but private updates have no receipts; leave it out")
-        verdict = verify(directory, learner=learner)
+        with long_step("checking the run"):
+            verdict = verify(directory, learner=learner)
     else:
         peer_receipt = None if receipt is None else store.read_receipt(Path(receipt))
-        verdict = statement.verify(directory, learner=learner, receipt=peer_receipt)
+        with long_step("checking the run"):
+            verdict = statement.verify(directory, learner=learner, receipt=peer_receipt)
     if as_json:
         checks = [{"check": check.name, "status": check.status.value, "text": check.text} for check in verdict.checks]
         record = {"holds": verdict.holds, "learner": verdict.statement.learner, "checks": checks}
         typer.echo(json.dumps(record | {"private": verdict.private}))
     else:
-        names = [_PRINTED_NAMES.get(check.name, check.name) for check in verdict.checks]
-        width = max(map(len, names))
-        for name, check in zip(names, verdict.checks, strict=True):
-            status = "FAILED" if check.status is statement.Status.FAILED else check.status.value
-            typer.echo(printable(f"{name:<{width}}  {status:<11}  {check.text}"))
+        layout.show(checks_table.sections(verdict.checks, is_private=verdict.private, verbose=verbose))
     return 0 if verdict.holds else 1

@@ -6,12 +6,15 @@ from contextlib import suppress
 from dataclasses import replace
 
 from p2p_labeldp.accounting import masked_sums
+from p2p_labeldp.accounting.planning import roster_delta
 from p2p_labeldp.deployment.shard import ShardLimits
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import PreparedRun
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol import roster
+from p2p_labeldp.results import worst_cluster
+from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 
 _MISSING = 8
 """Rosters that lack up to so many members are planned too. A larger roster usually needs fewer flips, but its smallest
@@ -44,6 +47,23 @@ def of_round(prepared: PreparedRun, sizes: Sequence[int], colluders: int) -> Sha
         minimum_size=prepared.study.terms.minimum_size,
         trust_learner=config.exchange.adversary == "curious" and has_epsilon_limit,
         mechanism=config.mechanism.kind,
+    )
+
+
+def guarantee_of(prepared: PreparedRun, sizes: Sequence[int], limits: ShardLimits) -> PeerGuarantee:
+    """Returns the guarantee of a round in which all peers join. Its local epsilon is the most that they accept."""
+    parameters = prepared.deployed_terms
+    resamples = prepared.config.resamples
+    epsilon = prepared.config.mechanism.target_epsilon
+    if epsilon is None:
+        epsilon = worst_cluster.largest_epsilon([roster.plan_for(size, parameters) for size in set(sizes)])
+    return PeerGuarantee(
+        epsilon=epsilon,
+        delta=roster_delta(min(sizes)) if resamples else 0.0,
+        local_epsilon=math.inf if limits.max_local_epsilon is None else limits.max_local_epsilon,
+        adversary=parameters.adversary if resamples else None,
+        open_to_all=False,
+        exchange=resamples,
     )
 
 

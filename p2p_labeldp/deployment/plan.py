@@ -12,6 +12,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from ipaddress import IPv4Network
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -39,6 +40,10 @@ from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.reports import early_warnings
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address
+
+if TYPE_CHECKING:
+    from p2p_labeldp.results.peer_guarantee import PeerGuarantee
+    from p2p_labeldp.updates.result import Central
 
 LEARNER_PORT = 7800
 FIRST_PORT = 10_000
@@ -86,6 +91,8 @@ class Plan:
         warnings: What the report of the round would warn of, as far as it is known already.
         fixed_count: The number of clusters, unless it was suggested and so follows the number of peers.
         minimum_size: Size below which clusters are merged; None unless delta depends on it.
+        guarantee: What a round of labels will guarantee if all its peers join.
+        of_updates: For private updates, the central guarantee and the largest local epsilon.
     """
 
     settings: tuple[str, ...]
@@ -100,6 +107,8 @@ class Plan:
     warnings: tuple[str, ...] = ()
     fixed_count: int | None = None
     minimum_size: int | None = None
+    guarantee: PeerGuarantee | None = None
+    of_updates: tuple[Central, float] | None = None
 
     @property
     def peers(self) -> int:
@@ -359,6 +368,7 @@ def make(
         warnings=tuple(map(str, warnings)),
         fixed_count=chosen.clusters.count if has_fixed_count else None,
         minimum_size=chosen.clusters.minimum_size if chosen.resamples else None,
+        guarantee=peer_limits.guarantee_of(prepared, sizes, limits),
     )
 
 

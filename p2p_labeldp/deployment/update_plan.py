@@ -29,14 +29,12 @@ from p2p_labeldp.deployment.shard import (
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.randomness import secure
-from p2p_labeldp.reports.rounding import places_up
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address
-from p2p_labeldp.updates import public_run
+from p2p_labeldp.updates import guarantees, public_run
 from p2p_labeldp.updates.experiment import Prepared
-from p2p_labeldp.updates.guarantees import compared_rows
 from p2p_labeldp.updates.protocol.policy import exceeds
-from p2p_labeldp.updates.shared_result import CENTRAL_ADVERSARY, LOCAL_ADVERSARY
+from p2p_labeldp.updates.result import Central
 
 
 def make(
@@ -105,22 +103,16 @@ def make(
         public_round=run.to_json(),
         longest_seconds=longest,
         effort=effort,
+        of_updates=_guarantees(prepared, limits),
     )
 
 
-def promise(prepared: Prepared, plan: Plan) -> str:
-    """Says in one sentence what the planned run guarantees."""
+def _guarantees(prepared: Prepared, limits: ShardLimits) -> tuple[Central, float]:
+    """Returns the central guarantee of the planned run, and the largest local epsilon of a peer with these limits."""
     updates = prepared.config.updates
-    report_epsilon = prepared.mechanism.epsilon
-    total = min(
-        updates.rounds * report_epsilon, updates.budget or math.inf, plan.shards[0].limits.max_local_epsilon or math.inf
-    )
-    changed = prepared.planned.epsilon_changed_row(sigma=prepared.noise.sigma, delta=updates.delta)
-    return (
-        f"private updates in {updates.rounds:,} rounds: central epsilon {places_up(prepared.noise.stated.epsilon)} at"
-        f" delta {updates.delta:g} against {CENTRAL_ADVERSARY} ({compared_rows(changed)}); local epsilon at most"
-        f" {places_up(total)} against {LOCAL_ADVERSARY}"
-    )
+    all_reports = updates.rounds * prepared.mechanism.epsilon
+    local_epsilon = min(all_reports, updates.budget or math.inf, limits.max_local_epsilon or math.inf)
+    return guarantees.central(prepared.planned, prepared.noise, chosen=updates), local_epsilon
 
 
 def _waiting_for_shards(run: public_run.PublicRun, *, usual_seconds: float) -> public_run.PublicRun:

@@ -41,7 +41,7 @@ class Progress(Protocol):
         """Called when the round begins."""
 
     def happened(self, fact: Event) -> None:
-        """Called with each event. Only the engine ``processes`` passes events on during the round."""
+        """Called with each event. The engine ``population`` passes none on, because it has no peers."""
 
     def learning(self) -> None:
         """Called when the round is over and training begins."""
@@ -92,7 +92,10 @@ def play(prepared: PreparedRun, progress: Progress) -> RoundResult:
             if prepared.mechanism is None
             else _run_central_mechanism(prepared, prepared.mechanism)
         )
-    played = _run_on_processes(prepared, progress) if engine.has_processes else virtual.play(prepared.study)
+    if engine.has_processes:
+        played = _run_on_processes(prepared, progress)
+    else:
+        played = virtual.play(prepared.study, on_event=progress.happened)
     return RoundResult(
         facts=played.facts,
         outcomes=count_outcomes(played.facts, len(prepared.study)),

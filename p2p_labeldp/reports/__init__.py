@@ -1,6 +1,6 @@
 """Tables, web pages and plots of results and events.
 
-- ``terminal``: tables that commands print
+- ``terminal``: the answers that commands print, and their layout
 - ``html``: the report page of one or several runs
 - ``dashboard``: the live page of a running round
 - ``plots``: figures for papers

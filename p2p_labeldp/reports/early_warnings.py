@@ -38,19 +38,18 @@ def of_real_round(prepared: PreparedRun, *, has_fixed_count: bool) -> list[str]:
 def about_delta(config: Config, sizes: Sequence[int], *, has_fixed_count: bool, peers: int | None = None) -> list[str]:
     """Returns the warning for a delta that is too large, if it is due. ``peers`` is by default the sum of ``sizes``."""
     peers = peers or sum(sizes)
-    too_large = f"but should be below 1/{peers:,} for {peers:,} peers"
     delta = config.mechanism.delta or 0.0
     if config.mechanism.kind == masked_feature_sums.KIND.key and delta >= 1 / peers:
+        too_large = f"but should be below 1/{peers:,} for {peers:,} peers"
         return [f"delta will be {delta:g}, {too_large}; leave out mechanism.delta"]
     if config.mechanism.kind != kinds.RESAMPLING:
         return []
 
     smallest = _smallest_roster(config, sizes)
-    needed = max(epsilon_scale.size_for_small_delta(peers), SMALL_CLUSTER)
+    needed = SMALL_CLUSTER
     if smallest >= needed:
         return []
-    problem = f"delta will be 1/{smallest**2:,} in a cluster of {smallest}, "
-    problem += too_large if smallest**2 <= peers else "which is too large for strong protection"
+    problem = f"delta will be 1/{smallest**2:,} in a cluster of {smallest}, which is too large for strong protection"
     if peers < needed:
         return [f"{problem}; that needs {needed} peers or more"]
     most_clusters = peers // needed

@@ -3,9 +3,11 @@
 The scale is a convention. Its steps come from what a test of one label can achieve (see ``chances``). Take a test
 with 5 % false positives. At epsilon 1 it has at most 14 % true positives, which is little more than guessing. At
 epsilon 3 it can have 95 %, so beyond that the guarantee excludes hardly anything.
+
+For resampling, this scale is the only rule for delta. The usual advice, a delta below 1/n for n people, is meant to
+exclude a mechanism that publishes a few labels. Resampling cannot do that, because its local epsilon holds at delta 0.
 """
 
-import math
 from typing import Literal
 
 from p2p_labeldp.wording import rounded_up
@@ -42,11 +44,6 @@ def rating(epsilon: float, delta: float = 0.0) -> Literal["strong", "moderate", 
 def is_large_delta(delta: float) -> bool:
     """Returns whether a delta is above 1 in 400. The margin keeps 1/20^2 below that, however it was rounded."""
     return delta * _STRONG_ONE_IN > 1 + 1e-9
-
-
-def size_for_small_delta(peers: int) -> int:
-    """Returns the smallest size s of a cluster whose delta, 1/s^2, is below 1/peers."""
-    return math.isqrt(peers) + 1
 
 
 def delta_warning(delta: float, option: str) -> str:

@@ -42,6 +42,16 @@ SHUFFLED_LEARNER = "A trusted third party mixes the labels of a cluster before t
 """Describes the learner's view with a trusted shuffler."""
 _SHUFFLED_ALL = "It knows whose changed label is whose. Then only the random change of the person's own label helps."
 
+ONE_COMPUTER = "One computer held every true label, and the guarantee does not protect against its owner."
+SIMULATED = "This run was a simulation.", f"{ONE_COMPUTER} The guarantee covers what the learner received."
+"""Who held the true labels of a simulation: a claim, and what follows from it."""
+REAL_PEERS = (
+    "The participants were separate programs.",
+    "The result does not show who started them. If one owner started them all from a table, one computer held every"
+    " true label, and the guarantee does not protect against that owner.",
+)
+"""The same for a real round."""
+
 
 def promise(view: ViewResult) -> str:
     """Explains a guarantee in a sentence: how often, at most, an adversary's test can detect a person's label."""

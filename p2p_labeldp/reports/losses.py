@@ -68,6 +68,27 @@ def of_real_round(result: Result, reader: Reader = str) -> list[str]:
     return [] if result.turnout is None else list(map(reader, _real_loss_lines(result.turnout)))
 
 
+def in_brief(result: Result) -> list[str]:
+    """Says in few sentences under which conditions a round ran, and what became of the peers that did not report."""
+    others = [f"{count:,} {name}" for name, count in outcomes(result).items() if name != Outcome.REPORTED]
+    sentences = [f"The others: {', '.join(others)}."] if others else []
+    if (conditions := _bad_network(result)) is not None:
+        if spent := sum(conditions.spent_without_report.values()):
+            sentences.append(f"Labels spent without a report: {spent:,}.")
+        sentences.append(f"Conditions: {_describe_conditions(conditions.settings)}.")
+    elif result.turnout is not None and others:
+        sentences.append(f"Labels that may be spent: {result.turnout.labels_at_risk:,}.")
+    return sentences
+
+
+def of_lost_clusters(result: Result, reader: Reader = str) -> list[str]:
+    """Says which clusters sent no report, and what would have saved them."""
+    if result.turnout is not None:
+        return list(map(reader, _really_lost_lines(result.turnout)))
+    conditions = _bad_network(result)
+    return [] if conditions is None else list(map(reader, _simulated_lost_lines(result, conditions)))
+
+
 def outcomes(result: Result) -> dict[str, int]:
     """Counts the peers by how their round ended. For a bad network, the words are those of ``of_bad_network``.
 
@@ -115,25 +136,27 @@ def _simulated_loss_lines(result: Result) -> list[str]:
     # Earlier versions saved a reason only for the peers that had spent their label.
     missing = conditions.spent_without_report if conditions.missing is None else conditions.missing
     left = f"{conditions.left:,}" if conditions.left else "none"
-    lines = [
+    return [
         f"{conditions.reports:,} of {result.peers:,} peers reported, and {left} left.",
         *(_missing_line(reason, count) for reason, count in missing.items()),
         f"conditions: {_describe_conditions(conditions.settings)}",
         f"labels spent without a report: {sum(conditions.spent_without_report.values()):,}",
+        *_simulated_lost_lines(result, conditions),
     ]
-    if conditions.lost_clusters:
-        would = "would probably" if conditions.settings.affect_messages else "would"  # other messages would be lost
-        remedy: str = _tolerated_loss_setting(conditions.tolerated_loss_needed) + f" {would} have saved them"
-        if conditions.tolerated_loss_needed is None:
-            patience = Wording("a larger exchange.patience", plain="a longer wait")
-            remedy = "no tolerated loss would have saved them all; try "
-            remedy += patience if conditions.settings.affect_messages else "larger clusters"
-        elif conditions.leaving and result.seed is None:
-            remedy += "; choose more, because more peers can leave in the next run"
-        lines.append(
-            f"lost clusters: {len(conditions.lost_clusters):,} ({as_ids(conditions.lost_clusters)}); " + remedy
-        )
-    return lines
+
+
+def _simulated_lost_lines(result: Result, conditions: ConditionsResult) -> list[str]:
+    if not conditions.lost_clusters:
+        return []
+    would = "would probably" if conditions.settings.affect_messages else "would"  # other messages would be lost
+    remedy: str = _tolerated_loss_setting(conditions.tolerated_loss_needed) + f" {would} have saved them"
+    if conditions.tolerated_loss_needed is None:
+        patience = Wording("a larger exchange.patience", plain="a longer wait")
+        remedy = "no tolerated loss would have saved them all; try "
+        remedy += patience if conditions.settings.affect_messages else "larger clusters"
+    elif conditions.leaving and result.seed is None:
+        remedy += "; choose more, because more peers can leave in the next run"
+    return [f"lost clusters: {len(conditions.lost_clusters):,} ({as_ids(conditions.lost_clusters)}); " + remedy]
 
 
 def _tolerated_loss_setting(loss: float | None) -> Wording:
@@ -172,10 +195,14 @@ def _real_loss_lines(turnout: Turnout) -> list[str]:
         )
     if unknown := turnout.outcomes.get(UNKNOWN):
         lines.append(f"members with an unknown outcome: {unknown:,}; the learner only knows that no report arrived")
+    return [*lines, *_really_lost_lines(turnout)]
+
+
+def _really_lost_lines(turnout: Turnout) -> list[str]:
     clusters_by_cause: dict[tuple[Cause, bool], list[LostCluster]] = {}
     for cluster in turnout.lost_clusters:
         clusters_by_cause.setdefault((cluster.cause, cluster.tolerated_loss_needed is None), []).append(cluster)
-    return [*lines, *map(_lost_clusters_line, clusters_by_cause.values())]
+    return list(map(_lost_clusters_line, clusters_by_cause.values()))
 
 
 def _lost_clusters_line(clusters: list[LostCluster]) -> str:

@@ -1,8 +1,8 @@
 """Answers "How private are the labels?" in words.
 
-``decided`` finds out once what may be claimed for a result. ``privacy`` renders that as two lines for the terminal,
-``statements`` as an answer for the report page and the dashboard, and ``protections`` as the table that all of them
-show. So they cannot make different claims about one run.
+``decided`` finds out once what may be claimed for a result. ``statements`` words that for the report page, and
+``terminal.privacy_section`` for the terminal and the dashboard. All of them show the table of ``protections``. So they
+cannot make different claims about one run.
 
 The answer rates only what is proved, and names the adversary of each rating. Its first statement is the one that a
 reader must not miss, so a seeded run begins by saying that it has no privacy.
@@ -151,41 +151,6 @@ def protections(result: Result) -> list[Protection]:
     return entries
 
 
-def privacy(result: Result) -> list[str]:
-    """States epsilon against the learner and the local epsilon, in one line each. Only a proved epsilon is rated.
-
-    A seeded run has no privacy, so its sentences are about the same run without a seed, and rate nothing.
-    """
-    claims = decided(result)
-    if claims.learner is None:
-        return ["No cluster took part, so no label was released and there is no guarantee."]
-    if math.isinf(claims.learner.epsilon):
-        return ["The labels have no privacy: the learner can learn them."]
-    the, verb = ("The", "is") if result.seed is None else ("Without a seed, the", "would be")
-    rated = result.seed is None and not result.claim
-    proved = not claims.outside_proof and claims.rule != RULES[None]
-    whom = claims.whom
-    if "," in whom:
-        whom += ","
-    against_learner = f"{the} epsilon against the {whom} {verb} {_at_delta(claims.learner, rated=rated and proved)}."
-    if result.claim:
-        against_learner += f" Every epsilon here is {result.claim}."
-    if claims.outside_proof:
-        against_learner += " This is not proved for a network on which calls can fail."
-    if claims.curator:
-        return [against_learner, "There is no local epsilon: a trusted curator sees the true labels."]
-    if claims.local is None or math.isinf(claims.local.epsilon):
-        return [
-            against_learner,
-            "There is no local epsilon: with the help of others, the learner can learn the labels.",
-        ]
-    stated = _at_delta(claims.local, rated=rated)
-    against_all = f"{the} local epsilon, which holds whatever all others do, {verb} {stated}."
-    if rated:
-        against_all += f" With it, {chances.about_guessing(claims.local.epsilon, claims.local.delta)}."
-    return [against_learner, against_all]
-
-
 def statements(result: Result) -> list[Statement]:
     """Returns the answer for a round of labels, the most important statement first."""
     claims = decided(result)
@@ -231,6 +196,14 @@ def seeded(seed: int | None, data: str) -> Statement:
     return Statement(f"The {data} are not private", f"anyone who knows seed {seed} can undo the noise")
 
 
+def at_one_in_n(epsilon: float, peers: int) -> str:
+    """States the epsilon of the worst cluster at the delta that reviewers often ask for."""
+    return (
+        f"At a delta of 1/{peers:,}, which is 1 divided by the number of peers, epsilon against the learner alone is at"
+        f" most {places_up(epsilon)}, under the same conditions."
+    )
+
+
 def _with_help(claims: Claims, local: ViewResult, verb: str, *, open_to_all: bool) -> Statement:
     """States what is left if the conditions of the epsilon against the learner alone are not met."""
     case = _HELP.get(claims.mechanism, "the other participants help the learner")
@@ -273,10 +246,3 @@ def _rating(view: ViewResult) -> str:
 
 def _format_guarantee(view: ViewResult) -> str:
     return f"epsilon {places_up(view.epsilon)} at delta {digits_up(view.delta)}"
-
-
-def _at_delta(view: ViewResult, *, rated: bool) -> str:
-    text = f"{places_up(view.epsilon)} at delta {digits_up(view.delta)}"
-    if rated:
-        text += f": {_rating(view)} protection"
-    return text

@@ -41,15 +41,12 @@ class Caution:
     option: str = ""
 
 
-def due(result: Result, *, cluster_count: int = 1) -> list[Caution]:
-    """Returns the warnings and limits of a result. Those that cancel the guarantee come first.
-
-    ``cluster_count`` is the configured number of clusters, which a remedy may have to lower.
-    """
+def due(result: Result) -> list[Caution]:
+    """Returns the warnings and limits of a result. Those that cancel the guarantee come first."""
     claims = decided(result)
     return [
         *_about_the_guarantee(result, claims),
-        *_about_cluster_sizes(result, claims.learner, cluster_count),
+        *_about_delta(result, claims),
         *_limits(result, claims),
         *_about_the_round(result),
     ]
@@ -107,20 +104,17 @@ def _about_the_guarantee(result: Result, claims: Claims) -> Iterator[Caution]:
         )
 
 
-def _about_cluster_sizes(result: Result, learner: ViewResult | None, cluster_count: int) -> Iterator[Caution]:
+def _about_delta(result: Result, claims: Claims) -> Iterator[Caution]:
     flipping = [cluster for cluster in result.clusters if cluster.delta > 0 and cluster.flip_probability is not None]
-    if learner is not None and result.peers and learner.delta >= 1 / result.peers:
-        enough = epsilon_scale.size_for_small_delta(result.peers)
-        remedy = f"Use clusters of at least {enough:,} members." if flipping else "Choose a smaller delta."
-        most_clusters = max(result.peers // enough, 1)
-        fewer_clusters = f" --clusters {most_clusters}" if cluster_count > most_clusters else ""
+    learner = claims.learner
+    # Where labels are flipped, delta follows from the size of a cluster. Elsewhere the user chooses it.
+    if not flipping and learner is not None and result.peers and learner.delta >= 1 / result.peers:
         yield Caution(
             code="delta",
             text=f"Delta is {digits_up(learner.delta)} ({one_in(learner.delta)}). It should be below 1 in"
             f" {result.peers:,}, the number of participants, because a larger delta would also allow a mechanism that"
             " publishes one person's label. This mechanism does not do that.",
-            remedy=remedy + _AGAIN,
-            option=f"--set clusters.minimum_size={enough}{fewer_clusters}" if flipping else "",
+            remedy=f"Choose a smaller delta.{_AGAIN}",
         )
     if small := [cluster.size for cluster in flipping if cluster.size < SMALL_CLUSTER]:
         subject = "1 cluster has" if len(small) == 1 else f"{len(small):,} clusters have"

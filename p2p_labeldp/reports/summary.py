@@ -12,6 +12,11 @@ from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.turnout import count_stranded
 
 
+def is_simulated(result: Result) -> bool:
+    """Returns whether one computer played all parties. Only such a run has timed the preparation of its peers."""
+    return "prepare" in result.seconds
+
+
 def question(result: Result) -> list[str]:
     """Names the private question; empty if the result does not have it."""
     return [f"private question: {result.question!r}"] if result.question else []

@@ -1,13 +1,13 @@
-"""The result of private updates in plain words, for the terminal, for Python and for the report page."""
+"""The result of private updates in plain words, for the report page and for ``terminal.updates_table``."""
 
 import math
 
-from p2p_labeldp.reports import epsilon_scale, privacy_answer
+from p2p_labeldp.reports import epsilon_scale, explanations, privacy_answer
 from p2p_labeldp.reports.privacy_answer import Statement
 from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.results.statement import Engine
 from p2p_labeldp.updates.guarantees import compared_rows, large_delta
-from p2p_labeldp.updates.shared_result import CENTRAL_ADVERSARY, LOCAL_ADVERSARY, SharedResult
-from p2p_labeldp.wording import counted
+from p2p_labeldp.updates.shared_result import LOCAL_ADVERSARY, SharedResult
 
 REMEDIES = {
     "seeded": "Use a seed only for tests and public data.",
@@ -41,23 +41,6 @@ def figures(result: SharedResult) -> list[tuple[str, str]]:
     return [("AUC", str(risk.auc)), accuracy, ("flagged", f"{flagged}, above a risk of {100 * risk.threshold:g} %")]
 
 
-def guarantees(result: SharedResult) -> list[tuple[str, str]]:
-    """Returns the central and the local guarantee, rounded up, each with its adversary."""
-    central = result.central
-    local = result.local
-    count = counted(local.reports, "report")
-    reports = f"a peer sends at most {count} with epsilon {local.epsilon_report:g}"
-    if local.reports != 1:
-        reports += " each"
-    stated = f"epsilon {places_up(central.epsilon)} at delta {digits_up(central.delta)}, against {CENTRAL_ADVERSARY}"
-    if not math.isinf(central.epsilon):
-        stated += f"; {compared_rows(central.epsilon_changed_row)}"
-    return [
-        ("central", stated),
-        ("local", f"epsilon {places_up(local.epsilon)} at delta 0, against {LOCAL_ADVERSARY}: {reports}"),
-    ]
-
-
 def statements(result: SharedResult) -> list[Statement]:
     """Answers "How private are features and labels?" in words, the most important statement first."""
     central = result.central
@@ -82,6 +65,11 @@ def statements(result: SharedResult) -> list[Statement]:
     if is_seeded:
         return [privacy_answer.seeded(result.seed, "features and labels"), published, against_learner]
     return [published, against_learner]
+
+
+def custody(result: SharedResult) -> tuple[str, str]:
+    """Says who held the true labels, as far as the result shows it."""
+    return explanations.REAL_PEERS if result.engine is Engine.DEPLOYMENT else explanations.SIMULATED
 
 
 def unprotected(result: SharedResult) -> str:
@@ -120,22 +108,3 @@ def warnings(result: SharedResult, fault: str | None = None) -> dict[str, str]:
     if not result.complete:
         text_of_code["incomplete"] = f"the run ended early, after {result.rounds} rounds"
     return text_of_code
-
-
-def lines(result: SharedResult) -> list[str]:
-    """Formats the result for a terminal."""
-    advice = [] if result.verdict is None else [f"what would help: {step}" for step in result.verdict.advice]
-    heading = "the guarantee" if result.seed is None else "the guarantee without a seed"
-    return [
-        usefulness(result),
-        *(f"{name:<10}{text}" for name, text in figures(result)),
-        *advice,
-        "",
-        f"{heading}, for the features and the label of each of {result.peers:,} peers",
-        *(f"{name:<10}{text}" for name, text in guarantees(result)),
-        unprotected(result),
-        *(f"warning: {text}" for text in warnings(result).values()),
-        "",
-        f"{result.model.replace('_', ' ')} with {result.dimension} parameters after {result.rounds} rounds, digest"
-        f" {result.parameters_digest[:16]}",
-    ]

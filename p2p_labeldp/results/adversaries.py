@@ -43,6 +43,7 @@ class RuleClaims:
         learner: Name of the adversary, short enough for a row of a table.
         holds: A sentence that says when the epsilon holds.
         proof: A sentence that says how much of this is proved.
+        first_row: Both in one sentence, about the row of a table that has the name ``learner``.
         signed_proof: The words for ``proof`` in saved files, if they differ. Earlier versions verify only these.
     """
 
@@ -50,6 +51,7 @@ class RuleClaims:
     learner: str
     holds: str
     proof: str
+    first_row: str
     signed_proof: str = ""
 
     @property
@@ -72,12 +74,15 @@ RULES: dict[str | None, RuleClaims] = {
         learner=_TRUSTED_LEARNER,
         holds=_ONLY_IF.replace("all members of the pool", "the remaining members"),  # this rule has no pool
         proof="This is not proved for rounds in which members are missing or late.",
+        first_row="The first row also needs a learner that does not watch the network, and members that reach each"
+        " other. It is not proved if members are missing or late.",
     ),
     "curious": RuleClaims(
         name="agreed pool, for a curious learner",
         learner=_TRUSTED_LEARNER,
         holds=_ONLY_IF,
         proof="This is proved under these conditions.",
+        first_row="The first row is proved if the learner does not watch the network and the members reach each other.",
     ),
     "malicious": RuleClaims(
         name="agreed pool, for a malicious learner",
@@ -86,6 +91,8 @@ RULES: dict[str | None, RuleClaims] = {
         " restores older state or releases its label again.",
         proof="This is proved, assuming that timing shows nothing about labels and selections, even to whoever carries"
         " or watches the calls. If you doubt that assumption, rely on the local epsilon.",
+        first_row="The first row is proved if no member helps the learner, restores a backup or uses its label twice,"
+        " and if timing reveals nothing.",
         signed_proof="This is proved, assuming that timing shows nothing about labels and selections. So rely on the"
         " local epsilon if a relay or an observer of the network helps the learner.",
     ),

@@ -109,6 +109,11 @@ class Prepared:
         return [] if self.own is None else self.own.notes
 
     @property
+    def brief_notes(self) -> list[str]:
+        """Like ``notes``, with one line for many notes on how columns are read."""
+        return [] if self.own is None else self.own.brief_notes
+
+    @property
     def warnings(self) -> list[str]:
         """Warnings about the configuration, one line each."""
         lines = []
@@ -324,7 +329,7 @@ def _calibrate_noise(planned: Rounds, chosen: Updates) -> SideBySide:
 
 
 def play(prepared: Prepared, *, on_fact: Callable[[Event], None] = lambda _event: None) -> Trained:
-    """Runs the rounds, and calls ``on_fact`` with each event. The processes engine does so while the run goes on.
+    """Runs the rounds, and calls ``on_fact`` with each event. The population engine has only the ends of rounds.
 
     Raises:
         TransportError: The processes could not be started.
@@ -335,12 +340,9 @@ def play(prepared: Prepared, *, on_fact: Callable[[Event], None] = lambda _event
         masked = MaskedRun(prepared.study, prepared.masked)
         return masked.virtual(on_event) if engine.has_peers else masked.population(on_event)
     if not engine.has_peers:
-        return population.play(prepared.study)
+        return population.play(prepared.study, on_event=on_event)
     if engine.has_virtual_network:
-        result = virtual.play(prepared.study)
-        for event in result.facts:
-            on_event(event)
-        return result
+        return virtual.play(prepared.study, on_event=on_event)
     from p2p_labeldp.updates.engines import launcher
 
     return launcher.play(prepared.study, on_fact=on_event)

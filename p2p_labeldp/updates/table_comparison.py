@@ -47,7 +47,7 @@ def look(protected: str, public: str, *, label: str, choices: Choices) -> Look:
             findings += _check_numbers(column, cells, form)
         else:
             findings += _check_categories(column, cells)
-    findings += [Finding(text=remark, kind="public table") for remark in split.remarks]
+    findings += [Finding(text=remark, kind="public table") for remark in split.remarks_with(split.findings)]
     only_own = (name for name in own.rows.names if pair.public.rows.find(name) is None)
     left_out = [ColumnSummary(name=name, kind="left out", why="the public table lacks it") for name in only_own]
     return Look(rows=own.rows, label=reading.label, columns=(*examined.columns, *left_out), findings=tuple(findings))

@@ -7,7 +7,7 @@ nobody else knows it, the held-out rows are a uniform sample even if the table i
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, fields, replace
 
@@ -29,8 +29,9 @@ from p2p_labeldp.data.user_tables import (
 )
 from p2p_labeldp.data.user_tables.column_readings import Floats
 from p2p_labeldp.data.user_tables.divided_rows import Words
-from p2p_labeldp.data.user_tables.findings import left_out_warnings
+from p2p_labeldp.data.user_tables.findings import Finding, left_out_warnings
 from p2p_labeldp.data.user_tables.label_column import CLASSES_OPTION
+from p2p_labeldp.data.user_tables.merged_notes import merged
 from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
@@ -48,7 +49,8 @@ class TableSplit:
         public: The unprotected rows, and the encoding that was taken from them.
         features: Finite features of the protected rows, in a random order, shape (n, d).
         labels: Their classes as indices, shape (n,).
-        remarks: How the unprotected rows were read, for the screen. They can name lines.
+        remarks: Notes on the two tables, for the screen.
+        findings: How the unprotected rows were read, for the screen. They can name lines.
         left_out: A warning for a Python caller that names the columns that are not used, if there are any.
     """
 
@@ -56,11 +58,20 @@ class TableSplit:
     features: Floats
     labels: npt.NDArray[np.uint8]
     remarks: tuple[str, ...] = ()
+    findings: tuple[Finding, ...] = ()
     left_out: tuple[str, ...] = ()
 
     @property
     def notes(self) -> list[str]:
         """Lines for the screen. None of them depends on a protected cell."""
+        return self._lines(self.findings)
+
+    @property
+    def brief_notes(self) -> list[str]:
+        """Like ``notes``, with one line for many notes on how columns are read."""
+        return self._lines(merged(self.findings))
+
+    def _lines(self, findings: Sequence[Finding]) -> list[str]:
         commonest = self.public.reading.classes[self.public.commonest]
         look = "look --public-table" if self.public.source == "public rows" else "look"
         fixed = (
@@ -68,7 +79,11 @@ class TableSplit:
             " number counts as missing, an unknown category as none of the known ones, and an empty or unknown label as"
             f" {commonest!r}. The command `{look}` shows such cells, and lines such as totals, to the table's owner."
         )
-        return [self.public.declaration, *self.remarks, fixed]
+        return [self.public.declaration, *self.remarks_with(findings), fixed]
+
+    def remarks_with(self, findings: Sequence[Finding]) -> list[str]:
+        """Returns the ``remarks``, followed by these findings about the unprotected rows."""
+        return [*self.remarks, *(f"in the {self.public.source}: " + finding.wording for finding in findings)]
 
     def split(self, peers: int | None) -> Split:
         """Returns the rows of the first ``peers`` peers, by default all, with the public rows for testing."""
@@ -144,7 +159,7 @@ def of_pair(pair: table_pairs.Pair, *, label: str) -> tuple[TableSplit, UserTabl
     split = _encode_rows(
         table, protected.rows, choices=protected.choices, source="public rows", form=pair.number_form(table.reading)
     )
-    return replace(split, remarks=(*pair.notes, *split.remarks)), table
+    return replace(split, remarks=tuple(pair.notes)), table
 
 
 def of_rows(public: Rows, protected: Rows, *, label: str, choices: Choices, source: Source) -> TableSplit:
@@ -164,7 +179,7 @@ def _encode_rows(
         public=public,
         features=protected_rows.features_of(protected, public.reading, form),
         labels=protected_rows.labels_of(protected, public.reading, choices=choices, otherwise=public.commonest),
-        remarks=tuple(f"in the {source}: " + finding.wording for finding in table.findings),
+        findings=tuple(table.findings),
         left_out=tuple(left_out_warnings(table.findings)),
     )
 

@@ -23,7 +23,7 @@ def test_the_model_predicts_the_values_of_y(y):
     assert model.classes_.tolist() == np.unique(y).tolist()
     assert model.predict_proba(X).sum(axis=1) == pytest.approx(np.ones(600))
     assert model.score(X, y) == np.mean(model.predict(X) == y) > (0.9 if len(model.classes_) == 2 else 0.6)
-    assert "no privacy: anyone who knows seed 1" in repr(model)
+    assert "None in this run, because its seed (1) is known" in repr(model)
 
 
 @pytest.mark.slow

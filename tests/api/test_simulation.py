@@ -9,6 +9,7 @@ import pytest
 import p2p_labeldp
 from p2p_labeldp import simulate
 from p2p_labeldp.errors import ConfigurationError, PrivacyWarning
+from p2p_labeldp.reports.terminal import result_table
 
 pd = pytest.importorskip("pandas")
 
@@ -76,14 +77,15 @@ def test_results_are_shown_in_four_lines_and_as_a_table():
     for result in shown:
         assert repr(result).count("\n") < 4
         assert "<table" in result._repr_html_()
+    for result in shown[1:]:  # a simulation shows the answer of the terminal
         assert escape(repr(result)) in result._repr_html_()
 
 
 @pytest.mark.slow
 def test_a_notebook_shows_only_the_main_table_of_a_measurement():
     page = p2p_labeldp.measure(data="breast-cancer", sizes=[64], trials=500, steps=0)._repr_html_()
-    assert page.count("</th>") == 10
-    assert page.count("conforms") == 1
+    assert page.count("</th>") == 5
+    assert "<strong>Passed:</strong>" in page
 
 
 @pytest.mark.parametrize("has_pandas", [True, False])
@@ -92,11 +94,12 @@ def test_a_notebook_shows_the_verdict_the_held_out_rows_and_the_seed(monkeypatch
     done = simulate(X=features, y=np.where(positive, "<b>ill", "well"), seed=3)
     if not has_pandas:
         monkeypatch.setitem(sys.modules, "pandas", None)
-    summary, _, table = done._repr_html_().partition("</pre>")
-    assert escape(str(done.result.verdict)) in summary
-    assert "anyone who knows seed 3 can compute every flip" in summary
-    assert "held-out rows" in summary
-    assert "\n&lt;b&gt;ill " in summary
+    summary, _, table = done._repr_html_().partition("</dl>")
+    (model,) = result_table.sections(done.result)[1].parts
+    assert f"<strong>Useful at this epsilon:</strong> {escape(model.rest)}" in summary
+    assert "its seed (3) is known" in summary
+    assert "held-out labels are not protected" in summary
+    assert "&lt;b&gt;ill" in summary
     assert ("<table" in table) == has_pandas
 
 

@@ -18,7 +18,7 @@ from p2p_labeldp.events import Asked, Exchanged
 from p2p_labeldp.network import options
 from p2p_labeldp.protocol import admission, timetable
 from p2p_labeldp.randomness import Secret
-from p2p_labeldp.reports import privacy_answer
+from p2p_labeldp.reports.terminal import layout, result_table
 from p2p_labeldp.results.statement import content
 
 pytestmark = pytest.mark.slow
@@ -80,8 +80,7 @@ class Round:
         assert main(["verify", "out", "--receipt", "0.key.state"]) == 0
         verified = capsys.readouterr().out
         assert main(["report", "out", "--out", "page.html"]) == 0
-        claims = privacy_answer.decided(self.result)
-        result = [*privacy_answer.privacy(self.result), self.result.rule, *claims.about_masks, *claims.admission]
+        result = [layout.as_text(result_table.sections(self.result)), self.result.rule]
         return " ".join(lines), " ".join(result), verified, Path("page.html").read_text()
 
 

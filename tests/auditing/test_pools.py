@@ -106,7 +106,7 @@ def test_a_pool_of_all_members_is_the_usual_audit():
 
 def test_the_command_names_the_pool(capsys):
     assert main(["audit", "--cluster-size", "8", "--pool", "5", "--trials", "1000", "--steps", "0"]) == 0
-    assert capsys.readouterr().out.startswith("pool       5 of the members")
+    assert "pool      5 of the members" in capsys.readouterr().out
     assert main(["audit", "--cluster-size", "8", "--pool", "9"]) == 2
     assert "--pool: 9 given" in capsys.readouterr().err
 

@@ -3,7 +3,7 @@
 import math
 
 import pytest
-from support.commands.printed_output import complaint, printed, replacing
+from support.commands.printed_output import complaint, printed, replacing, words_of
 
 from p2p_labeldp.cli import main
 
@@ -225,16 +225,16 @@ def test_bad_input_is_one_line_and_status_2(capsys, more, line):
 def test_table_has_the_same_numbers_rounded_up(capsys):
     assert main([*CLUSTER, "--epsilon", "0.5"]) == 0
     out = capsys.readouterr().out
-    assert "epsilon     0.861 at delta 1.00e-2" in out  # .860005...
-    assert "local       2.198" in out
+    assert "learner alone 0.861 1.00e-2" in words_of(out)  # .860005...
+    assert "The local epsilon, 2.198," in out
     assert ["0.5", "1.48e-1"] in [line.split() for line in out.splitlines()]  # .147041...
     assert main(["account", "resampling", "--cluster-size", "10", "--flip", "0"]) == 0
-    assert "inf: no privacy at this flip probability" in capsys.readouterr().out
+    assert "inf means no privacy at this flip probability" in capsys.readouterr().out
 
 
 def test_each_row_of_the_table_names_its_adversary(capsys):
     assert main([*CLUSTER, "--colluders", "2"]) == 0
-    assert [line.split("  ")[0] for line in capsys.readouterr().out.split("\n\n")[1].splitlines()[1:]] == [
+    assert [line.strip().split("  ")[0] for line in capsys.readouterr().out.splitlines()[2:6]] == [
         "learner alone",
         "learner and 2 members that follow the protocol",
         "learner and one or more malicious members",
@@ -249,15 +249,11 @@ _MASKED = "account masked-counts --cluster-size 50 --classes 2 --epsilon 1"
 @pytest.mark.parametrize(
     ("command", "line", "adversary"),
     [
-        ("account resampling --cluster-size 10 --flip 0.1", "epsilon", "the learner alone"),
-        ("account resampling --cluster-size 10 --flip 0.1", "local", "the learner and one or more malicious members"),
         (_MASKED, "epsilon", "the learner and 3 malicious members"),
         (_MASKED, "epsilon with all", "the learner and any number of malicious members"),
         (f"{_MASKED} --honest 9", "epsilon", "3 malicious members, if honest members add 9 of the values"),
         ("account uniform-rr --classes 3 --epsilon 1", "epsilon", "all other peers, also malicious ones"),
         ("account cluster-rr --classes 3 --floor 0.1 --epsilon 1", "epsilon", "anyone but the trusted curator"),
-        ("plan --cluster-size 10 --epsilon 1", "epsilon", "the learner alone"),
-        ("plan --cluster-size 10 --epsilon 1 --colluders 1", "epsilon", "1 member that follows the protocol"),
     ],
 )  # fmt: skip
 def test_a_line_with_an_epsilon_names_its_adversary(capsys, command, line, adversary):

@@ -29,9 +29,9 @@ def test_account_confirms_the_plan_and_both_name_their_adversary(capsys, given, 
     assert record["epsilon"] == pytest.approx(1, abs=1e-3)
     assert 0.999 / 50**2 < record["profile"][0]["delta"] <= 1 / 50**2
     for command in ([*PLAN, *given.split()], account):
-        assert main(command) == 0
+        assert main([*command, "--verbose"]) == 0
         text = " ".join(capsys.readouterr().out.split())
-        assert f"against the {rule_of(adversary).learner}" in text
+        assert f"delta {rule_of(adversary).learner} 1.000" in text
         assert str(rule_of(adversary)) in text
 
 

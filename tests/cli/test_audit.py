@@ -61,8 +61,8 @@ def test_engine_with_another_distribution_fails_the_verdict(capsys, monkeypatch)
     asked = ["audit", "--cluster-size", "20", "--flip", "0.1", "--trials", "2000", "--steps", "0"]
     assert main([*asked, "--exit-status"]) == 1
     assert main(asked) == 0
-    verdict = capsys.readouterr().out.partition("verdict")[2].splitlines()[0]
-    assert verdict.split()[0] == "fail:"
+    verdict = capsys.readouterr().out.partition("Verdict")[2].splitlines()[0]
+    assert verdict.split()[0] == "Failed:"
     assert "distinct_mates" in verdict
 
 
@@ -91,8 +91,10 @@ def test_table_has_the_same_numbers_rounded_down(capsys):
     shown = float(out.partition("at least ")[2].split()[0])
     assert 0 <= lower - shown < 1e-3
     assert "a lower bound, not a guarantee" in out
-    assert "verdict    pass\n" in out
-    assert "flip_rate" in out
+    assert "Verdict  Passed: 16 checks" in out
+    assert "flip_rate" not in out
+    assert main(["audit", *asked, "--verbose"]) == 0
+    assert "flip_rate" in capsys.readouterr().out
 
 
 def test_long_audit_prints_its_progress_to_stderr(capsys):

@@ -1,12 +1,17 @@
 """``compare`` prints a table that says which party each mechanism trusts, and that accuracies depend on true labels."""
 
 import json
+import math
 
+import numpy as np
 import pytest
+from sklearn.datasets import load_iris
+from support.commands.printed_output import next_commands
 from support.inputs.table_mistakes import NAMED, write_all
 
 from p2p_labeldp.api.comparing import READS
 from p2p_labeldp.cli import main
+from p2p_labeldp.reports.terminal import comparison_table
 from p2p_labeldp.reports.terminal.comparison_table import name_of
 
 
@@ -24,51 +29,80 @@ def asked(capsys, *arguments):
 
 @pytest.mark.slow
 def test_users_table_is_compared_and_trusted_parties_are_named(people, capsys):
-    status, out, err = asked(capsys, *NAMED, "--epsilon", "2", "--trials", "2")
+    status, out, err = asked(capsys, *NAMED, "--epsilon", "2", "--trials", "2", "--verbose")
     assert status == 0
     assert READS in out
-    heads = [line for line in out.splitlines() if line.startswith("mechanism")]
+    heads = [line for line in out.splitlines() if line.lstrip().startswith("mechanism")]
     assert heads[0].split("  ")[-1] == "local epsilon"
     assert "epsilon holds against" in heads[1]
     adversaries = {"resampling": "the learner alone", "flipping alone": "everybody ", "ClusterRR": "but the curator"}
     for name, adversary in adversaries.items():
-        _, trust = [line for line in out.splitlines() if line.startswith(name)]
+        _, trust = [line for line in out.splitlines() if line.startswith(f"{'':9}{name}  ")]
         assert adversary in trust
     assert out.count("false positives") == 1
     assert "UniformRR" not in out
-    assert len(out.split()) < 420
     assert "2 trials, each with 30 other rows held out and 120 to train on, 2 classes" in out
-    assert [line for line in err.splitlines() if line.startswith("trial")] == ["trial 1 of 2", "trial 2 of 2"]
     assert "note: suggestion, made without looking at labels" in err
 
 
 @pytest.mark.slow
 def test_json_has_the_same_numbers(people, capsys):
     arguments = ("iris", "--trials", "2", "--seed", "5")
-    _, out, _ = asked(capsys, *arguments)
+    _, out, _ = asked(capsys, *arguments, "--verbose")
     status, said, err = asked(capsys, *arguments, "--json", "--quiet")
     record = json.loads(said)
     assert (status, err) == (0, "")
     assert record["warning"] == READS
     assert record["classes"] == ["setosa", "versicolor", "virginica"]
     assert (record["trials"], record["seed"], record["epsilon"]) == (2, 5, 1.0)
-    table = out.splitlines()
+    table = [line.strip() for line in out.splitlines()]
     for row in record["rows"]:
         name = name_of(row)
-        numbers, *trust = [line for line in table if line.startswith(name)]
+        numbers, *trust = [line for line in table if line.startswith(f"{name}  ")]
         assert f"{row['accuracy']:.3f}" in numbers
         assert f"{row['low']:.3f} to {row['high']:.3f}" in numbers
         if row["epsilon"] != "inf":
             assert row["against"] in trust[0]
             assert trust[0].removeprefix(name).split()[0] == ("yes" if row["deployable"] else "no")
-    assert out.startswith(record["against_flipping"]["summary"])
+    assert record["against_flipping"]["summary"].replace("\n", " ") in out
     assert {row["local_epsilon"] for row in record["rows"] if row["trusted"] != "nobody"} == {"inf"}
 
 
 @pytest.mark.slow
 def test_number_of_clusters_can_be_given(people, capsys):
-    _, said, err = asked(capsys, *NAMED, "--clusters", "1", "--trials", "2", "--json")
+    _, said, err = asked(capsys, *NAMED, "--clusters", "1", "--trials", "2", "--json", "--verbose")
     assert json.loads(said)["cluster_sizes"] == [120, 120]
-    _, suggested, notes = asked(capsys, *NAMED, "--trials", "2", "--json")
+    _, suggested, notes = asked(capsys, *NAMED, "--trials", "2", "--json", "--verbose")
     assert json.loads(suggested)["cluster_sizes"] != [120, 120]
     assert ("--clusters" in err, "--clusters" in notes) == (False, True)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("key", ["resampling", "masked_counts", "uniform_rr", "cluster_rr", "masked_feature_sums"])
+def test_the_last_command_trains_what_was_scored(capsys, tmp_path, monkeypatch, key):
+    monkeypatch.chdir(tmp_path)
+    iris = load_iris()
+    table = np.column_stack([iris.data, iris.target])
+    np.savetxt("t.csv", table, delimiter=",", header="a,b,c,d,species", comments="", fmt="%g")
+    chosen = {}
+
+    def recommend(record):
+        chosen.update(next(row for row in record["rows"] if row["key"] == key))
+        return chosen
+
+    monkeypatch.setattr(comparison_table, "recommended", recommend)
+    options = ["--leave-out", "b", "--epsilon", "2", "--set", "mechanism.floor=0.1", "--seed", "4", "--trials", "2"]
+    _, out, _ = asked(capsys, "t.csv", "--label", "species", *options)
+    (words,) = next_commands(out)
+    assert "--seed" not in words  # it would take the privacy away
+    assert main([*words, "--seed", "4", "--json"]) == 0
+    out, err = capsys.readouterr()
+    result = json.loads(out)
+    assert (result["learner"]["method"], result["accuracy"]["private"]) == (chosen["method"], chosen["accuracies"][0])
+    assert "has no effect" not in err
+
+
+def test_the_recommendation_is_the_best_proved_mechanism_of_run():
+    scores = {"none": 0.99, "dp_sgd": 0.9, "own": 0.9, "masked_counts": 0.8, "resampling": 0.7}
+    rows = [{"key": key, "accuracy": one, "epsilon": math.inf if key == "none" else 1.0} for key, one in scores.items()]
+    assert comparison_table.recommended({"rows": rows})["key"] == "masked_counts"

@@ -1,13 +1,10 @@
 """``federate`` prints accuracy and two guarantees, as text or JSON, on every engine."""
 
-import io
 import json
 
 import pytest
 
 from p2p_labeldp.cli import main
-from p2p_labeldp.cli.federate import watching
-from p2p_labeldp.events import Averaged, Ended, Outcome
 
 SMALL = [f"--set={change}" for change in ("data.peers=20", "updates.rounds=4", "updates.sampling_rate=0.5")]
 SEEDED = "seeded run: no privacy for these examples (seed 5 determines every update)"
@@ -53,14 +50,14 @@ def test_processes_give_the_same_model_and_guarantees(capsys):
 
 @pytest.mark.slow
 def test_text_names_the_two_guarantees_and_the_seed(capsys):
-    out, err = call(capsys)
-    assert out.startswith("The model's accuracy is 0.")
-    assert out.splitlines()[1] == SEEDED
-    for name in ("central ", "local "):
-        assert f"\n{name}" in out
+    out, err = call(capsys, "--verbose")
+    assert "The accuracy on held-out rows is 0." in out
+    assert "None in this run, because its seed (5) is known." in out
+    for name in ("central", "local"):
+        assert f"row is the {name} epsilon" in out
     assert "reconstruction" not in out
     assert "guess" not in out
-    assert "at most 3 reports of a peer at 6 (budget 18)" in out
+    assert "at most 3 reports with epsilon 6 each. Its budget is 18." in out
     assert err == "20 peers, 4 rounds of about 10 each, on the population engine\n"
 
 
@@ -69,13 +66,13 @@ def test_reduced_sigma_causes_a_warning_and_is_printed_with_the_required_one(cap
     out, err = call(capsys, "--set", "updates.sigma=0.1", "--quiet")
     assert err.count("\n") == 1
     assert err.startswith("warning: sigma 0.1 is below ")
-    assert "sigma 0.1, reduced: epsilon 2 takes " in out
+    assert "the noise is reduced to 0.1; epsilon 2 takes a sigma of " in out
 
 
 def test_epsilon_is_infinite_without_noise(capsys):
     out, _ = call(capsys, "--set", "updates.sigma=0", "--json", "--quiet")
     assert json.loads(out)["central"]["epsilon"] == "inf"
-    assert "epsilon inf at delta" in call(capsys, "--set", "updates.sigma=0", "--quiet").out
+    assert "Without noise, there is no central epsilon." in call(capsys, "--set", "updates.sigma=0", "--quiet").out
 
 
 def test_noise_too_small_for_exact_sums_is_refused(capsys):
@@ -105,13 +102,3 @@ def test_bad_input_is_one_line_and_nothing_is_started(capsys, arguments, complai
     assert out == ""
     assert err.startswith(f"p2p-labeldp: {complaint}")
     assert err.count("\n") == 1
-
-
-def test_progress_is_printed_every_few_seconds(monkeypatch):
-    file, clock = io.StringIO(), iter((0.0, 1.0, 6.0, 7.0, 20.0))
-    monkeypatch.setattr("p2p_labeldp.cli.federate.time.monotonic", lambda: next(clock))
-    with watching(file, rounds=4) as on_event:
-        for number in range(4):
-            on_event(Averaged(peer="learner", round=number, answers=9))
-            on_event(Ended(peer=1, outcome=Outcome.REPORTED))
-    assert file.getvalue() == "round 2 of 4: 9 peers answered\nround 4 of 4: 9 peers answered\n"

@@ -50,7 +50,7 @@ def checks(capsys, *arguments):
 @pytest.mark.slow
 def test_from_a_table_to_predictions(capsys):
     out, err = federate(capsys, "--out=run", *CLEAR)
-    assert out.startswith("The model is useful at this epsilon")
+    assert "\nModel    Useful at this epsilon" in out
     assert "note: The 60 held-out rows are not protected. Classes, categories, column types" in err
     assert "features are public" not in err
     assert {path.name for path in Path("run").iterdir()} == FILES
@@ -280,7 +280,7 @@ def test_the_central_epsilon_names_what_it_compares_with_the_figure_for_a_change
     assert main(["deploy", "compose", "t.csv", "--label=outcome", "--set=updates.rounds=20", "--out=deployed"]) == 0
     said = "".join(capsys.readouterr())
     for text, count in ((said, 3), (Path("run/report.html").read_text(encoding="utf-8"), 1)):
-        assert len(re.findall(r"1\.998.*missing row.*changed row.* 2\.94\d", text)) == count
+        assert len(re.findall(r"(?s)1\.998.{0,400}?missing row.*?changed row.*? 2\.94\d", text)) == count
     stated = json.loads(Path("run/guarantee.json").read_text())["statement"]
     assert "sends no report" in stated["central"]["compares"]
     assert stated["changed_row"]["epsilon"] == pytest.approx(2.948, abs=0.002)
@@ -316,7 +316,7 @@ def test_a_delta_of_one_over_the_number_of_peers_or_more_gets_a_warning(capsys):
     assert "delta" not in federate(capsys).err
     out, err = federate(capsys, "--set=updates.delta=0.01")
     assert "warning: a delta of 0.01 is 2.4 times 1/n for n = 240 peers" in err
-    assert "warning: a delta of 0.01" in out
+    assert "Warning: a delta of 0.01" in out
 
 
 @pytest.mark.slow

@@ -51,8 +51,8 @@ def test_a_single_cluster_is_named_first_and_the_advice_gives_several(capsys, ca
     command = f"run --engine population --epsilon 8 {cause}".split()
     assert main(command) == 0
     printed = capsys.readouterr().out
-    assert "with a single cluster" in printed.splitlines()[0]
-    [advice] = re.findall("advice: (.*)", printed)
+    assert re.search("\nModel .* with a single cluster:", printed)
+    [advice] = re.findall("  - (.*)", printed.partition("What would help:")[2])
     assert main([*command, *advice.partition(": ")[2].split()]) == 0
     assert "single cluster" not in capsys.readouterr().out
 
@@ -87,8 +87,8 @@ def test_a_learner_has_no_limit_on_local_processes():
 def test_advice_on_another_mechanism_names_the_settings_that_it_would_refuse(capsys):
     command = ["run", "--engine=virtual", "--set=data.peers=60", "--epsilon=0.1"]
     settings = {"exchange.adversary": "malicious", "conditions.message_loss": 0.1}
-    assert main([*command, *(f"--set={key}={value}" for key, value in settings.items())]) == 0
-    advised = re.findall(r"advice: (--mechanism .*) \(without (.*?)\) fits", capsys.readouterr().out)
+    assert main([*command, "--verbose", *(f"--set={key}={value}" for key, value in settings.items())]) == 0
+    advised = re.findall(r"  - (--mechanism .*) \(without (.*?)\) fits", capsys.readouterr().out)
     assert len(advised) >= 3
     for options, removed in advised:
         kept = [f"--set={key}={value}" for key, value in settings.items() if key not in removed]

@@ -23,7 +23,7 @@ def told(capsys, path, *arguments):
 
 @pytest.mark.slow
 def test_directory_gets_rows_table_and_figure_and_the_table_is_printed(capsys, tmp_path):
-    out, err = told(capsys, tmp_path / "new" / "one")
+    out, err = told(capsys, tmp_path / "new" / "one", "--verbose")
     assert sorted(path.name for path in (tmp_path / "new" / "one").iterdir()) == FILES
     lines = out.splitlines()
     assert lines[0] == "breast-cancer, population engine, 400 trials each, confidence 0.99, seed 5"
@@ -32,9 +32,8 @@ def test_directory_gets_rows_table_and_figure_and_the_table_is_printed(capsys, t
     assert lines[3].split()[5] == "0.872"  # 0.87125, rounded up
     assert "at least: lower bound" in out
     assert "follows the protocol" in out
-    assert lines[-1] == "size 8, 16: no interval: umbrella sampling is turned off by 0 steps"
+    assert "- size 8, 16: no interval: umbrella sampling is turned off by 0 steps" in lines
     assert err.splitlines()[0] == "sizes: 2, 400 trials each"
-    assert err.count(" sizes done") == 2
     with (tmp_path / "new" / "one" / "measure.csv").open(newline="") as file:
         rows = list(csv.DictReader(file))
     kept = [json.loads(line) for line in (tmp_path / "new" / "one" / "measure.jsonl").read_text().splitlines()]
@@ -48,7 +47,6 @@ def test_second_command_continues_where_the_first_ended(capsys, tmp_path):
     before = (tmp_path / "measure.jsonl").read_text()
     _, err = told(capsys, tmp_path, "--sizes", "8,16,4")
     assert err.splitlines()[0] == "sizes: 3, 400 trials each, 8, 16 measured already"
-    assert err.count(" sizes done") == 1
     after = (tmp_path / "measure.jsonl").read_text()
     assert after.startswith(before)
     assert after.count("\n") == 3
@@ -72,14 +70,14 @@ def test_stdout_has_only_the_json_object(capsys, tmp_path):
 def test_lower_bounds_are_rounded_down_and_upper_bounds_up(capsys, tmp_path):
     asked = ["--quiet", "--sizes", "8", "--steps", "20000"]
     (row,) = json.loads(told(capsys, tmp_path, "--json", *asked).out)["rows"]
-    lines = told(capsys, tmp_path, *asked).out.splitlines()
+    lines = told(capsys, tmp_path, *asked, "--verbose").out.splitlines()
     measured, low, high, exact, lower = map(float, lines[3].replace(" to ", " ").split()[3:8])
     assert measured == round(row["epsilon_measured"], 3)
     for shown, name in ((low, "epsilon_measured_low"), (lower, "epsilon_lower")):
         assert row[name] - 0.001 < shown <= row[name]
     for shown, name in ((high, "epsilon_measured_high"), (exact, "epsilon"), (lines[6].split()[1], "shuffle_epsilon")):
         assert row[name] <= float(shown) < row[name] + 0.001
-    assert "measured: epsilon of the best attack found, by umbrella sampling; not a guarantee" in lines
+    assert "- measured: epsilon of the best attack found, by umbrella sampling; not a guarantee" in lines
 
 
 @pytest.mark.slow
@@ -87,12 +85,12 @@ def test_lower_bounds_are_rounded_down_and_upper_bounds_up(capsys, tmp_path):
 def test_with_a_target_the_output_says_first_how_to_see_epsilon_fall(capsys, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert main(["measure", "--sizes", "500", "--trials", "100", "--steps", "0", "--out", "flat"]) == 0
-    lines = capsys.readouterr().err.splitlines()
-    assert lines[1].startswith("epsilon is fixed at 1, so the figure will show a flat epsilon")
-    assert "add --set mechanism.flip_probability=0.1" in lines[2]
-    assert lines[3].endswith(" measure cluster-sizes --out sizes")
-    assert lines[-2].startswith("1 of 1 sizes done")
-    assert lines[-1].startswith(f"the figure is {Path('flat', 'measure.png')}")
+    out, err = capsys.readouterr()
+    note, command, *_ = err.splitlines()
+    assert note.startswith("note: epsilon is fixed at 1, so the figure will show a flat epsilon")
+    assert "add --set mechanism.flip_probability=0.1" in note
+    assert command.endswith(" measure cluster-sizes --out sizes")
+    assert f"Saved    {Path('flat', 'measure.png')} has the figure" in out
 
 
 class SweepBeganError(Exception):
@@ -121,11 +119,13 @@ def test_only_the_quick_configuration_has_other_defaults(tmp_path, monkeypatch, 
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files")
 def test_runs_with_a_single_cluster_are_counted_and_named(capsys, tmp_path):
-    lines = told(capsys, tmp_path, "--sizes", "8,60").out.splitlines()  # 100 peers fill only one cluster of 60
+    lines = told(
+        capsys, tmp_path, "--sizes", "8,60", "--verbose"
+    ).out.splitlines()  # 100 peers fill only one cluster of 60
     with (tmp_path / "measure.csv").open(newline="") as file:
         assert [row["single_cluster_runs"] for row in csv.DictReader(file)] == ["0", "5"]
     assert [line.partition(",")[0] for line in lines if "single cluster" in line] == [
-        "size 60: 5 of the 5 runs had a single cluster"
+        "- size 60: 5 of the 5 runs had a single cluster"
     ]
 
 

@@ -3,7 +3,7 @@
 import math
 
 import pytest
-from support.commands.printed_output import complaint, printed
+from support.commands.printed_output import complaint, printed, words_of
 
 from p2p_labeldp.cli import main
 
@@ -75,11 +75,11 @@ def test_flip_probability_gives_the_smallest_cluster(capsys):
 
 
 def test_table_has_the_same_numbers(capsys):
-    assert main(["plan", "--cluster-size", "10", "--epsilon", "1", "--tolerated-loss", "0.5"]) == 0
-    out = capsys.readouterr().out
-    assert "holding minimum  5" in out
-    assert "at delta 1.00e-2" in out
-    assert "binding          learner" in out
+    assert main(["plan", "--cluster-size", "10", "--epsilon", "1", "--tolerated-loss", "0.5", "--verbose"]) == 0
+    out = words_of(capsys.readouterr().out)
+    assert "at least 5 members must remain" in out
+    assert "if it follows the protocol 1.000 1.00e-2" in out
+    assert "determined by the target against the learner alone" in out
 
 
 @pytest.mark.parametrize(
@@ -114,3 +114,11 @@ def test_table_has_the_same_numbers(capsys):
 )
 def test_bad_input_is_one_line_and_status_2(capsys, arguments, line):
     assert complaint(capsys, "plan", *arguments).startswith(line)
+
+
+@pytest.mark.parametrize(("colluders", "adversary"), [(0, "alone"), (1, "and 1 member that follows the protocol")])
+def test_each_epsilon_stands_beside_its_adversary(capsys, colluders, adversary):
+    assert main(["plan", "--cluster-size", "10", "--epsilon", "1", "--colluders", str(colluders)]) == 0
+    out = words_of(capsys.readouterr().out)
+    assert f"learner {adversary} 1.000 1.00e-2" in out
+    assert "learner and one or more malicious members" in out

@@ -3,17 +3,16 @@
 import gzip
 import json
 import re
-import shlex
 import sys
 
 import numpy as np
 import pytest
+from support.commands.printed_output import next_commands
 from support.features import WINDOWS
 from support.inputs import tiny_images
 from support.inputs.damaged_bytes import altered
 
 from p2p_labeldp.cli import main
-from p2p_labeldp.cli.output import progress
 from p2p_labeldp.events import decode, transcript
 
 SMALL = ["--set", "data.peers=60", "--set", "clusters.count=4", "--set", "clusters.minimum_size=8"]
@@ -75,7 +74,10 @@ def test_epsilon_without_flips_is_infinite_in_words(capsys):
     said = result(capsys, "--set", "mechanism.flip_probability=0")
     assert {cluster["epsilon"] for cluster in said["clusters"]} == {"inf"}
     assert {cluster["local_epsilon"] for cluster in said["clusters"]} == {"inf"}
-    assert "\nThe labels have no privacy" in told(capsys, "--set", "mechanism.flip_probability=0").out
+    assert (
+        "\nPrivacy  None: the learner can learn the labels."
+        in told(capsys, "--set", "mechanism.flip_probability=0").out
+    )
 
 
 def test_flip_probability_and_target_epsilon_replace_each_other(capsys):
@@ -84,16 +86,13 @@ def test_flip_probability_and_target_epsilon_replace_each_other(capsys):
     assert all(0.49 < c["epsilon"] <= 0.5 for c in result(capsys, *ONE_CLUSTER, *flip, *target)["clusters"])
 
 
-def test_the_demo_fits_one_screen_with_the_verdict_first_and_the_next_commands_last(capsys, tmp_path, monkeypatch):
+def test_the_demo_ends_with_the_other_two_commands_of_the_readme(capsys, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert main(["run", "--engine", "population"]) == 0
-    out, err = capsys.readouterr()
-    lines = out.splitlines()
-    assert len(lines) + len(err.splitlines()) + len({*progress.COUNTED.values()}) <= 40  # only processes have phases
-    assert max(map(len, lines)) <= 120
-    assert lines[0].startswith("The model is useful")
-    assert [line.split("p2p-labeldp ")[1].split()[0] for line in lines[-2:]] == ["measure", "deploy"]
-    assert lines[-2].endswith(" measure cluster-sizes --out sizes")
+    assert list(map(" ".join, next_commands(capsys.readouterr().out))) == [
+        "measure cluster-sizes --out sizes",
+        "deploy compose breast-cancer --out round",
+    ]
 
 
 @pytest.mark.slow
@@ -109,7 +108,7 @@ def test_the_demo_fits_one_screen_with_the_verdict_first_and_the_next_commands_l
     ],
 )
 def test_each_row_names_the_adversary_that_its_mechanism_allows_for(capsys, setting, helped):
-    rows = [re.split("  +", line) for line in told(capsys, "--set", setting).out.splitlines()]
+    rows = [re.split("  +", line.strip()) for line in told(capsys, "--set", setting, "--verbose").out.splitlines()]
     rows = [row for row in rows if row[0].startswith("learner and ")]
     assert [row[0].removeprefix("learner and ") for row in rows] == helped
     assert (rows[-1][2] == "0") == ("feature_sums" not in setting)  # only Gaussian noise needs a delta
@@ -121,25 +120,24 @@ def test_each_row_names_the_adversary_that_its_mechanism_allows_for(capsys, sett
 def test_the_next_commands_work_as_printed(capsys, tmp_path, monkeypatch, saved):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "round" / "earlier").mkdir(parents=True)
-    lines = told(capsys, "--epsilon", "2", *saved).out.splitlines()[-2:]
-    for line in lines:
-        words = shlex.split(line.partition(": ")[2])
-        assert words[0] == "p2p-labeldp"
-        assert ("mechanism.target_epsilon=2.0" in words) == (words[1] == "deploy")
-        assert ("mechanism.flip_probability=0.1" in words) == (words[1] == "measure")
-        assert main([*words[1:], *(["--trials", "100", "--steps", "0"] if words[1] == "measure" else [])]) == 0
+    commands = next_commands(told(capsys, "--epsilon", "2", "--set", "learner.method=means", *saved).out)
+    assert len(commands) == 2
+    for words in commands:
+        assert ("mechanism.target_epsilon=2.0" in words) == (words[0] == "deploy")
+        assert ("mechanism.flip_probability=0.1" in words) == (words[0] == "measure")
+        assert main([*words, *(["--trials", "100", "--steps", "0"] if words[0] == "measure" else [])]) == 0
 
 
 def test_the_next_commands_name_the_program_by_its_path_if_the_shell_would_not_find_it(capsys, monkeypatch):
     monkeypatch.setenv("PATH", "")
     monkeypatch.setattr(sys, "argv", ["my env/bin/p2p-labeldp"])
     program = r'& ".\my env\bin\p2p-labeldp"' if WINDOWS else "'my env/bin/p2p-labeldp'"
-    assert f" {program} deploy " in told(capsys).out.splitlines()[-1]
+    assert f" {program} deploy " in told(capsys).out
 
 
 def test_progress_goes_to_stderr_unless_it_is_turned_off(capsys):
     out, err = told(capsys)
-    assert out.splitlines()[1] == SEEDED
+    assert out.startswith("Round    60 of 60 peers reported")
     assert "60 peers in" in err
     assert told(capsys, "--quiet").err == ""
 
@@ -180,7 +178,7 @@ def test_central_mechanisms_run_from_the_command_line(capsys):
     assert [view["view"] for view in said["views"]] == ["learner", "learner+all", "curator"]
     assert said["clusters"][0]["flip_probability"] is None
     assert "unverified" not in said
-    assert "\ntrusted curator " in told(capsys, "--set", "mechanism.kind=cluster_rr").out
+    assert "a trusted curator sees the true labels" in told(capsys, "--set", "mechanism.kind=cluster_rr").out
     assert {c["epsilon"] for c in result(capsys, "--set", "mechanism.kind=none")["clusters"]} == {"inf"}
     arguments = ["run", "--engine", "virtual", *SMALL, "--set", "mechanism.kind=uniform_rr"]
     assert main(arguments) == 2
@@ -201,4 +199,4 @@ def test_result_says_that_data_are_unverified(capsys, tiny):
     assert main([*arguments, "--set", "data.verify=false", "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["unverified"] is True
     assert main([*arguments, "--set", "data.verify=false"]) == 0
-    assert "unverified: the data set differs from the published one" in capsys.readouterr().out
+    assert "Warning: the data set differs from the published one" in capsys.readouterr().out

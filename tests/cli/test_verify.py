@@ -26,8 +26,24 @@ def one(kept, tmp_path):
 
 def asked(capsys, *arguments):
     capsys.readouterr()
-    status = main(["verify", *map(str, arguments)])
-    return status, *capsys.readouterr()
+    status = main(["verify", *map(str, arguments), "--verbose"])
+    out, err = capsys.readouterr()
+    return status, out.partition("\nVerdict")[0], err
+
+
+def test_the_short_answer_has_the_guarantee_and_every_check_that_did_not_pass(one, capsys):
+    assert main(["verify", str(one)]) == 0
+    checks, verdict = capsys.readouterr().out.split("\n\n")
+    assert [line.split()[0] for line in checks.splitlines()] == [
+        "signature", "adversaries", "rule", "receipts", "randomness",
+    ]  # fmt: skip
+    assert "No check failed, but this run has no privacy" in verdict
+    text = (one / "guarantee.json").read_text()
+    (one / "guarantee.json").write_text(text.replace('"epsilon": 1.0', '"epsilon": 0.1', 1))
+    assert main(["verify", str(one)]) == 1
+    checks, verdict = capsys.readouterr().out.split("\n\n")
+    assert "FAILED" in checks.splitlines()[-1]
+    assert "Do not rely on this guarantee. These checks failed: epsilons, result.json." in verdict
 
 
 @pytest.mark.slow

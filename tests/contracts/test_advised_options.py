@@ -31,7 +31,6 @@ DEPLOYING = "deploy learner manifest open_round()"
 EXCEPTIONS = {
     "it is no message, but SQL, markup, a pattern or the command line of a process": [
         ("api.frames.Tabular", "style=", ANYONE),
-        ("api.frames._html_row", "style=", ANYONE),
         ("data.user_tables.csv_reader.parse", "sep=", ANYONE),
         ("data.user_tables.revealing_columns._CHOICE", "choice=", ANYONE),
         ("deployment.compose.SHARD_OPTIONS", "--state", ANYONE),
@@ -56,9 +55,9 @@ EXCEPTIONS = {
         ("runtime.node_checks.build_codec", "tag=", ANYONE),
     ],
     "it is part of the next command": [
-        ("cli.deploy._note_losses", "--adversary --cluster-size", "deploy"),
-        ("cli.output.next_commands.for_configuration", "--peers", "run"),
-        ("cli.output.next_commands.for_kubernetes", "--for --timeout", "deploy"),
+        ("cli.output.planned_round._planning", "--adversary", "deploy"),
+        ("cli.output.next_commands.with_configuration", "--peers", "run"),
+        ("cli.output.next_commands.with_kubernetes", "--for --timeout", "deploy"),
         ("data.user_tables.ready_command.ready_command", "--epsilon", "look"),
         ("reports.result_warnings.", "--clusters --epsilon --set", "report"),
         ("updates.advice._worse_than_expected", "--public-table", ANYONE),
@@ -90,8 +89,10 @@ EXCEPTIONS = {
         ("cli.options.data_source.", "--csv", "join learner look manifest predict"),
         ("data.user_tables.decimal_signs._by_separator", "--decimal", ANYONE),
         ("data.user_tables.decimal_signs.", "--decimal", "peer shard"),
+        ("data.user_tables.merged_notes.merged", "--verbose", "learner federate()"),
         ("data.user_tables.number_columns._units", "--leave-out", "peer predict shard"),
         ("data.user_tables.own_row._number", "--keep", "shard"),
+        ("reports.terminal.result_table._clusters", "--json", "open_round() simulate()"),
         ("results.statement.verification.signature_check", "--learner-key", "learner report federate() open_round()"),
         ("results.verdict.other_mechanisms", "--engine --mechanism", "federate learner report federate() open_round()"),
     ],

@@ -232,7 +232,8 @@ def test_masked_counts_have_a_larger_epsilon_against_all_members():
 
 def test_a_users_run_is_shown_as_claimed_and_has_no_statement(capsys, tmp_path):
     shown = printed(capsys, *RUN, "--mechanism", "mine.py:Mine", "--out", "run")
-    assert shown.count(CLAIM) == 3  # the summary and both adversaries
+    assert f"Every epsilon here is {CLAIM}." in shown
+    assert "strong" not in shown
     assert "p2p-labeldp report" in shown
     assert "p2p-labeldp verify" not in shown
     saved = tmp_path / "work" / "run"
@@ -285,7 +286,7 @@ def test_a_mechanism_that_spends_three_times_its_claim_fails(capsys, name, verdi
     for command in (AUDIT, MEASURE):
         words = [word for word in command if word != "--json"]
         shown = printed(capsys, *words, "--trials", "300", "--mechanism", f"mine.py:{name}")
-        assert f" {verdict}" in shown
+        assert f"Verdict  {verdict.title()}ed:" in shown
         assert "0.00e" not in shown  # delta is 0
         assert ("the stated epsilon 1.000 does not hold" in shown) == (verdict == "fail")
         assert kinds.CLAIMED.format(name) in shown

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 import yaml
+from support.commands.printed_output import numbered_commands
 from support.features import has_mode, in_quotes
 from support.soak.kubernetes import write_table
 
@@ -349,10 +350,9 @@ def test_the_learner_needs_no_file_that_a_setting_names(deployed, table, setting
 @pytest.mark.parametrize(("platform", "program"), [("compose", "docker"), ("k8s", "kubectl")])
 def test_the_printed_commands_name_the_written_files_and_a_new_place_for_the_result(table, capsys, platform, program):
     Path("my round-result").mkdir()
-    assert main(["deploy", platform, *table, "--shards", "2", "--out", "my round"]) == 0
+    assert main(["deploy", platform, *table, "--shards", "2", "--verbose", "--out", "my round"]) == 0
     out, err = capsys.readouterr()
-    commands = [shlex.split(line.partition(":")[2]) for line in out.splitlines()[1:]]
-    build, *run, fetch, verify, predict, clean = commands
+    build, *run, fetch, verify, predict, clean = numbered_commands(out)
     assert (build[0], Path(build[1]).name, Path(build[1]).is_file()) == ("bash", "build-image", True)
     named = {word for command in (*run, clean) for word in command if word.endswith(".yaml")}
     assert named == {str(file) for file in Path("my round").glob("*.yaml")}
@@ -363,7 +363,7 @@ def test_the_printed_commands_name_the_written_files_and_a_new_place_for_the_res
         ["predict", "my round-result-2", "my round/held-out.csv"],
     ]
     assert re.search("one shard holds up to 5.% of a cluster", err)
-    assert main(shlex.split(re.search(r" (plan .* --leaving .*)", err)[1])) == 0
+    assert main(shlex.split(re.search(r" (plan .* --leaving .*)", out)[1])) == 0
 
 
 def test_two_deployments_in_folders_of_one_name_share_no_volume(deployed):
@@ -396,6 +396,6 @@ def test_compose_keeps_the_round_at_sigterm_and_names_the_command_that_ends_it(d
 
 @pytest.mark.parametrize(("given", "planned"), [((), "malicious"), (("--set=exchange.adversary=curious",), "curious")])
 def test_the_hint_plans_for_the_adversary_of_the_deployed_round(tmp_path, capsys, given, planned):
-    assert main(["deploy", "k8s", *SMALL, *given, "--out", str(tmp_path / "round")]) == 0
-    (hint,) = [line for line in capsys.readouterr().err.splitlines() if "--leaving" in line]
+    assert main(["deploy", "k8s", *SMALL, *given, "--verbose", "--out", str(tmp_path / "round")]) == 0
+    (hint,) = [line for line in capsys.readouterr().out.splitlines() if "--leaving" in line]
     assert f"--adversary {planned}" in hint

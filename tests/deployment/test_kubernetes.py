@@ -1,13 +1,14 @@
 """The objects that ``deploy k8s`` writes."""
 
 import copy
+import itertools
 import json
-import shlex
 from pathlib import Path
 
 import kubernetes_validate
 import pytest
 import yaml
+from support.commands.printed_output import numbered_commands
 from support.features import has_mode
 
 from p2p_labeldp.cli.app import main
@@ -199,7 +200,7 @@ def test_the_exchange_stays_short_if_it_is_given_or_if_every_round_would_wait_fo
 def test_the_printed_commands_begin_with_the_images(tmp_path, capsys, images, commands):
     deployed(tmp_path, *images.split())
     out, err = capsys.readouterr()
-    printed = [shlex.split(line.partition(":")[2]) for line in out.partition("to start the round")[0].splitlines()[1:]]
+    printed = itertools.takewhile(lambda words: words[0] != "kubectl", numbered_commands(out))
     assert ["build" if program == "bash" else " ".join(words) for program, *words in printed] == commands
     assert ("no registry has the image" in err) == (not images)
 

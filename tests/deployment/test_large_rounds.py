@@ -20,15 +20,15 @@ IRIS = "iris --peers 60 --shards 8 --clusters 1"
 
 @pytest.fixture
 def deploy(tmp_path, monkeypatch, capsys):
-    """Returns a function that deploys into the folder "round", and returns the notes and warnings."""
+    """Returns a function that deploys into the folder "round", and returns all that it prints."""
     monkeypatch.chdir(tmp_path)
     real_limits = machine_limits.read()
 
     def run(arguments, *, cores=2.0):
         limits = replace(real_limits, cores=cores, memory=8 << 30, descriptors=1 << 20)
         monkeypatch.setattr(machine_limits, "read", lambda: limits)
-        assert main(["deploy", *arguments.split(), "--out", "round"]) == 0
-        return capsys.readouterr().err
+        assert main(["deploy", *arguments.split(), "--verbose", "--out", "round"]) == 0
+        return "".join(capsys.readouterr())
 
     return run
 
@@ -48,7 +48,7 @@ def test_peers_start_from_seeds_unless_the_user_has_chosen_a_topology(deploy, ch
 
 def test_it_says_the_calls_the_memory_and_the_time(deploy):
     said = deploy(f"compose {IRIS}")
-    assert "3,540 calls between peers and about 717 MiB of memory; it takes roughly 1 minute on" in said
+    assert "roughly 717 MiB and 1 minute on this computer's 2 cores. The round has 3,540 calls between peers." in said
     assert re.findall("warning: (.*?),", said) == ["with one cluster"]
 
 
@@ -58,7 +58,7 @@ def test_time_deadline_and_warning_follow_the_cost_of_a_call_and_the_usable_core
 ):
     monkeypatch.setattr(duration, "CALL_SECONDS", 1.0)
     said = deploy(f"compose {IRIS}", cores=cores)
-    assert f"roughly {minutes} minutes on" in said
+    assert f"and {minutes} minutes on" in said
     assert f"exchange.deadlines.exchange={deadline}" in learner_command()
     assert bool(re.search("warning: this round takes.*--peers.*Kubernetes", said)) is (minutes > 30)
 

@@ -111,23 +111,17 @@ def test_many_notes_on_columns_become_one_line_and_the_warning_comes_last(deploy
     names = ",".join([*"abcdefgh", "zip"])
     Path("t.csv").write_text("\n".join(map(",".join, zip([names, *gaps], [header, *lines], strict=True))))
     said = deploy("compose", *TABLE, "--shards", "2")
-    assert "notes on how the columns are read" in said[0]
+    assert "medians fill the gaps of 9 columns" in said[0]
     assert "'zip' may identify a person" in said[2]  # after the note that the classes become public
     assert said[-1].startswith("warning: one shard holds")
-    assert len(said) == 10  # the others are on held-out rows, secrets, the guarantee, the effort and further commands
+    assert len(said) == 5  # the other one is on held-out rows
 
 
 def test_in_our_images_no_hint_names_a_path_of_the_container(monkeypatch):
     assert "P2P_LABELDP_CONTAINER=1" in (Path(__file__).parents[2] / "configs/deploy/Dockerfile").read_text()
     monkeypatch.setenv("P2P_LABELDP_CONTAINER", "1")
-    assert "verify" not in next_commands.for_saved_run("/state/result")
-
-
-@pytest.mark.slow
-def test_deploy_names_the_secrets_and_the_guarantee(deploy):
-    notes = "\n".join(deploy("compose", "breast-cancer", "--peers", "40", "--shards", "4", "--set", "clusters.count=1"))
-    assert "has the keys and true labels of all peers" in notes
-    assert "planned for epsilon 1 (--epsilon), at delta 1/1,600 in its smallest cluster" in notes
+    (hint,) = next_commands.of_saved_run("/state/result").parts
+    assert "fetch it with `docker compose cp`" in hint
 
 
 def test_the_image_keeps_the_ledger_of_the_dialogue_on_its_volume():

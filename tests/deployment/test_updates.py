@@ -59,10 +59,10 @@ def test_no_protected_cell_changes_a_public_file_or_a_note(monkeypatch, capsys, 
 @pytest.mark.slow
 def test_the_peers_are_enrolled_agree_to_updates_only_and_have_the_limits_of_the_run(capsys):
     assert main(["deploy", "compose", *TABLE, "--epsilon", "3"]) == 0
-    said = capsys.readouterr().err
-    assert "The 10 held-out rows are not protected" in said
-    assert re.search(r"central epsilon (2.99.|3.000) at delta 1e-09", said)
-    assert "local epsilon at most 18.000" in said
+    out, err = capsys.readouterr()
+    assert "The 10 held-out rows are not protected" in err
+    assert re.search(r"only the models +(2.99.|3.000) +1.00e-9", out)
+    assert re.search(r"the learner +18.000 +0", out)
     for shard in shards():
         assert (shard["updates"], shard["limits"]["max_epsilon"], shard["limits"]["max_local_epsilon"]) == (True, 6, 18)
         assert all(peer["enrolment"] and not peer["port"] for peer in shard["peers"])

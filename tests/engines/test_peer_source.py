@@ -8,6 +8,7 @@ import pytest
 from p2p_labeldp.auditing.audit import audit_of_rounds, none_one_or_all
 from p2p_labeldp.auditing.conformance import ConformanceVerdict
 from p2p_labeldp.cli import main
+from p2p_labeldp.cli.output.progress import LongStep
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.peer_source import NetworkSource
 from p2p_labeldp.errors import ConfigurationError
@@ -121,13 +122,13 @@ def test_labels_that_fill_no_round_are_refused():
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files")
-def test_the_commands_take_the_virtual_engine(capsys, tmp_path):
+def test_the_commands_take_the_virtual_engine(capsys, tmp_path, monkeypatch):
+    shown = []
+    monkeypatch.setattr(LongStep, "update", lambda _step, text, _share=None: shown.append(text))
     asked = ["--engine", "virtual", "--peers", "32", "--json"]
     assert main(["audit", "--cluster-size", "8", "--flip", "0.1", "--trials", "10", *asked]) == 0
-    out, err = capsys.readouterr()
-    assert json.loads(out)["verdict"] == "pass"
-    lines = [line for line in err.splitlines() if not line.startswith("measuring the peers: ")]  # on a slow machine
-    assert lines == [f"round {number} of 3 begins" for number in (1, 2, 3)]
+    assert json.loads(capsys.readouterr().out)["verdict"] == "pass"
+    assert [text for text in shown if text.startswith("round ")] == [f"round {number} of 3" for number in (1, 2, 3)]
     command = ["measure", "--set", "mechanism.flip_probability=0.1", "--set", "data.peers=6", *asked]
     command += ["--sizes", "8,16", "--out", str(tmp_path)]
     assert main(command) == 0

@@ -20,7 +20,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Ended, Joined, Outcome
 from p2p_labeldp.reports import losses, privacy_answer, result_warnings
 from p2p_labeldp.reports.dashboard.page import closing_of
-from p2p_labeldp.reports.terminal import result_table
+from p2p_labeldp.reports.terminal import layout, result_table
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.virtual.faults import LEARNER, Links, Outages, Regions
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
@@ -124,8 +124,8 @@ def test_a_result_says_if_the_proof_does_not_cover_its_conditions(settings, outs
     result_table.show(result, title="", file=printed)
     assert result.conditions.outside_proof is outside
     assert ("only the local epsilon is proved here" in " ".join(printed.getvalue().split())) is outside
-    assert ("not proved" in privacy_answer.privacy(result)[0]) is outside
-    assert (privacy_answer.OUTSIDE_PROOF in closing_of(result)["remarks"]) is outside
+    assert ("not proved" in layout.as_text(result_table.sections(result))) is outside
+    assert (privacy_answer.OUTSIDE_PROOF in " ".join(closing_of(result)["remarks"])) is outside
     assert ("outside-proof" in [caution.code for caution in result_warnings.due(result)]) is outside
 
 
@@ -183,7 +183,7 @@ def test_a_saved_run_explains_itself_and_can_be_verified(tmp_path, capsys):
     out, given = str(tmp_path / "run"), options(*SMALL, "conditions.leaving=0.15", "mechanism.tolerated_loss=0.2")
     assert main(["run", "--engine", "virtual", "--seed", "1", "--out", out, *given]) == 0
     printed = capsys.readouterr().out
-    assert "labels spent without a report: " in printed
+    assert "Labels spent without a report: " in printed
     assert "--set conditions" not in printed  # in the commands that it suggests, which would refuse it
     assert json.loads((tmp_path / "run/config.json").read_text())["conditions"] == {"leaving": 0.15}
     assert json.loads((tmp_path / "run/result.json").read_text())["conditions"]["left"] > 0

@@ -429,8 +429,8 @@ def test_a_run_without_a_seed_keeps_the_total_of_its_traffic_and_no_refused_call
     more = [events.Traffic(peer=i, messages=i, bytes=100 * i) for i in (1, 2)]
     more.append(events.Rejected(peer=1, about=f"{events.CALL}: too_late"))
 
-    def with_more(study):
-        played = play(study)
+    def with_more(study, **options):
+        played = play(study, **options)
         played.facts.extend(more)
         return played
 

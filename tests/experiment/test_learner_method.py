@@ -69,7 +69,7 @@ def test_the_result_names_the_method_and_the_saved_model_agrees(mechanism, metho
 @pytest.mark.slow
 def test_a_plain_model_of_a_table_is_shown_saved_verified_and_predicts(model, capsys):
     settings = ["--set", "learner.method=plain", "--set", f"learner.model={model}"]
-    assert main(["run", "rows.csv", "--label", "ill", *QUICK, *settings, "--out", "out"]) == 0
+    assert main(["run", "rows.csv", "--label", "ill", *QUICK, *settings, "--verbose", "--out", "out"]) == 0
     line = f"method plain: {model.replace('_', ' ')}, fitted to each report as it is"
     assert line in capsys.readouterr().out
     assert main(["verify", "out"]) == main(["predict", "out", "rows.csv"]) == main(["report", "out"]) == 0

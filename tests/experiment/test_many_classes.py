@@ -82,7 +82,8 @@ def test_a_saved_model_of_means_scores_like_the_fitted_one(model):
 @pytest.mark.slow
 @pytest.mark.usefixtures("_table")
 def test_a_run_names_the_method_and_is_verified_and_predicts(capsys):
-    assert main(["run", "rows.csv", "--label", "y", "--engine", "population", "--seed", "0", "--out", "out"]) == 0
+    options = ["--engine", "population", "--seed", "0", "--verbose", "--out", "out"]
+    assert main(["run", "rows.csv", "--label", "y", *options]) == 0
     line = f"method risk: logistic regression, fitted to {MEANS}, then recalibrated"
     assert line in " ".join(capsys.readouterr().out.split())
     assert main(["verify", "out"]) == main(["predict", "out", "rows.csv"]) == main(["report", "out"]) == 0

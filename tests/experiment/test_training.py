@@ -97,7 +97,7 @@ def test_saved_model_python_and_verdict_flag_the_same_rows(table, name, tmp_path
 def test_commands_show_the_figures_and_predict_names_its_threshold(file, tmp_path, capsys):
     out = str(tmp_path / "run")
     options = ["--label", "state", "--clusters", "40", "--engine", "population", "--seed", "0", "--out", out]
-    assert main(["run", str(file), *options]) == 0
+    assert main(["run", str(file), *options, "--verbose"]) == 0
     risk = json.loads((tmp_path / "run/result.json").read_text())["verdict"]["risk"]
     auc, percent = "{value:.2f} ({low:.2f} to {high:.2f})".format(**risk["auc"]), f"{100 * risk['threshold']:g} %"
     shown = capsys.readouterr().out

@@ -5,6 +5,7 @@ import json
 import re
 import shlex
 import warnings
+from pathlib import Path
 
 import numpy as np
 import pandas as pd
@@ -17,16 +18,17 @@ from p2p_labeldp.reports import early_warnings, result_warnings
 from p2p_labeldp.runtime.address import Address
 
 TABLE = ["table.csv", "--label", "ill"]
+SMALL_CLUSTERS = ["--set", "clusters.minimum_size=5"]
 FEATURES = ["features.csv", "--classes", "no,yes"]
 
 
 @pytest.fixture
 def features(tmp_path, monkeypatch):
-    """Writes a table of 1,000 rows, of which 28 are far from the others and form a cluster."""
+    """Writes a table of 1,000 rows, of which 14 are far from the others and form a cluster."""
     monkeypatch.chdir(tmp_path)
     rng = np.random.default_rng(0)
     frame = pd.DataFrame(rng.normal(size=(1000, 2)).round(3), columns=["a", "b"])
-    frame.iloc[:28] = (frame.iloc[:28] / 100 + 8).round(3)
+    frame.iloc[:14] = (frame.iloc[:14] / 100 + 8).round(3)
     frame.to_csv("features.csv", index=False)
     frame.assign(ill=rng.choice(["no", "yes"], len(frame))).to_csv("table.csv", index=False)
     return frame
@@ -39,7 +41,7 @@ def features(tmp_path, monkeypatch):
         ([], None, None),
         (["mechanism.flip_probability=0.04"], None, None),  # only the local epsilon is weak
         (["mechanism.kind=masked_counts", "clusters.minimum_size=5"], None, None),
-        (["clusters.minimum_size=5"], "delta", "below 1/455"),
+        (["clusters.minimum_size=5"], "small-clusters", "too large for strong protection"),
         (["mechanism.kind=masked_feature_sums", "mechanism.delta=0.01"], "delta", "below 1/455"),
         (["data.peers=15", "clusters.minimum_size=15"], "small-clusters", "needs 20 peers"),
         (["mechanism.target_epsilon=4"], "large-epsilon", "weak protection"),
@@ -62,10 +64,10 @@ def test_the_warnings_before_a_round_agree_with_its_report(settings, code, words
         assert words in warning
 
 
-def test_delta_must_be_below_one_in_the_number_of_peers():
-    config = load("breast-cancer")
-    assert early_warnings.about_delta(config, [30, 869], has_fixed_count=False) == []
-    assert "minimum_size=31," in early_warnings.about_delta(config, [30, 870], has_fixed_count=False)[0]
+def test_only_a_delta_that_is_too_large_for_strong_protection_gets_a_warning():
+    config = load("breast-cancer", ["clusters.minimum_size=8"])
+    assert early_warnings.about_delta(config, [20, 80_000], has_fixed_count=False) == []
+    assert "minimum_size=20," in early_warnings.about_delta(config, [19, 870], has_fixed_count=False)[0]
 
 
 @pytest.mark.slow
@@ -82,7 +84,7 @@ def test_delta_must_be_below_one_in_the_number_of_peers():
 )
 def test_the_advised_options_end_the_warning(capsys, command, clusters):
     assert main(["keygen", "learner.key"]) == 0
-    assert main([*command, *clusters, "--out", "first"]) == 0
+    assert main([*command, *clusters, *SMALL_CLUSTERS, "--out", "first"]) == 0
     [options] = re.findall("warning: delta will be .*; use (.*?), although .* longer", capsys.readouterr().err)
     assert main([*command, *clusters, *options.split(), "--out", "second"]) == 0
     assert "warning: delta" not in capsys.readouterr().err
@@ -92,7 +94,9 @@ def test_the_advised_options_end_the_warning(capsys, command, clusters):
 @pytest.mark.usefixtures("features")
 def test_the_command_of_look_gives_a_report_without_the_warning(capsys):
     assert main(["look", *TABLE]) == 0
-    assert main(shlex.split(capsys.readouterr().out.splitlines()[-1])[1:]) == 0
+    command = capsys.readouterr().out.splitlines()[-1]
+    assert "minimum_size" not in command
+    assert main(shlex.split(command)[1:]) == 0
     assert "warning: delta" not in capsys.readouterr().err
     assert main(["report", "table-result", "--json"]) == 0
     assert "delta" not in [warning["code"] for warning in json.loads(capsys.readouterr().out)["warnings"]]
@@ -106,18 +110,22 @@ def test_open_round_warns_before_it_stores_a_round(features):
 
     with warnings.catch_warnings():
         warnings.filterwarnings("error", "delta will be")
-        with pytest.raises(UserWarning, match=r"use settings=\{'clusters.minimum_size': 32\}, although"):
-            asyncio.run(opened())
-        asyncio.run(opened(settings={"clusters.minimum_size": 32}))
+        with pytest.raises(UserWarning, match=r"use settings=\{'clusters.minimum_size': 20\}, although"):
+            asyncio.run(opened(settings={"clusters.minimum_size": 5}))
+        asyncio.run(opened())
 
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("features")
-def test_the_report_advises_the_same_options_as_the_run(capsys):
-    assert main(["run", *TABLE, "--clusters", "40", "--engine", "population", "--quiet", "--out", "run"]) == 0
-    [options] = re.findall("; use (.*?), although", capsys.readouterr().err)
+@pytest.mark.parametrize("adversary", ["curious", "malicious"])
+def test_the_report_and_the_terminal_state_the_same_epsilon_at_one_in_n(capsys, adversary):
+    options = ["--engine", "population", "--set", f"exchange.adversary={adversary}", "--verbose"]
+    assert main(["run", *TABLE, "--clusters", "30", *options, "--out", "run"]) == 0
+    out, err = capsys.readouterr()
+    assert "delta" not in err
+    [sentence] = re.findall("At a delta of 1/800, .*", out)
     assert main(["report", "run"]) == 0
-    assert f"What to do ({options})" in capsys.readouterr().out
+    assert sentence in Path("run/report.html").read_text(encoding="utf-8")
 
 
 @pytest.mark.slow
@@ -127,8 +135,8 @@ def test_a_learner_warns_at_its_start(capsys, monkeypatch):
         setup.announce(Address(bytes(32), "127.0.0.1", 7800))
 
     monkeypatch.setattr(deployed_learner, "lead", only_announce)
-    main(["learner", *FEATURES, "--quiet"])
-    assert "use --set clusters.minimum_size=32," in capsys.readouterr().err
+    main(["learner", *FEATURES, *SMALL_CLUSTERS, "--quiet"])
+    assert "use --set clusters.minimum_size=20," in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(("tolerated_loss", "count"), [(0.05, 1), (0.25, 0)])

@@ -1,23 +1,33 @@
 """The answer to "How private are the labels?" rates only what is proved, on the scale that the warnings use."""
 
+import dataclasses
 import html
+import json
 import math
 import re
 
 import msgspec
 import pytest
+from support.commands.printed_output import words_of
 from support.results.example_runs import changed, cluster, kept, view
 
+from p2p_labeldp import roster_epsilon
 from p2p_labeldp.legacy.stored_sentences import for_lay_readers
 from p2p_labeldp.reports import epsilon_scale, privacy_answer, result_warnings
 from p2p_labeldp.reports.dashboard.page import closing_of
 from p2p_labeldp.reports.html import page
+from p2p_labeldp.reports.rounding import places_up
+from p2p_labeldp.reports.terminal import layout, result_table
 from p2p_labeldp.results.verdict import ClassHits, Usefulness, Verdict, mechanisms_by_trust
 
 
 def resampled(epsilon=1.0, local=3.47, adversary="curious", **changes):
     views = [view("learner", epsilon, 1e-4), view("learner+all", local), view("mates", 0.0)]
     return changed(views=views, clusters=[cluster(adversary=adversary)], **changes)
+
+
+def printed(result, **options):
+    return words_of(layout.as_text(result_table.sections(result, **options)))
 
 
 def claims(result):
@@ -43,8 +53,8 @@ def test_the_scale_has_three_steps_and_a_large_delta_is_never_strong(epsilon, de
 def test_page_terminal_dashboard_and_warning_agree_on_the_rating(epsilon):
     result, word = resampled(epsilon, local=8.0), epsilon_scale.rating(epsilon)
     assert f"The protection is {word} against the learner alone" in page.render([kept(result)], [()])
-    assert closing_of(result)["privacy"][0][0].startswith(f"The protection is {word} ")
-    assert privacy_answer.privacy(result)[0].endswith(f": {word} protection.")
+    assert f'"1.00e-4"], ["td", {{}}, "{word}"]' in json.dumps(closing_of(result)["summary"])
+    assert f"1.00e-4 {word} " in printed(result)
     assert ("large-epsilon" in [one.code for one in result_warnings.due(result)]) == (word == "weak")
 
 
@@ -68,7 +78,7 @@ def test_a_seeded_run_is_first_called_not_private():
 def test_a_claimed_guarantee_is_not_rated():
     result = changed(views=[msgspec.structs.replace(view("learner", 1.0), method="claimed by Mine, not proved")])
     assert claims(result) == ["No privacy is proved"]
-    assert "protection" not in " ".join(privacy_answer.privacy(result))
+    assert "1.000 0 not proved" in printed(result)
 
 
 def test_a_guarantee_that_trusts_a_curator_is_not_said_to_hold_against_everyone():
@@ -87,11 +97,14 @@ def test_limits_of_the_method_are_listed_but_only_warnings_are_highlighted():
     assert text.count("What to do:") == 1
 
 
-def test_the_warning_about_delta_names_the_smallest_sufficient_cluster():
-    result = changed(peers=400, views=[view("learner", 1.0, 1 / 400)])
-    (warning,) = result_warnings.due(result)
-    assert "at least 21 members" in warning.remedy
-    assert warning.option == "--set clusters.minimum_size=21"
+def test_resampling_gets_its_epsilon_at_one_in_n_in_place_of_a_warning():
+    small = cluster(size=20, delta=1 / 400, epsilon=0.3, adversary="curious")
+    result = changed(peers=4000, clusters=[small], views=[view("learner", 0.3, 1 / 400)], mechanism="resampling")
+    epsilon = roster_epsilon(20, 19, 0.2, 1 / 4000, rule="curious")
+    assert result_warnings.due(result) == []
+    run = kept(result)
+    run = dataclasses.replace(run, happened=dataclasses.replace(run.happened, holding={0: 19}))
+    assert re.search(f"At a delta of 1/4,000, .* is at most {places_up(epsilon)},", page.render([run], [()]))
 
 
 def test_the_page_names_no_option_of_a_command():
@@ -145,5 +158,5 @@ def test_the_claim_follows_the_codes_of_a_result_and_not_the_words_of_its_method
 def test_the_rating_of_the_local_epsilon_comes_with_the_share_of_right_guesses():
     result = resampled(local=2.486)
     guessing = "a guess between two equally likely answers is right at most 93 times in 100"
-    assert privacy_answer.privacy(result)[1].endswith(f"moderate protection. With it, {guessing}.")
+    assert f"is 2.486. With it, {guessing}." in printed(result, verbose=True)
     assert guessing in page.render([kept(result)], [()])

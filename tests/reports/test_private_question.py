@@ -24,5 +24,5 @@ def test_the_terminal_and_the_page_show_the_question_as_text():
     done = changed(question="<b>[red]Cheated?\x1b[2J")
     screen = io.StringIO()
     result_table.show(done, title="round", file=screen)
-    assert screen.getvalue().startswith("private question: '<b>[red]Cheated?\\x1b[2J'\n")
+    assert "The private question was '<b>[red]Cheated?\\x1b[2J'." in screen.getvalue()
     assert "&lt;b&gt;[red]Cheated?" in page.render([kept(done)], [[]])

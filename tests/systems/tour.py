@@ -304,7 +304,7 @@ def test_a_printed_command_starts_its_program_in_powershell(monkeypatch, program
     monkeypatch.chdir("my folder")
     monkeypatch.setenv("PATH", "")
     monkeypatch.setattr(sys, "argv", [program.format(here=Path.cwd())])
-    assert next_commands.formatted({"check": ["verify", "saved"]}) == f"to check: {printed} verify saved"
+    assert next_commands.NextCommand("check", ["verify", "saved"]).line == f"{printed} verify saved"
 
 
 def test_a_round_of_processes_gives_the_reports_of_the_population_engine(run):

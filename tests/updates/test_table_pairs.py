@@ -198,7 +198,7 @@ def test_look_offers_the_run_if_the_tables_match(capsys):
 def test_look_shows_what_the_public_table_would_not_match(capsys, column, recoded, said):
     write("own.csv", [[recoded(cell) if i == column else cell for i, cell in enumerate(row)] for row in ROWS])
     write("public.csv")
-    assert said in look(capsys).partition("To settle before a run:")[2]
+    assert said in look(capsys).partition("need an answer before a run:")[2]
     assert json.loads(look(capsys, "--json"))["command"] is None
 
 

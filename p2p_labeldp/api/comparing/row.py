@@ -5,8 +5,9 @@ from typing import Any
 
 from p2p_labeldp.api.comparing.confidence_interval import CONFIDENCE
 from p2p_labeldp.api.comparing.difference import PairedDifference
-from p2p_labeldp.api.frames import Tabular, html_table
+from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.learning import convergence
+from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.terminal import comparison_table
 
 READS = (
@@ -112,8 +113,8 @@ class Comparison(Tabular):
     def _rows(self) -> list[dict[str, Any]]:
         return [asdict(row) for row in self.rows]
 
-    def _html_table(self) -> str:
-        return html_table(comparison_table.score_cells(plain(self)))
+    def _repr_html_(self) -> str:
+        return html_of(comparison_table.compared(plain(self), title="these data"))
 
     def __repr__(self) -> str:
         lines = [comparison_table.verdict(plain(self))]

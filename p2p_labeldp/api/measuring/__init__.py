@@ -6,7 +6,7 @@
 - ``one_size``: the settings of a measurement; measures one cluster size
 - ``saved_rows``: the file from which an interrupted sweep continues
 - ``result_files``: the table and the figure of a sweep
-- ``printed_tables``: the text that the command and a Python result print
+- ``short_answer``, ``printed_tables``: the answer that the command prints, and all tables with their notes
 - ``sweep``: measures many sizes in parallel
 """
 

@@ -277,6 +277,7 @@ def measure(
     with nullcontext() if question.code is None else own_mechanism.blaming(question.code):
         record = _of_resampling(question, audit, playing) if question.resamples else _of_stated(question, audit)
     engine, peers, mechanism = question.measured
+    progress(f"size {size}: training the models")
     record |= _accuracy(question, size, record.get("flip_probability"))
     record |= {"cluster_size": size, "trials": audit.trials, "engine": engine, "peers": peers}
     record |= {"config_hash": config_hash(question.config), "seed": question.seed, "version": __version__}

@@ -1,4 +1,4 @@
-"""The tables that ``measure`` prints, and the notes below them."""
+"""All tables of a measurement and the notes below them, as ``measure --verbose`` and a Python result print them."""
 
 from collections.abc import Iterator, Sequence
 
@@ -9,7 +9,7 @@ from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.reports import measurements
 from p2p_labeldp.reports.rounding import digits_up, places_down, places_up
-from p2p_labeldp.reports.terminal.answers import aligned
+from p2p_labeldp.reports.terminal import layout
 
 COLUMNS = {
     "size": "cluster_size",
@@ -49,8 +49,20 @@ _STATED = ("size", "delta", "stated", "at least", "verdict")
 
 def text(rows: Sequence[Row], *, resamples: bool) -> str:
     """Returns the tables and notes. Only a mechanism that ``resamples`` has a measured and an exact epsilon."""
-    tables = ["\n".join(aligned(table, ">" * len(table[0]))) for table in cells(rows, resamples=resamples)]
-    return "\n\n".join([*tables, "\n".join(notes(rows))])
+    return layout.as_text(sections(rows, resamples=resamples))
+
+
+def sections(rows: Sequence[Row], *, resamples: bool) -> list[layout.TextSection]:
+    """Like ``text``, with a section for each table and one for the notes."""
+    tables = [layout.TextTable(body, heads, sides=">") for heads, *body in cells(rows, resamples=resamples)]
+    remarks = layout.Bullets(list(notes(rows)))
+    return [*(layout.TextSection("", [one]) for one in tables), layout.TextSection("", [remarks])]
+
+
+def table(rows: Sequence[Row], columns: Sequence[str]) -> layout.TextTable:
+    """Returns a table with some of the ``COLUMNS``."""
+    heads, *body = _table(rows, columns)
+    return layout.TextTable(body, heads, sides=">")
 
 
 def cells(rows: Sequence[Row], *, resamples: bool) -> list[list[list[str]]]:
@@ -106,11 +118,21 @@ def notes(rows: Sequence[Row], *, all_tables: bool = True) -> Iterator[str]:
         yield warning
     if rows[0].table:
         yield "the accuracy was computed from the true labels of your table, so it is not private"
+    yield from missing_figures(rows)
+    yield from contradictions(rows)
+
+
+def missing_figures(rows: Sequence[Row]) -> Iterator[str]:
+    """Yields why some sizes have no interval or no accuracy."""
     for missing in ("interval", "accuracy"):
         reasons = {row.cluster_size: getattr(row, f"no_{missing}") for row in rows}
         for reason in dict.fromkeys(filter(None, reasons.values())):
             sizes = ", ".join(str(size) for size in reasons if reasons[size] == reason)
             yield f"size {sizes}: no {missing}: {reason}"
+
+
+def contradictions(rows: Sequence[Row]) -> Iterator[str]:
+    """Yields a finding for each size at which the measured epsilon is clearly above the stated one."""
     for row in rows:
         if contradiction := measurements.contradiction(asdict(row)):
             yield f"size {row.cluster_size}: {contradiction}"

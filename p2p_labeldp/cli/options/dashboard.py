@@ -99,4 +99,6 @@ def check_watchable(place: str | None, engine: str) -> None:
 
 def say(line: str) -> None:
     """Prints a line to stderr, even with ``--quiet``: users need the dashboard's address."""
-    print(line, file=sys.stderr, flush=True)
+    from p2p_labeldp.reports.terminal import layout  # only now, because --help starts without it
+
+    layout.say(line)

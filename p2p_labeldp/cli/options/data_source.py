@@ -15,7 +15,6 @@ from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import class_lists
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.wording import printable
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import Choices
@@ -132,7 +131,9 @@ def warn_of_keys(config: Config, use: Use, given: Given, say: Callable[[str], No
     """Like ``Subject.check_keys``, for a configuration from another source."""
     for warning in unused_keys.check(config, use, given):
         if say is None:
-            typer.echo(f"warning: {printable(warning)}", err=True)
+            from p2p_labeldp.reports.terminal import layout  # only now, because a peer starts without it
+
+            layout.say(f"warning: {warning}")
         else:
             say(f"warning: {warning}")
 

@@ -8,17 +8,16 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import NamedTuple, TypeVar
 
-import typer
 from msgspec import structs
 
 from p2p_labeldp.cli.options.data_source import Subject
-from p2p_labeldp.cli.output import progress
 from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.fields import Default
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import fitting, sharing
 from p2p_labeldp.errors import TOO_LARGE_FOR_PEERS, ConfigurationError
+from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results.central_mechanisms import RUN_BY_PEERS
 from p2p_labeldp.runtime.processes import machine_limits
 from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
@@ -42,9 +41,9 @@ def announced(source: Subject, use: Use, *, peers: int, is_watched: bool = False
     """Returns the engine and the configuration of ``choose``. Prints its note, and warns of keys that it drops."""
     engine, config, note = choose(source, use, peers=peers, is_watched=is_watched)
     if note:
-        typer.echo(f"note: {note}", err=True)
+        layout.say(f"note: {note}")
     for key in unused_keys.lost_on(engine, config, replace(use, engine=table.DEFAULT), source.given):
-        typer.echo(f"warning: {key} has no effect on the {engine} engine", err=True)
+        layout.say(f"warning: {key} has no effect on the {engine} engine")
     return engine, config
 
 
@@ -78,7 +77,7 @@ def choose(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -
     return Choice(engine, config, note)
 
 
-def run_or_fall_back(run: Callable[..., T], engine: str, source: Subject, *, say: bool) -> tuple[T, str]:
+def run_or_fall_back(run: Callable[..., T], engine: str, source: Subject) -> tuple[T, str]:
     """Calls ``run`` with the engine, or else with ``population``. Returns its result and the engine that gave it.
 
     Some limits of real peers, such as the size of a masked sum, show only when the clusters are known. That is still
@@ -86,14 +85,12 @@ def run_or_fall_back(run: Callable[..., T], engine: str, source: Subject, *, say
     """
     use = Use("run", engine=engine)
     try:
-        # The virtual engine shows no progress of its own, and is chosen only for thousands of peers.
-        with progress.long_step("simulating the round", say=say and engine == "virtual"):
-            return run(engine=engine), engine
+        return run(engine=engine), engine
     except ConfigurationError as exc:
         if exc.code != TOO_LARGE_FOR_PEERS or unused_keys.lost_on("population", source.config, use, source.given):
             raise
         reason = f"{source.options.get(exc.field or '', exc.field)}: {exc.message}"
-    typer.echo(f"note: the round runs on the population engine, because real peers refuse it ({reason})", err=True)
+    layout.say(f"note: the round runs on the population engine, because real peers refuse it ({reason})")
     return run(engine="population"), "population"
 
 

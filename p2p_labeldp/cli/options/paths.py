@@ -2,11 +2,10 @@
 
 import functools
 import re
-import sys
 from typing import Any
 
 from p2p_labeldp import user_paths
-from p2p_labeldp.wording import printable
+from p2p_labeldp.errors import warn_caller
 
 PLACEHOLDERS = frozenset(("FILE", "DIR", "PATH", "TABLE", "PAGE", "CSV", "RUN", "EXAMPLE", "STUDY", "INVITATION"))
 
@@ -45,4 +44,4 @@ def _resolve_paths(value: Any, parameter: Any) -> Any:
 
 
 def _warn(sentence: str) -> None:
-    print(f"warning: {printable(sentence)}", file=sys.stderr)
+    warn_caller([sentence], UserWarning)

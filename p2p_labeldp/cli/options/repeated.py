@@ -3,9 +3,10 @@
 This is not an error, since a script may append an option to replace an earlier one.
 """
 
-import sys
 from collections import Counter
 from typing import Any
+
+from p2p_labeldp.errors import warn_caller
 
 
 def warn_for(command: Any) -> None:
@@ -29,9 +30,6 @@ class _WarningParser:
         values, remaining, occurrences = self._parser.parse_args(args=args)
         for option, count in Counter(occurrences).items():
             if count > 1 and not option.multiple and not option.is_flag:
-                print(
-                    f"warning: {option.opts[0]}: given {count} times, but it takes one value, so only the last is"
-                    " used; give it once",
-                    file=sys.stderr,
-                )
+                warning = f"given {count} times, but it takes one value, so only the last is used; give it once"
+                warn_caller([f"{option.opts[0]}: {warning}"], UserWarning)
         return values, remaining, occurrences

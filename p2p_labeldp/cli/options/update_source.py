@@ -45,8 +45,11 @@ def _epsilon(options: TableOptions) -> dict[str, tuple[str, Any]]:
     return {"updates.central_epsilon": ("--epsilon", options.epsilon)}
 
 
-def prepared(source: Subject, say: Callable[[str], None]) -> Prepared:
-    """Reads labelled data, and says which rows are not protected. No line depends on a protected row."""
+def prepared(source: Subject, say: Callable[[str], None], *, brief: bool = False) -> Prepared:
+    """Reads labelled data, and says which rows are not protected. No line depends on a protected row.
+
+    With ``brief``, many notes on how columns are read become one line.
+    """
     from p2p_labeldp.cli.output import table_notes
     from p2p_labeldp.data.user_tables import UnsettledTable
     from p2p_labeldp.experiment import public_round
@@ -59,7 +62,7 @@ def prepared(source: Subject, say: Callable[[str], None]) -> Prepared:
             )
     except UnsettledTable as exc:
         raise table_notes.unsettled(exc) from exc
-    for note in prepared_run.notes:
+    for note in prepared_run.brief_notes if brief else prepared_run.notes:
         say(f"note: {note}")
     for warning in prepared_run.warnings:
         say(f"warning: {warning}")

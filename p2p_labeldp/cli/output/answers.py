@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Annotated, Any
@@ -20,10 +19,11 @@ from p2p_labeldp.errors import (
 from p2p_labeldp.results import json_text
 
 if TYPE_CHECKING:
-    from rich.console import RenderableType
+    from p2p_labeldp.reports.terminal.layout import TextSection
 
 Json = Annotated[bool, typer.Option("--json", help="Print one JSON object.")]
 Quiet = Annotated[bool, typer.Option("--quiet", help="Show no progress. Warnings are still shown.")]
+Verbose = Annotated[bool, typer.Option("--verbose", help="Also print the details that the short answer leaves out.")]
 Dask = Annotated[
     str | None, typer.Option("--dask", metavar="ADDRESS", help="Work on the workers of this Dask scheduler.")
 ]
@@ -109,16 +109,14 @@ def to_json(record: Mapping[str, Any]) -> str:
     return json_text.dumps(record)
 
 
-def answer(record: Mapping[str, Any], *tables: RenderableType, as_json: bool) -> None:
-    """Prints the record as JSON if ``as_json`` is set. Otherwise prints the tables, which have the same content."""
+def answer(record: Mapping[str, Any], *tables: TextSection, as_json: bool) -> None:
+    """Prints the record as JSON if ``as_json`` is set. Otherwise prints the sections, which have the same content."""
     if as_json:
         typer.echo(to_json(record))
         return
-    from rich.console import Console
+    from p2p_labeldp.reports.terminal import layout
 
-    console = Console(file=sys.stdout, highlight=False, soft_wrap=True)
-    for table in tables:
-        console.print(table)
+    layout.show(tables)
 
 
 def state(record: Mapping[str, Any], as_json: bool, against: Mapping[str, str] | None = None) -> None:

@@ -42,11 +42,10 @@ INVITATION = Kind("an invitation", ".invite")
 def warn_about_secrets(path: str) -> None:
     """Says on Windows, which ignores the permissions of a new file, where secrets belong."""
     if sys.platform == "win32":
-        print(
-            f"warning: on Windows, everyone who can read its folder can read {path!r}; keep keys and state files in"
-            " your user profile",
-            file=sys.stderr,
-        )
+        from p2p_labeldp.reports.terminal import layout
+
+        readers = f"on Windows, everyone who can read its folder can read {path!r}"
+        layout.say(f"warning: {readers}; keep keys and state files in your user profile")
 
 
 def check(file: str, *, field: str, kind: Kind | None = None) -> None:

@@ -6,9 +6,12 @@ import os
 import shutil
 import sys
 from collections.abc import Mapping, Sequence
+from functools import partial
 from pathlib import Path
+from typing import NamedTuple
 
 from p2p_labeldp.cli.options import size_sweep
+from p2p_labeldp.reports.terminal import layout
 
 _PROGRAM = "p2p-labeldp"
 _SHARD_PEERS = 100  # in one suggested container; few containers fit the memory of a laptop
@@ -16,18 +19,58 @@ _MOST_PEERS = 2000  # of a suggested deployment, which runs on one computer
 _START_MINUTES = 30  # for Kubernetes to pull the image and start all pods
 
 
-def for_saved_run(directory: str, *, claimed: bool = False, table: str | None = None) -> str:
-    """Returns lines that say how to check and show a saved run, and how to score a ``table`` with it.
+class NextCommand(NamedTuple):
+    """A command and its purpose, such as "run the round". It is ours, unless its words begin with another program."""
 
-    A ``claimed`` guarantee cannot be checked. In our images, the lines would name a path that the user's computer does
-    not have, so they only say where the run is.
+    purpose: str
+    words: Sequence[str]
+
+    @property
+    def line(self) -> str:
+        """The command as a shell takes it."""
+        return _line(self.words)
+
+
+def section(commands: Sequence[NextCommand], *more: layout.Part, in_order: bool = False) -> layout.TextSection:
+    """Returns the section "Next": what the commands are for, the commands, and then ``more``.
+
+    They are alternatives, unless they must be run ``in_order``.
+    """
+    return layout.TextSection("Next", [*explained(commands, in_order=in_order), *more])
+
+
+def explained(commands: Sequence[NextCommand], *, in_order: bool = False) -> list[layout.Part]:
+    """Returns a sentence with the purposes of the commands, followed by the commands."""
+    if not commands:
+        return []
+    *first, last = dict.fromkeys(command.purpose for command in commands)
+    purposes = f"{', '.join(first)}, {'and' if in_order else 'or'} {last}" if first else last
+    lines = layout.Commands([command.line for command in commands], numbered=in_order)
+    return [f"{purposes[0].upper()}{purposes[1:]}:", lines]
+
+
+def of_saved_run(directory: str, *, claimed: bool = False, table: str | None = None) -> layout.TextSection:
+    """Returns the section "Next" for a saved run. The arguments are those of ``with_saved_run``.
+
+    In our images, commands would name a path that the user's computer does not have, so it only says where the run is.
     """
     if os.environ.get("P2P_LABELDP_CONTAINER"):
-        return f"the result is in this container's {directory}; fetch it with `docker compose cp` or `kubectl cp`"
-    path = _argument(directory)
-    check = {} if claimed else {"check the saved run": ["verify", path]}
-    use = {} if table is None else {"predict": ["predict", path, _argument(table)]}
-    return formatted({**check, "write a page about it": ["report", path], **use})
+        fetch = "fetch it with `docker compose cp` or `kubectl cp`"
+        return section([], f"The result is in this container's {directory}; {fetch}.")
+    return section(with_saved_run(directory, claimed=claimed, table=table))
+
+
+def with_saved_run(directory: str, *, claimed: bool = False, table: str | None = None) -> list[NextCommand]:
+    """Returns the commands that check and show a saved run, and that score a ``table`` with it.
+
+    A ``claimed`` guarantee cannot be checked.
+    """
+    path = as_argument(directory)
+    commands = [] if claimed else [NextCommand("check the saved run", ["verify", path])]
+    commands.append(NextCommand("write a page with all details", ["report", path]))
+    if table is not None:
+        commands.append(NextCommand("predict", ["predict", path, as_argument(table)]))
+    return commands
 
 
 def quick_measurement() -> str:
@@ -36,11 +79,13 @@ def quick_measurement() -> str:
 
 
 def _quick_measurement_words() -> list[str]:
-    return ["measure", size_sweep.QUICK_CONFIGURATION, "--out", _first_free_name("sizes")]
+    return ["measure", size_sweep.QUICK_CONFIGURATION, "--out", first_free_name("sizes")]
 
 
-def for_configuration(configuration: str, settings: Sequence[str], *, peers: int, has_fixed_flip: bool = False) -> str:
-    """Returns lines that say how to measure and deploy resampling. ``settings`` are values for ``--set``.
+def with_configuration(
+    configuration: str, settings: Sequence[str], *, peers: int, has_fixed_flip: bool = False
+) -> list[NextCommand]:
+    """Returns the commands that measure and deploy resampling. ``settings`` are values for ``--set``.
 
     The measurement always has a fixed flip probability, because epsilon falls with the cluster size only then. It is
     that of the user's configuration if they wrote or changed one, and otherwise the quick one.
@@ -53,53 +98,48 @@ def for_configuration(configuration: str, settings: Sequence[str], *, peers: int
         """Returns the configuration, with those settings that the next command does not ignore."""
         scopes = {setting: SCOPES.get(parsed(setting)[0]) for setting in settings}
         used = [setting for setting, scope in scopes.items() if scope is None or use in scope.uses]
-        return [_argument(configuration), *(word for setting in used for word in ("--set", setting))]
+        return [as_argument(configuration), *(word for setting in used for word in ("--set", setting))]
 
+    # A deployment gets the number of peers from --peers, and a measurement needs all rows for its large clusters.
+    has_chosen_peers = any(parsed(setting)[0] == "data.peers" for setting in settings)
+    settings = [setting for setting in settings if parsed(setting)[0] != "data.peers"]
     without_target = [setting for setting in settings if parsed(setting)[0] != "mechanism.target_epsilon"]
     measured = chosen(Use("measure", engine="population"), without_target)
     if measured == [configuration] and configuration in known():
         measure = _quick_measurement_words()
     else:
         flip = [] if has_fixed_flip else ["--set", size_sweep.FIXED_FLIP]
-        measure = ["measure", *measured, *flip, "--sizes", "8,32,128", "--out", _first_free_name("measured")]
-    commands = {"measure the privacy": measure}
+        measure = ["measure", *measured, *flip, "--sizes", "8,32,128", "--out", first_free_name("measured")]
+    commands = [NextCommand("measure the privacy", measure)]
     if peers <= _MOST_PEERS:
-        sizes = ["--peers", str(peers), "--shards", str(-(-peers // _SHARD_PEERS))]
-        commands["deploy in containers"] = [
-            "deploy",
-            "compose",
-            *chosen(Use("deploy"), settings),
-            *sizes,
-            "--out",
-            _first_free_name("round"),
-        ]
-    return formatted(commands)
+        sizes = ["--peers", str(peers), "--shards", str(-(-peers // _SHARD_PEERS))] if has_chosen_peers else []
+        deploy = ["deploy", "compose", *chosen(Use("deploy"), settings), *sizes, "--out", first_free_name("round")]
+        commands.append(NextCommand("deploy in containers", deploy))
+    return commands
 
 
-def for_compose(directory: str, *, table: str | None, build: bool = False) -> str:
-    """Returns lines that say how to ``build`` the images, run a Compose file, use its result, and clean up."""
+def with_compose(directory: str, *, table: str | None, build: bool = False) -> list[NextCommand]:
+    """Returns the commands that ``build`` the images, run a Compose file, use its result, and clean up."""
     from p2p_labeldp.deployment.compose import LEARNER, RESULT
 
     compose = ["docker", "compose", "-f", _file(directory, "compose.yaml")]
     result = _result_of(directory)
-    return formatted(
-        {
-            **(_building() if build else {}),
-            "run the round": [*compose, "up"],
-            "fetch the result": [*compose, "cp", f"{LEARNER}:{RESULT}", result],
-            **_with_result(result, table),
-            "clean up": [*compose, "down", "--volumes"],
-        }
-    )
+    return [
+        *([_building()] if build else []),
+        NextCommand("run the round", [*compose, "up"]),
+        NextCommand("fetch the result", [*compose, "cp", f"{LEARNER}:{RESULT}", result]),
+        *_with_result(result, table),
+        NextCommand("clean up", [*compose, "down", "--volumes"]),
+    ]
 
 
-def for_kubernetes(
+def with_kubernetes(
     directory: str, *, table: str | None, longest_seconds: float = 0.0, images: Mapping[str, str] | None = None
-) -> str:
-    """Returns lines that say how to run the Kubernetes files in a directory, use their result, and clean up.
+) -> list[NextCommand]:
+    """Returns the commands that run the Kubernetes files in a directory, use their result, and clean up.
 
     The command that waits allows for a round of ``longest_seconds``. ``images`` maps each image that the files name
-    to the one of ``build-image`` that it stands for. With it, the lines begin with building and pushing them.
+    to the one of ``build-image`` that it stands for. With it, the commands begin with building and pushing them.
     """
     from p2p_labeldp.deployment.compose import RESULT
     from p2p_labeldp.deployment.kubernetes import LEARNER, READER
@@ -107,67 +147,63 @@ def for_kubernetes(
     peers, learner, reader = (["-f", _file(directory, f"{name}.yaml")] for name in ("peers", "learner", "result"))
     result = _result_of(directory)
     timeout = f"--timeout={_START_MINUTES + math.ceil(longest_seconds / 60)}m"
-    return formatted(
-        {
-            **_publishing(images or {}),
-            "start the round": ["kubectl", "create", *peers, *learner],
-            "wait for its end": ["kubectl", "wait", timeout, "--for=condition=complete", f"job/{LEARNER}"],
-            "mount the result": ["kubectl", "create", *reader],
-            "wait for that pod": ["kubectl", "wait", "--timeout=5m", "--for=condition=Ready", f"pod/{READER}"],
-            "fetch the result": ["kubectl", "cp", f"{READER}:{RESULT}", result],
-            **_with_result(result, table),
-            "clean up": ["kubectl", "delete", "--ignore-not-found", *reader, *peers, *learner],
-        }
-    )
+    running = partial(NextCommand, "run the round")
+    fetching = partial(NextCommand, "fetch the result")
+    return [
+        *_publishing(images or {}),
+        running(["kubectl", "create", *peers, *learner]),
+        running(["kubectl", "wait", timeout, "--for=condition=complete", f"job/{LEARNER}"]),
+        fetching(["kubectl", "create", *reader]),
+        fetching(["kubectl", "wait", "--timeout=5m", "--for=condition=Ready", f"pod/{READER}"]),
+        fetching(["kubectl", "cp", f"{READER}:{RESULT}", result]),
+        *_with_result(result, table),
+        NextCommand("clean up", ["kubectl", "delete", "--ignore-not-found", *reader, *peers, *learner]),
+    ]
 
 
-def for_ending(directory: str, *, kubernetes: bool) -> str:
-    """Returns the line that says how to end the round of a deployment. Stopping its containers only interrupts it."""
+def ending(directory: str, *, kubernetes: bool) -> NextCommand:
+    """Returns the command that ends the round of a deployment. Stopping its containers only interrupts it."""
     from p2p_labeldp.deployment import compose
     from p2p_labeldp.deployment.kubernetes import END_ROUND
 
     with_compose = ["docker", "compose", "-f", _file(directory, "compose.yaml"), *compose.END_ROUND]
-    return formatted({"end a round that waits in vain": ["kubectl", *END_ROUND] if kubernetes else with_compose})
+    return NextCommand("end a round that waits in vain", ["kubectl", *END_ROUND] if kubernetes else with_compose)
 
 
-def _building() -> dict[str, list[str]]:
+def _building() -> NextCommand:
     """Returns the command that builds the images, with the script of this installation."""
     from p2p_labeldp.config.reading import bundled_folder
 
-    return {"build the images": ["bash", str(bundled_folder() / "deploy" / "build-image")]}
+    return NextCommand("build the images", ["bash", str(bundled_folder() / "deploy" / "build-image")])
 
 
-def _publishing(images: Mapping[str, str]) -> dict[str, list[str]]:
+def _publishing(images: Mapping[str, str]) -> list[NextCommand]:
     """Returns the commands that build the images, and bring those with a name of the user's into their registry."""
     from p2p_labeldp.deployment.image_names import is_taggable
     from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE
 
-    commands = _building() if any(map(is_taggable, images)) else {}
-    for (name, built), which in zip(images.items(), ("the image", "the shards' image"), strict=False):
+    commands = [_building()] if any(map(is_taggable, images)) else []
+    for name, built in images.items():
         if name not in (IMAGE, SHARD_IMAGE) and is_taggable(name):
-            commands[f"name {which}"] = ["docker", "tag", built, name]
-            commands[f"push {which}"] = ["docker", "push", name]
+            commands.append(NextCommand("push them", ["docker", "tag", built, name]))
+            commands.append(NextCommand("push them", ["docker", "push", name]))
     return commands
 
 
 def _file(directory: str, name: str) -> str:
-    return _argument(str(Path(directory, name)))
+    return as_argument(str(Path(directory, name)))
 
 
 def _result_of(directory: str) -> str:
     """Returns a new name for a deployment's result. Into an existing directory, ``cp`` would copy a subdirectory."""
-    return _argument(_first_free_name(f"{Path(directory)}-result"))
+    return as_argument(first_free_name(f"{Path(directory)}-result"))
 
 
-def _with_result(result: str, table: str | None) -> dict[str, list[str]]:
-    use = {"write a page": ["report", result]} if table is None else {"predict": ["predict", result, _argument(table)]}
-    return {"check it": ["verify", result], **use}
-
-
-def formatted(commands: Mapping[str, Sequence[str]]) -> str:
-    """Formats each command as one line, after its purpose. All are ours, unless they begin with another program."""
-    width = max(map(len, commands)) + 1
-    return "\n".join(f"to {purpose + ':':<{width}} {_line(words)}" for purpose, words in commands.items())
+def _with_result(result: str, table: str | None) -> list[NextCommand]:
+    check = NextCommand("check it", ["verify", result])
+    if table is None:
+        return [check, NextCommand("write a page", ["report", result])]
+    return [check, NextCommand("predict", ["predict", result, as_argument(table)])]
 
 
 def _line(words: Sequence[str]) -> str:
@@ -199,12 +235,12 @@ def _near(program: str) -> str:
     return os.path.join(os.curdir, os.path.relpath(program))
 
 
-def _argument(path: str) -> str:
+def as_argument(path: str) -> str:
     """Returns the path in a form that a command cannot take for an option."""
     return f".{os.sep}{path}" if path.startswith("-") else path
 
 
-def _first_free_name(name: str) -> str:
+def first_free_name(name: str) -> str:
     """Returns the first of ``name``, ``name-2``, ... that is not in the working directory."""
     names = itertools.chain([name], (f"{name}-{number}" for number in itertools.count(2)))
     return next(free for free in names if not os.path.lexists(free))

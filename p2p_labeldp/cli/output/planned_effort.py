@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from p2p_labeldp.reports import epsilon_scale
 from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
@@ -14,14 +13,13 @@ if TYPE_CHECKING:
 LONG_SECONDS = 1800.0
 
 
-def summary(plan: Plan, *, cores: float) -> str:
-    """Says what the round needs, and how long it takes on this computer, which has ``cores``."""
-    calls = f"{plan.effort.calls:,} calls" if plan.effort.calls else "no calls"
+def summary(plan: Plan, *, cores: float, verbose: bool = False) -> str:
+    """Says what the containers need, and how long they take on this computer, which has ``cores``."""
     time = _rough_time(plan.seconds_on(cores))
-    return (
-        f"the round needs {calls} between peers and about {plan.total_mib:,} MiB of memory; it takes roughly {time} on"
-        f" this computer's {cores:g} {'core' if cores == 1 else 'cores'}"
-    )
+    computer = f"this computer's {cores:g} {'core' if cores == 1 else 'cores'}"
+    sentence = f"They need roughly {plan.total_mib:,} MiB and {time} on {computer}."
+    calls = f"{plan.effort.calls:,} calls" if plan.effort.calls else "no calls"
+    return f"{sentence} The round has {calls} between peers." if verbose else sentence
 
 
 def warning_for_compose(plan: Plan, *, cores: float, memory_mib: int | None) -> str | None:
@@ -68,16 +66,9 @@ def _fewer_peers(plan: Plan, *, seconds: float, memory_mib: int | None) -> str:
 
 
 def _cluster_options(plan: Plan, peers: int) -> str:
-    """Returns the options without which so many peers would get too large a delta, or too many clusters."""
-    options = ""
+    """Returns the option without which so many peers would get too many clusters."""
     most_clusters = peers // (plan.minimum_size or plan.smallest_cluster or 1)
-    needed_size = epsilon_scale.size_for_small_delta(peers)
-    if plan.minimum_size is not None and plan.minimum_size < needed_size:
-        options += f" --set clusters.minimum_size={needed_size}"
-        most_clusters = peers // needed_size
-    if plan.fixed_count is not None and plan.fixed_count > most_clusters:
-        options += f" --clusters {most_clusters}"
-    return options
+    return f" --clusters {most_clusters}" if plan.fixed_count is not None and plan.fixed_count > most_clusters else ""
 
 
 def _rough_time(seconds: float) -> str:

@@ -1,6 +1,6 @@
-"""Prints the progress of a round to stderr: one line for each phase, with the number of peers that completed it.
+"""Shows the progress of long steps on stderr.
 
-On a terminal, a further line counts the peers of the current phase.
+A terminal gets one bar, which disappears when the step ends. A pipe or a log gets a line about every ten seconds.
 """
 
 from __future__ import annotations
@@ -8,18 +8,18 @@ from __future__ import annotations
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections import Counter
+from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
-from functools import partial
-from typing import IO, TYPE_CHECKING
+from typing import TYPE_CHECKING, ClassVar
 
 from p2p_labeldp.engines import table
-from p2p_labeldp.engines.phase_lengths import Pace
 from p2p_labeldp.events import Committed, Event, Listening, Name, Ready, Reported, Took
+from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
+    from p2p_labeldp.engines.phase_lengths import Pace
     from p2p_labeldp.experiment.run_round import Progress
 
 COUNTED = {
@@ -31,89 +31,104 @@ COUNTED = {
 }
 """Words for the event with which a peer completes a phase, in the order of a round. A peer has ``Took`` under the rule
 of the agreed pool, and otherwise ``Ready``."""
-SECONDS_BETWEEN_LINES = 5.0
-"""Seconds without a further peer, after which a phase counts as over if a later phase has begun."""
-SECONDS_BETWEEN_UPDATES = 0.1
+SECONDS_BETWEEN_UPDATES = 0.2
+"""Seconds until a bar appears, and between its drawings."""
 SECONDS_UNNOTICED = 2.0
-"""Seconds until a long step prints its first progress line."""
+"""Seconds for which a step prints no line to a pipe."""
 SECONDS_BETWEEN_REMINDERS = 10.0
-"""Seconds between the further progress lines of a long step."""
+"""Seconds between two lines in a pipe, also if they belong to different steps."""
 
 
-@dataclass(kw_only=True, eq=False)
-class ProgressLine:
-    """Counts the peers that complete each phase, and prints one line when the phase is over.
+class LongStep:
+    """What a long step is doing. The work only changes this state, which is cheap, and a thread shows it."""
 
-    Args:
-        say: Prints a new line.
-        update: Shows the count of the current phase, in place.
-        interval: Minimum seconds between two updates.
-        clock: Monotonic clock, in seconds.
-    """
+    _printed_at: ClassVar[float] = time.monotonic()
 
-    say: Callable[[str], None]
-    update: Callable[[str], None]
-    interval: float
-    clock: Callable[[], float] = time.monotonic
+    def __init__(self, text: str, *, is_shown: bool) -> None:
+        self._state: tuple[str, float | None] = text, None
+        self._is_shown = is_shown
+        self._has_bar = layout.is_terminal(sys.stderr)
 
-    def __post_init__(self) -> None:
+    def update(self, text: str, share: float | None = None) -> None:
+        """Replaces the text, which should have a count. ``share`` is the part of the work that is done, from 0 to 1."""
+        self._state = text, share
+
+    def announce(self, text: str, *, verbose: bool = False) -> None:
+        """Says what work begins. A pipe gets the text at once, and a terminal keeps it only with ``verbose``."""
+        self.update(text)
+        if self._is_shown and (verbose or not self._has_bar):
+            self._print(text)
+
+    def show_until(self, done: threading.Event) -> None:
+        """Shows the state again and again, until the step is ``done``."""
+        began = time.monotonic()
+        while not done.wait(SECONDS_BETWEEN_UPDATES):
+            text, share = self._state
+            now = time.monotonic()
+            if self._has_bar:
+                layout.draw_bar(text, share, now - began)
+            elif now >= max(began + SECONDS_UNNOTICED, LongStep._printed_at + SECONDS_BETWEEN_REMINDERS):
+                self._print(f"{text}: {now - began:.0f} s")
+
+    def _print(self, line: str) -> None:
+        LongStep._printed_at = time.monotonic()
+        layout.say(line)
+
+
+@contextmanager
+def long_step(text: str, *, say: bool = True) -> Iterator[LongStep]:
+    """Shows ``text`` and the elapsed time while the block runs, unless ``say`` is false."""
+    step = LongStep(text, is_shown=say)
+    if not say:
+        yield step
+        return
+    done = threading.Event()
+    thread = threading.Thread(target=step.show_until, args=(done,), daemon=True)
+    thread.start()
+    try:
+        yield step
+    finally:
+        done.set()
+        thread.join()
+        layout.erase_bar()
+
+
+class RoundProgress:
+    """Counts the peers that complete each phase of a round, and shows the count of the latest phase in a step."""
+
+    def __init__(self, step: LongStep, *, verbose: bool = False) -> None:
+        self._step = step
+        self._verbose = verbose
         self._peers = 0
-        self._counts = dict.fromkeys(COUNTED.values(), 0)
+        self._counts: Counter[str] = Counter()
         self._counted: set[tuple[str, Name]] = set()
-        self._waiting: dict[str, float] = {}  # time of the last event of each phase that has no line yet
-        self._updated = self.clock()
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None:
-        """Prints the size of the round that begins."""
-        from p2p_labeldp.engines.processes import sharing
-
-        how = ""
-        if table.named(engine).has_processes:
-            how = f", with the {pace.clock} clock" + sharing.described(peers, pace.processes or peers)
         self._peers = peers
-        self._updated = self.clock()
-        self.say(f"{peers} peers in {counted(clusters, 'cluster')}, on the {engine} engine{how}")
+        self._step.announce(round_heading(peers, clusters, engine, pace), verbose=self._verbose)
 
     def happened(self, fact: Event) -> None:
-        """Counts an event, and prints the phases that are over."""
-        name = COUNTED.get(type(fact))
-        if name is None or (name, fact.peer) in self._counted:  # a peer of a seeded run has both Took and Ready
+        phase = COUNTED.get(type(fact))
+        if phase is None or (phase, fact.peer) in self._counted:  # a peer of a seeded run has both Took and Ready
             return
-        self._counted.add((name, fact.peer))
-        now = self.clock()
-        self._counts[name] += 1
-        if self._counts[name] == 1 or name in self._waiting:
-            self._waiting[name] = now
-        complete = self._counts[name] == self._peers
-        for phase in self._counts:
-            if phase == name:
-                break
-            if complete or now - self._waiting.get(phase, now) >= SECONDS_BETWEEN_LINES:
-                self._close(phase)
-        if complete:
-            self._close(name)
-        if complete or now - self._updated >= self.interval:
-            self._updated = now
-            self.update(self.line())
+        self._counted.add((phase, fact.peer))
+        self._counts[phase] += 1
+        latest = next(name for name in reversed(COUNTED.values()) if self._counts[name])
+        count = self._counts[latest]
+        self._step.update(f"{count:,} of {self._peers:,} peers {latest}", count / self._peers)
 
     def learning(self) -> None:
-        """Prints the phases that some peers never completed, and that training begins."""
-        for phase in self._counts:
-            self._close(phase)
-        self.say("training on the reports and computing the guarantee")
+        self._step.update("training on the reports and computing the guarantee")
 
-    def line(self) -> str:
-        """Returns the progress of the current phase, for example "12 of 20 reported"."""
-        current = next((phase for phase in reversed(self._counts) if phase in self._waiting), None)
-        return "waiting for the next phase" if current is None else self._count(current)
 
-    def _close(self, phase: str) -> None:
-        if self._waiting.pop(phase, None) is not None:
-            self.say(self._count(phase))
+def round_heading(peers: int, clusters: int, engine: str, pace: Pace) -> str:
+    """Says how large a round is, and how it is run."""
+    from p2p_labeldp.engines.processes import sharing
 
-    def _count(self, phase: str) -> str:
-        count = self._counts[phase]
-        return f"{count} {phase}" if count == self._peers else f"{count} of {self._peers} {phase}"
+    how = ""
+    if table.named(engine).has_processes:
+        how = f", with the {pace.clock} clock" + sharing.described(peers, pace.processes or peers)
+    return f"{peers} peers in {counted(clusters, 'cluster')}, on the {engine} engine{how}"
 
 
 class Several:
@@ -133,52 +148,3 @@ class Several:
     def learning(self) -> None:
         for receiver in self._receivers:
             receiver.learning()
-
-
-@contextmanager
-def long_step(text: str, *, say: bool = True) -> Iterator[None]:
-    """Prints ``text`` and the elapsed time if the block takes more than two seconds, and again every ten seconds."""
-    if not say:
-        yield
-        return
-    began = time.monotonic()
-    done = threading.Event()
-
-    def remind() -> None:
-        wait = SECONDS_UNNOTICED
-        while not done.wait(wait):
-            print(f"{text}: {time.monotonic() - began:.0f} s", file=sys.stderr, flush=True)
-            wait = SECONDS_BETWEEN_REMINDERS
-
-    thread = threading.Thread(target=remind, daemon=True)
-    thread.start()
-    try:
-        yield
-    finally:
-        done.set()
-        thread.join()
-
-
-@contextmanager
-def watching(file: IO[str]) -> Iterator[ProgressLine]:
-    """Yields an object that prints progress to ``file``. On a terminal the counting line disappears at the end.
-
-    Without a terminal nothing is printed before the round begins, so that an error in the configuration is the only
-    line.
-    """
-    if not file.isatty():
-        write = partial(print, file=file, flush=True)
-        yield ProgressLine(say=write, update=lambda _: None, interval=SECONDS_BETWEEN_LINES)
-        return
-
-    from rich.console import Console
-    from rich.text import Text
-
-    console = Console(file=file, highlight=False)
-    with console.status("reading and clustering the data") as status:
-
-        def say(line: str) -> None:
-            status.update(" ")  # Rich ignores an empty text
-            console.print(Text(line), soft_wrap=True)
-
-        yield ProgressLine(say=say, update=lambda line: status.update(Text(line)), interval=SECONDS_BETWEEN_UPDATES)

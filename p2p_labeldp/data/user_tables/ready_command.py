@@ -96,6 +96,14 @@ def ready_command(
         ("run", ["--epsilon", f"{epsilon:g}"]) if public is None else ("federate", ["--public-table", public])
     )
     arguments = ["p2p-labeldp", command, f"./{path}" if path.startswith("-") else path, "--label", label]
+    arguments += reading_options(choices)
+    arguments += [word for setting in settings for word in ("--set", setting)]
+    arguments += [*target, "--engine", "population", "--out", _free_directory(path)]
+    return quoted(arguments)
+
+
+def reading_options(choices: Choices) -> list[str]:
+    """Returns the words with which a command reads a table in this way."""
     given = [
         ("--classes", None if choices.classes is None else class_lists.as_list(choices.classes)),
         ("--sheet", choices.sheet),
@@ -105,11 +113,8 @@ def ready_command(
         *(("--leave-out", name) for name in choices.leave_out),
         *(("--keep", name) for name in choices.keep),
         *(("--read", entry) for entry in choices.read),
-        *(("--set", setting) for setting in settings),
     ]
-    arguments += [word for option, value in given if value is not None for word in (option, value)]
-    arguments += [*target, "--engine", "population", "--out", _free_directory(path)]
-    return quoted(arguments)
+    return [word for option, value in given if value is not None for word in (option, value)]
 
 
 def _free_directory(path: str) -> str:

@@ -44,13 +44,15 @@ events.addEventListener("state", (event) => {
   ownTime = changes.now;
   const kinds = Object.keys(changes.cells).map((key) => key.split("/")[0]);
   redraw(...kinds, ...(changes.fresh ? ["round", "result", "phase", "cluster", "peer", "time", "gossip"] : []));
-  link("live", "live");
+  if (cells.has("result")) link("ended", "finished");
+  else link("live", "live");
 });
 events.addEventListener("end", () => {
   events.close();
-  link("ended", "ended");
+  link("ended", cells.has("result") ? "finished" : "ended");
 });
 events.addEventListener("error", () => {
+  if (cells.has("result")) return;  // the page has all that there is
   if (byId("link").dataset.state === "live") announce("The connection was lost. This page is trying to reconnect.");
   link("lost", events.readyState === EventSource.CLOSED ? "not connected" : "connection lost, trying again");
   if (events.readyState === EventSource.CLOSED) announce("The connection was lost. Reload the page to try again.");

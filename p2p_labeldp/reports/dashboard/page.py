@@ -12,9 +12,11 @@ from functools import cache
 from importlib import resources
 from typing import Any
 
-from p2p_labeldp.reports import epsilon_scale, losses, privacy_answer, summary
+from p2p_labeldp.reports import losses, privacy_answer
+from p2p_labeldp.reports.html.text_sections import tree_of
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.reports.terminal.result_table import HELD_OUT, SCOPE, SEEDED, UNVERIFIED
+from p2p_labeldp.reports.terminal import result_table
+from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part
 from p2p_labeldp.results.result import Result
 
 SCRIPTS = ("drawing", "panels", "timeline", "gossip", "graph", "page")
@@ -49,44 +51,28 @@ def _digest(text: str) -> str:
 def closing_of(result: Result) -> dict[str, Any]:
     """Formats the result of a round for the dashboard. Upper bounds are rounded up.
 
-    ``privacy`` answers in words how private the labels are. ``guarantee`` is a list of (adversary, epsilon, delta), and
-    ``remarks`` are notes that must be shown with it. The page highlights the remarks that are also in ``warnings``.
-    ``network`` says what a simulated bad network did, and comes first.
+    ``summary`` and ``details`` are the short and the verbose answer of the terminal, as trees of ``text_sections``.
+    Programs that follow the page's events read ``guarantee``, a list of (adversary, epsilon, delta), the ``remarks``
+    that go with it, and ``accuracy``.
     """
-    remarks = []
-    claims = privacy_answer.decided(result)
-    if result.seed is not None:
-        remarks.append(f"{SEEDED}: anyone who knows seed {result.seed} can compute every flip")
-    if not result.complete:
-        remarks.append("the round was stopped early")
-    if result.unverified:
-        remarks.append(UNVERIFIED)
-    if not result.views:
-        remarks.append("no cluster had a roster, so no label was released and there is no guarantee")
-    caveats = claims.caveats if claims.outside_proof else []
-    warnings = [*remarks, *caveats, *summary.unconverged(result)]
-    if result.turnout is not None and result.turnout.lost_clusters:
-        warnings += losses.of_real_round(result)
-    remarks += [*summary.question(result), *summary.shares(result)]
-    if claims.rule is not None:
-        remarks += [str(claims.rule), *claims.caveats]
-    remarks += [*map(str, claims.about_masks), *claims.admission]
-    warnings += claims.admission if result.open_to_all else []
-    remarks += [*summary.gossip(result), *losses.of_real_round(result), *summary.unconverged(result)]
-    if result.seed is None and result.accuracy.private is not None:
-        remarks.append(HELD_OUT)
-    bad_network = losses.of_bad_network(result)
+    details = result_table.sections(result, verbose=True)
+    has_bad_network = bool(losses.of_bad_network(result))
     return {
-        "network": bad_network,
-        "outcomes": losses.outcomes(result) if bad_network else result.outcomes,
-        "guarantee": [_row(protection) for protection in privacy_answer.protections(result)],
-        "privacy": [(one.claim, one.reason) for one in privacy_answer.statements(result)],
-        "scale": epsilon_scale.DESCRIPTION,
-        "remarks": [*map(str, remarks), SCOPE],
-        "warnings": list(map(str, warnings)),
-        "accuracy": None if result.accuracy.private is None else f"{result.accuracy.private:.3f}",
+        "summary": tree_of(result_table.sections(result)),
+        "details": tree_of(details),
+        "has_bad_network": has_bad_network,
+        "outcomes": losses.outcomes(result) if has_bad_network else result.outcomes,
         "seconds": result.seconds.get("total"),
+        "guarantee": [_row(protection) for protection in privacy_answer.protections(result)],
+        "remarks": [text for section in details for part in section.parts for text in _sentences(part)],
+        "accuracy": None if result.accuracy.private is None else f"{result.accuracy.private:.3f}",
     }
+
+
+def _sentences(part: Part) -> list[str]:
+    if isinstance(part, Bullets):
+        return list(map(str, part.items))
+    return [str(part)] if part and isinstance(part, str | Marked) else []
 
 
 def _row(protection: privacy_answer.Protection) -> tuple[str, str, str]:

@@ -162,7 +162,7 @@ function drawOutcomes() {
   const item = ([name, count]) =>
     make("li", { class: name }, `${whole(count)} ${name.replaceAll("_", " ")}`);
   const parts = [make("ul", { "aria-label": "Outcomes" }, ...outcomes.map(item))];
-  const resultHasReasons = cells.get("result")?.network.length;
+  const resultHasReasons = cells.get("result")?.has_bad_network;
   if (reasons.length && !resultHasReasons) {
     parts.push(make("h3", {}, "Why not reported"), make("ul", { "aria-label": "Reasons" }, ...reasons.map(item)));
   }
@@ -195,18 +195,15 @@ function drawResult() {
   const result = cells.get("result");
   byId("result").hidden = !result;
   if (!result) return;
-  byId("network").replaceChildren(...result.network.map((text) => make("p", {}, text)));
-  byId("privacy").replaceChildren(...result.privacy.map(([claim, reason]) =>
-    make("p", {}, make("strong", {}, `${claim}:`), ` ${reason}.`)));
-  say("scale", result.scale);
-  byId("remarks").replaceChildren(...result.remarks.map((text) =>
-    make("p", result.warnings.includes(text) ? { class: "note" } : {}, text)));
-  byId("guarantee").replaceChildren(...result.guarantee.map(([who, epsilon, delta]) => make("tr", {},
-    make("th", { scope: "row" }, who), make("td", { class: "number" }, epsilon),
-    make("td", { class: "number" }, delta))));
-  byId("guarantee").closest(".scroll").hidden = !result.guarantee.length;
-  say("accuracy", result.accuracy === null ? "No accuracy was measured: it needs reports and held-out rows."
-    : `The model has an accuracy of ${result.accuracy} on the held-out rows.`);
+  byId("answer").replaceChildren(built(result.summary));
+  byId("details").replaceChildren(built(result.details));
+}
+
+/* Makes the elements of a tree from text_sections.py. Its strings become text, and never markup. */
+function built(tree) {
+  if (typeof tree === "string") return tree;
+  const [tag, attributes, ...children] = tree;
+  return make(tag, attributes, ...children.map(built));
 }
 
 /* -- clusters -- */

@@ -1,5 +1,5 @@
 """The report page of one or several runs, and the page of ``look``. Their HTML and style are in ``templates/``.
 
 ``templates/report.html`` has the layout of the report page, and ``templates/run.html`` its text about one run, for
-which ``sections`` computes the values.
+which ``sections`` computes the values. ``text_sections`` has the answers of the terminal as HTML.
 """

@@ -4,13 +4,15 @@ import math
 from collections.abc import Mapping, Sequence
 from pathlib import PurePath
 
+from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.remedies import plainly
 from p2p_labeldp.reports import explanations, losses, privacy_answer, result_warnings, summary
 from p2p_labeldp.reports.html import figures, markup
 from p2p_labeldp.reports.html.svg_charts import Row
 from p2p_labeldp.reports.plots import Band
-from p2p_labeldp.results import privacy_curves
+from p2p_labeldp.results import privacy_curves, worst_cluster
+from p2p_labeldp.results.adversaries import SITE
 from p2p_labeldp.results.result import ClusterResult, Result
 from p2p_labeldp.results.saved_run import SavedRun
 from p2p_labeldp.results.verdict import mechanisms_by_trust
@@ -69,6 +71,8 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
         losses=losses.of_real_round(run.result, plainly),
         outcome_counts=losses.outcomes(run.result),
         cautions=result_warnings.due(run.result),
+        custody=_custody(run),
+        strict_epsilon=_about_smaller_delta(run),
         mechanism=MECHANISMS.get(run.mechanism, ""),
         masked=kinds.is_masked(run.mechanism),
         # The result of masked feature sums has one (epsilon, delta), which gives only a loose curve.
@@ -97,6 +101,28 @@ def flips(clusters: Sequence[ClusterResult]) -> str:
         return "differs by cluster"
     low, high = (f"{100 * flip:.3g}{NBSP}%" for flip in (min(probabilities), max(probabilities)))
     return low if low == high else f"{low} to {high}, depending on the cluster"
+
+
+def _custody(run: SavedRun) -> tuple[str, str]:
+    """Says who held the true labels, as far as the saved run shows it: a claim, and what follows from it."""
+    if summary.is_simulated(run.result):
+        return explanations.SIMULATED
+    if any(view.view == SITE for view in run.result.views):
+        return "Each site held the true labels of its own rows.", "The guarantee protects them from the other parties."
+    is_closed = run.config.get("policy", {}).get("enrolment_key") is not None
+    if is_closed and run.config.get("data", {}).get("peers") is not None:  # as `deploy` sets them for a data set
+        return "This was a deployment of one owner.", explanations.ONE_COMPUTER
+    return explanations.REAL_PEERS
+
+
+def _about_smaller_delta(run: SavedRun) -> str:
+    """States epsilon at delta = 1/n; empty if the run has no such number."""
+    tolerated_loss = float(run.config["mechanism"]["tolerated_loss"])
+    planned = {
+        cluster.id: holding_minimum(cluster.size, tolerated_loss) for cluster in run.result.clusters if cluster.delta
+    }
+    epsilon = worst_cluster.epsilon_at_one_in_n(run.result, {**planned, **run.happened.holding})
+    return "" if epsilon is None else privacy_answer.at_one_in_n(epsilon, run.result.peers)
 
 
 def _accuracies(result: Result) -> list[Row]:

@@ -1,5 +1,12 @@
-"""Tables that commands print.
+"""What commands print. ``layout`` lays it out, and each other module words one answer as sections.
 
-``result_table`` prints the result of a run, ``comparison_table`` that of ``compare``, and ``answers`` those of
-``account``, ``plan`` and ``audit``.
+- ``result_table``: a round of labels, with ``privacy_section``, which a planned deployment shares
+- ``updates_table``: private updates
+- ``comparison_table``: ``compare``
+- ``answers``: ``account``, ``plan`` and ``audit``
+- ``checks_table``: ``verify``
+
+An answer has a short form that fits on one screen, and a verbose form with everything. The short form never leaves out
+a caveat that changes what a person may rely on: a known seed, public features, the local epsilon, the assumed learner,
+a condition outside the proof, unprotected held-out rows, or a figure that is not private.
 """

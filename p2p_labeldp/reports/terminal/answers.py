@@ -1,25 +1,23 @@
-"""Tables of the commands ``account``, ``plan`` and ``audit``.
+"""The answers of the commands ``account``, ``plan`` and ``audit``. Each function takes the keys of their JSON.
 
 Upper bounds are rounded up, measured lower bounds down.
 """
 
 import math
-import textwrap
 from collections.abc import Mapping, Sequence
 from decimal import ROUND_FLOOR, Decimal
 from typing import Any
 
-from rich.console import RenderableType
-from rich.table import Table
-from rich.text import Text
-
-from p2p_labeldp.reports.measurements import audit_lines
+from p2p_labeldp.reports import measurements
 from p2p_labeldp.reports.privacy_answer import METHODS
 from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.reports.terminal import layout, privacy_section
+from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, TextTable, Tone
 from p2p_labeldp.results.adversaries import RuleClaims, name_of, rule_of
+from p2p_labeldp.wording import counted
 
 _ALL_TAKE_PART = (
-    "This epsilon is proved for a cluster in which all members take part and the learner follows the protocol. For a"
+    "The first row is proved for a cluster in which all members take part and the learner follows the protocol. For a"
     " round in which members may fail, give --cluster-size and --adversary."
 )
 _LARGER_DELTA = "Members that help the learner do not improve privacy: their smaller epsilon comes with a larger delta."
@@ -38,86 +36,121 @@ _PLAIN_NAMES = {
 """Printed names of the keys of ``--json`` that do not explain themselves."""
 
 
-def accounted(record: Mapping[str, Any], *, mechanism: str = "resampling") -> list[RenderableType]:
-    """Returns the output of ``account resampling``. ``mechanism`` is ``permute`` with a trusted shuffler."""
+def accounted(record: Mapping[str, Any], *, mechanism: str = "resampling", verbose: bool = False) -> list[TextSection]:
+    """Returns the answer of ``account resampling``. ``mechanism`` is ``permute`` with a trusted shuffler."""
     rule = _rule(record)
-    alone = _against("learner", mechanism, rule)
-    rows = {
-        "epsilon": f"{places_up(record['epsilon'])} at delta {digits_up(record['delta'])}, {alone}",
-        "local": f"{places_up(record['local_epsilon'])} at delta 0, {_against('learner+all', mechanism)}",
-    }
-    if rule is not None:
-        rows["pool"] = (
-            f"at least {record['holding_minimum']} members, at a tolerated loss of {record['tolerated_loss']:g}"
-        )
-    if record["worst_ones"] is not None:
-        rows["worst data"] = (
-            f"epsilon is largest if {record['worst_ones']} of the other members have label 1"
-            f" (direction {record['direction']})"
-        )
-    profile = columns("epsilon", f"delta {alone}")
-    for point in record["profile"]:
-        profile.add_row(f"{point['epsilon']:g}", digits_up(point["delta"]))
-    views = columns("against", "epsilon", "at delta", "method", left=("against", "method"))
-    for view in record["views"]:
-        name = name_of(view["view"], mechanism, rule)
-        method = METHODS[view.get("method_code", "bound")]
-        views.add_row(name, places_up(view["epsilon"]), digits_up(view["delta"]), method)
-    parts: list[RenderableType] = [paired(rows)]
-    if record["profile"]:
-        parts += [Text(), profile]
-    parts += [Text(), views]
-    if any(view["view"].startswith("learner+") and view["epsilon"] < record["epsilon"] for view in record["views"]):
-        parts += [Text(), Text(_LARGER_DELTA)]
-    if mechanism == "resampling":
-        parts += [Text(), _conditions(rule)]
+    views = record["views"]
+    rows = [privacy_section.row(name_of(one["view"], mechanism, rule), one["epsilon"], one["delta"]) for one in views]
+    condition = _conditions(rule, verbose=verbose) if mechanism == "resampling" else privacy_section.SHUFFLER
+    local = f"The local epsilon, {places_up(record['local_epsilon'])}, holds whatever all others do."
+    privacy: list[Part] = [privacy_section.SMALLER_IS_BETTER.format("label"), privacy_section.table(rows)]
+    privacy.append(f"{condition} {local} {privacy_section.PUBLIC_FEATURES}")
+    if any(view["view"].startswith("learner+") and view["epsilon"] < record["epsilon"] for view in views):
+        privacy.append(_LARGER_DELTA)
     if math.isinf(record["local_epsilon"]):
-        parts.append(Text("inf: no privacy at this flip probability", style="bold red"))
-    return parts
+        privacy.append(layout.warning("inf means no privacy at this flip probability."))
+    if verbose:
+        methods = "; ".join(METHODS[view.get("method_code", "bound")] for view in views)
+        privacy.append(f"How the rows were calculated: {methods}.")
+    if verbose and record["worst_ones"] is not None:
+        privacy.append(
+            f"Epsilon is largest if {record['worst_ones']} of the other members have label 1"
+            f" (direction {record['direction']})."
+        )
+    points = [(f"{point['epsilon']:g}", digits_up(point["delta"])) for point in record["profile"]]
+    profile = [TextTable(points, ("epsilon", "delta against the learner alone"), sides=">")] if points else []
+    return [
+        TextSection(privacy_section.TITLE, privacy),
+        TextSection("Pool", [] if rule is None else [_pool(record)]),
+        TextSection("Profile", profile),
+    ]
 
 
-def planned(record: Mapping[str, Any], *, delta: float, colluders: int = 0) -> list[RenderableType]:
-    """Returns the output of ``plan``, for a flip probability or a cluster size. Epsilon allows for ``colluders``."""
-    rows = {name.replace("_", " "): _plain(value) for name, value in record.items()}
-    against = _against(f"learner+{colluders}" if colluders else "learner", "resampling", _rule(record))
-    rows["epsilon"] = f"{places_up(record['epsilon'])} at delta {digits_up(delta)}, {against}"
-    rows["binding"] += f": {_BINDING[record['binding']]} determines the result"
-    if "holding minimum" in rows:
-        rows["holding minimum"] += " members must remain; otherwise the cluster sends no report"
-    return [paired(rows), Text(), _conditions(_rule(record))]
+def planned(
+    record: Mapping[str, Any],
+    *,
+    delta: float,
+    colluders: int = 0,
+    local_epsilon: float | None = None,
+    verbose: bool = False,
+) -> list[TextSection]:
+    """Returns the answer of ``plan``, for a flip probability or a cluster size. Epsilon allows for ``colluders``."""
+    rule = _rule(record)
+    if "flip" in record:
+        sentences = [f"Flip each label with a probability of {_plain(record['flip'])}."]
+    else:
+        sentences = [f"Use clusters of {record['cluster_size']:,} members."]
+    if verbose or record["binding"] != "learner":
+        sentences.append(f"This is determined by {_BINDING[record['binding']]}.")
+    pool = [] if rule is None else [_pool(record)]
+    if "reporting_share" in record:
+        pool.append(f"A share of {_plain(record['reporting_share'])} of the members is then expected to report.")
+
+    adversary = name_of(f"learner+{colluders}" if colluders else "learner", "resampling", rule)
+    rows = [privacy_section.row(adversary, record["epsilon"], delta)]
+    conditions = [_conditions(rule, verbose=verbose), privacy_section.PUBLIC_FEATURES]
+    if local_epsilon is not None:
+        rows.append(privacy_section.row(name_of("learner+all", "resampling"), local_epsilon, 0.0))
+        conditions.insert(1, privacy_section.LOCAL_ROW)
+    return [
+        TextSection("Plan", [" ".join(sentences)]),
+        TextSection("Pool", [" ".join(pool)] if pool else []),
+        TextSection(privacy_section.TITLE, [privacy_section.table(rows), " ".join(conditions)]),
+    ]
 
 
 def _rule(record: Mapping[str, Any]) -> RuleClaims | None:
     return rule_of(record["adversary"]) if "adversary" in record else None
 
 
-def _conditions(rule: RuleClaims | None) -> Text:
+def _conditions(rule: RuleClaims | None, *, verbose: bool) -> str:
     """Says when the printed epsilon holds, and whether this is proved."""
-    return Text(textwrap.fill(_ALL_TAKE_PART if rule is None else str(rule), 100, break_on_hyphens=False))
+    if rule is None:
+        return _ALL_TAKE_PART
+    return str(rule) if verbose else rule.first_row
 
 
-def _against(view: str, mechanism: str, rule: RuleClaims | None = None) -> str:
-    return f"against the {name_of(view, mechanism, rule)}"
+def _pool(record: Mapping[str, Any]) -> str:
+    return (
+        f"With a tolerated loss of {record['tolerated_loss']:g}, at least {record['holding_minimum']} members must"
+        " remain. Otherwise the cluster sends no report."
+    )
 
 
-def audited(record: Mapping[str, Any], *, failed: Sequence[str], threshold: float) -> list[RenderableType]:
-    """Returns the output of ``audit``. The verdict names the failed checks, the smallest p-value first."""
-    rows = audit_lines(record) | {
-        "verdict": ": ".join(filter(None, (record["verdict"], ", ".join(failed)))),
-        "threshold": f"{threshold:.3g} for each p-value",
-    }
-    checks = columns("check", "p-value", left=("check",))
-    for name, p_value in record["conformance"].items():
-        checks.add_row(name, f"{p_value:.3g}")
-    parts: list[RenderableType] = [paired(rows)]
-    if record["conformance"]:
-        parts += [Text(), checks]
-    if "contract" in record:
-        parts += [Text(), paired({name: broken or "holds" for name, broken in record["contract"].items()})]
-    return parts
+def audited(
+    record: Mapping[str, Any], *, failed: Sequence[str], threshold: float, about: str = "", verbose: bool = False
+) -> list[TextSection]:
+    """Returns the answer of ``audit``. ``failed`` names the failed checks, the smallest p-value first.
+
+    ``about`` says what was audited.
+    """
+    figures = measurements.audit_lines(record)
+    finding = figures.pop("finding", None)
+    p_values = {name: p_value for name, p_value in record["conformance"].items() if verbose or name in failed}
+    clauses = {name: broken for name, broken in record.get("contract", {}).items() if verbose or broken}
+    checks: list[Part] = []
+    if p_values:
+        checks.append(f"A check fails if its p-value is below {threshold:.3g}.")
+        checks.append(TextTable([(name, f"{p_value:.3g}") for name, p_value in p_values.items()], ("check", "p-value")))
+    if clauses:
+        checks.append(layout.listing((name, broken or "holds") for name, broken in clauses.items()))
+    return [
+        TextSection("Epsilon", [*([about] if about else []), layout.listing(figures.items())]),
+        TextSection("Checks", checks),
+        TextSection("Verdict", [_audit_verdict(record, failed), *([layout.warning(f"{finding}.")] if finding else [])]),
+    ]
 
 
-def stated(record: Mapping[str, Any], against: Mapping[str, str] | None = None) -> list[RenderableType]:
+def _audit_verdict(record: Mapping[str, Any], failed: Sequence[str]) -> Marked:
+    if record["verdict"] == "fail":
+        return Marked(Tone.BAD, "Failed:", f"{', '.join(failed)}.")
+    count = len(record["conformance"]) + len(record.get("contract", ()))
+    if not count:
+        return Marked(Tone.GOOD, "Passed:", "the attack did not refute the stated epsilon.")
+    return Marked(Tone.GOOD, "Passed:", f"{counted(count, 'check')} found no fault in the reports.")
+
+
+def stated(record: Mapping[str, Any], against: Mapping[str, str] | None = None) -> list[TextSection]:
     """Returns one line with name and value for each entry. A nested entry is prefixed with the name of its parent.
 
     ``against`` names the adversary of each line that is a guarantee, by the line's name.
@@ -126,13 +159,14 @@ def stated(record: Mapping[str, Any], against: Mapping[str, str] | None = None) 
     for name, value in record.items():
         flat |= {f"{name} {key}": part for key, part in value.items()} if isinstance(value, Mapping) else {name: value}
     rows = {_PLAIN_NAMES.get(name, name).replace("_", " "): _plain(value) for name, value in flat.items()}
-    return [paired(rows | {name: f"{rows[name]}, against {whom}" for name, whom in (against or {}).items()})]
+    rows |= {name: f"{rows[name]}, against {whom}" for name, whom in (against or {}).items()}
+    return [TextSection("", [layout.listing(rows.items())])]
 
 
-def reconstructed(record: Mapping[str, Any]) -> list[RenderableType]:
-    """Returns the output of ``account reconstruction``, with or without an attack."""
+def reconstructed(record: Mapping[str, Any]) -> list[TextSection]:
+    """Returns the answer of ``account reconstruction``, with or without an attack."""
     bound = {name: value for name, value in record.items() if name != "attack"}
-    parts = stated(bound)
+    sections = stated(bound)
     if "attack" in record:
         attack = record["attack"]
         lower = Decimal(attack["success_lower"]).quantize(Decimal("0.000001"), rounding=ROUND_FLOOR)
@@ -143,34 +177,11 @@ def reconstructed(record: Mapping[str, Any]) -> list[RenderableType]:
             "measured": f"at least {lower}, confidence {attack['confidence']:g}; a lower bound, not a guarantee",
             "verdict": f"{attack['verdict']}: {'above' if attack['verdict'] == 'fail' else 'within'} the bound",
         }
-        parts += [Text(), paired(rows)]
-    return parts
-
-
-def paired(rows: Mapping[str, str]) -> Text:
-    """Formats names and their values as two aligned columns."""
-    width = max(len(name) for name in rows) + 2
-    return Text("\n".join(f"{name:<{width}}{value}" for name, value in rows.items()))
-
-
-def columns(*names: str, left: tuple[str, ...] = ()) -> Table:
-    """Returns an empty table without borders. All columns except those in ``left`` are aligned to the right."""
-    table = Table(box=None, padding=(0, 0, 0, 2), pad_edge=False, header_style="")
-    for name in names:
-        table.add_column(name, justify="left" if name in left else "right", no_wrap=True)
-    return table
+        sections.append(TextSection("", [layout.listing(rows.items())]))
+    return sections
 
 
 def _plain(value: Any) -> str:
     if value is None or isinstance(value, bool):
         return {None: "none", True: "yes", False: "no"}[value]
     return f"{value:.10g}" if isinstance(value, float) else str(value)
-
-
-def aligned(rows: Sequence[Sequence[str]], sides: str) -> list[str]:
-    """Pads each column to the left (``<``) or right (``>``). A Rich table would cut cells on a narrow terminal."""
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return [
-        "  ".join(f"{cell:{side}{width}}" for cell, side, width in zip(row, sides, widths, strict=True)).rstrip()
-        for row in rows
-    ]

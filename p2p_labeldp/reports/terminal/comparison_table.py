@@ -1,4 +1,4 @@
-"""What the command ``compare`` prints. Python shows the same verdict, and a notebook also the first table.
+"""What the command ``compare`` prints. A notebook shows the same sections, and Python prints the same verdict.
 
 A ``record`` is what ``comparing.plain`` returns. That of an earlier version lacks some keys.
 """
@@ -7,13 +7,11 @@ import math
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from rich.console import RenderableType
-from rich.text import Text
-
 from p2p_labeldp.mechanisms import kinds, uniform_rr
 from p2p_labeldp.reports.chances import FALSE_ALARMS, found_in_100
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.reports.terminal.answers import aligned
+from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSection, TextTable, Tone
 
 Record = Mapping[str, Any]
 
@@ -22,35 +20,77 @@ _BY_AUC = "compare by the AUC, because finding a rare class can lower the accura
 _NAMES = {kinds.RESAMPLING: "resampling", uniform_rr.KIND.key: "flipping alone"}  # the JSON has the paper's names
 
 
-def compared(record: Record, *, title: str) -> list[RenderableType]:
-    """Formats the verdict, each mechanism's scores, and against whom its epsilon holds. ``title`` names the data."""
+def compared(record: Record, *, title: str, verbose: bool = False) -> list[TextSection]:
+    """Returns each mechanism's scores with the adversary of its epsilon, and the verdict. ``title`` names the data."""
+    answer, *reasons = (verdict(record) if verbose else _against_flipping(record)).splitlines()
+    judged: list[Part] = [Marked(_tone(record), answer, " ".join(reasons))]
+    if record.get("unconverged"):
+        judged.append(layout.warning(record["unconverged"]))
+    scores = _all_scores(record, title) if verbose else _main_scores(record)
+    return [TextSection("Scores", scores), TextSection("Verdict", judged)]
+
+
+def recommended(record: Record) -> Record:
+    """Returns the row with the highest score among those that have a proof, and that ``run`` can train."""
+    trainable = [row for row in _proved_rows(record) if row["key"] in kinds.table()]
+    return max(trainable, key=lambda row: row[_metric(record)[0]])
+
+
+def _metric(record: Record) -> tuple[str, str]:
+    """Returns the key and the name of the score by which the mechanisms are judged."""
+    return ("auc", "AUC") if _has_auc(record) else ("accuracy", "accuracy")
+
+
+def _main_scores(record: Record) -> list[Part]:
+    key, name = _metric(record)
+    proved = _proved_rows(record)
+    rows = []
+    for row in record["rows"]:
+        local = "none" if math.isinf(row["local_epsilon"]) else places_up(row["local_epsilon"])
+        rows.append((name_of(row), f"{row[key]:.3f}", row["against"], local))
+    delta = digits_up(max(row["delta"] for row in proved))
+    deployable = " and ".join(name_of(row) for row in proved if row.get("deployable"))
+    return [
+        f"Means of {record['trials']} trials at epsilon {record['epsilon']:g} and a delta of at most {delta}. They use"
+        " the true labels, so they are not private, nor is a choice based on them.",
+        TextTable(rows, ("mechanism", name, "epsilon holds against", "local"), sides="<><>"),
+        "The local epsilon holds whatever all others do. By default, resampling assumes that the learner follows the"
+        f" protocol. The features are public. Real peers can run {deployable}.",
+        *([Bullets(notes)] if (notes := list(_exceptions(record))) else []),
+    ]
+
+
+def _all_scores(record: Record, title: str) -> list[Part]:
     smallest_size, largest_size = record["cluster_sizes"]
-    about = (
+    headings, *rows = score_cells(record)
+    trust_headings, *trust_rows = _trust_cells(record)
+    notes = [CENTRAL, *([_BY_AUC] if _has_auc(record) else []), *_notes(record), *_exceptions(record)]
+    return [
         f"{title}: {record['trials']} trials, each with {record['held_out']:,} other rows held out and"
         f" {record['trained_on']:,} to train on, {len(record['classes'])} classes, clusters of"
-        f" {smallest_size} to {largest_size}; model: {record['model'].replace('_', ' ')}"
-    )
-    answer, *reasons = verdict(record).splitlines()
-    return [
-        Text(answer, style="bold"),
-        *map(Text, reasons),
-        *([Text(record["unconverged"], style="yellow")] if record.get("unconverged") else []),
-        Text(),
-        Text(about),
-        _align_columns(score_cells(record), left=1),
-        Text(f"{CENTRAL}\n{_BY_AUC}" if _has_auc(record) else CENTRAL),
-        Text(),
-        _align_columns(_trust_cells(record), left=5),
-        *map(Text, _notes(record)),
-        Text(),
-        Text(record["warning"], style="bold red"),
+        f" {smallest_size} to {largest_size}; model: {record['model'].replace('_', ' ')}",
+        TextTable(rows, headings),
+        "",
+        TextTable(trust_rows, trust_headings, sides="<<<<<"),
+        Bullets([*notes, "the features are public"]),
+        layout.warning(record["warning"]),
     ]
+
+
+def _against_flipping(record: Record) -> str:
+    summary: str = record["against_flipping"]["summary"] if record.get("against_flipping") else verdict(record)
+    return summary
+
+
+def _tone(record: Record) -> Tone:
+    difference = record.get("against_flipping")
+    return Tone.WARNING if difference and difference["within_noise"] else Tone.GOOD
 
 
 def verdict(record: Record) -> str:
     """Says whether resampling beats randomized response, and which mechanism with a proof has the highest score."""
-    metric, metric_name = ("auc", "AUC") if _has_auc(record) else ("accuracy", "accuracy")
-    scores = {row["key"]: row[metric] for row in record["rows"]}
+    key, metric_name = _metric(record)
+    scores = {row["key"]: row[key] for row in record["rows"]}
     lines = []
     if difference := record.get("against_flipping"):
         lines.append(difference["summary"])
@@ -98,11 +138,16 @@ def _notes(record: Record) -> Iterator[str]:
     proved = _proved_rows(record)
     found = max(found_in_100(row["epsilon"], row["delta"]) for row in proved)
     yield f"these parties detect a label with at most {found} % true positives at {FALSE_ALARMS} % false positives"
+    for row in proved:
+        if row["neighbours"] != proved[0]["neighbours"]:
+            yield f"{name_of(row)} covers tables that {row['neighbours']}"
+
+
+def _exceptions(record: Record) -> Iterator[str]:
+    """Yields what a user's own mechanism claims, and why mechanisms are missing."""
     for row in record["rows"]:
         if row["key"] == kinds.OWN:
             yield f"{name_of(row)}: {row['guarantee']}; it releases {row['releases']}"
-        elif row["neighbours"] != proved[0]["neighbours"]:
-            yield f"{name_of(row)} covers tables that {row['neighbours']}"
     for reason in record.get("left_out", ()):
         yield f"left out: {reason}"
 
@@ -113,8 +158,3 @@ def _proved_rows(record: Record) -> list[Record]:
 
 def _has_auc(record: Record) -> bool:
     return record["rows"][0].get("auc") is not None
-
-
-def _align_columns(rows: Sequence[Sequence[str]], *, left: int) -> Text:
-    """Aligns the first ``left`` columns to the left and the others to the right."""
-    return Text("\n".join(aligned(rows, ("<" * left).ljust(len(rows[0]), ">"))))

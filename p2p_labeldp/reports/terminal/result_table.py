@@ -1,139 +1,207 @@
-"""One run's result for the terminal, with the verdict first. Epsilons and deltas are rounded up."""
+"""The answer of a round of labels: how it went, whether the model is of use, and how private the labels are.
+
+The terminal, the dashboard and a notebook show these same sections. Epsilons and deltas are rounded up.
+"""
+
+from __future__ import annotations
 
 import math
-import textwrap
-from collections.abc import Sequence
-from typing import IO
+from collections.abc import Iterator, Sequence
+from typing import IO, TYPE_CHECKING
 
-from rich.console import Console, Group, RenderableType
-from rich.text import Text
-
-from p2p_labeldp.reports import losses, privacy_answer, summary
+from p2p_labeldp.remedies import Reader
+from p2p_labeldp.reports import losses, summary
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.reports.terminal.answers import aligned
+from p2p_labeldp.reports.terminal import layout, privacy_section
+from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSection, TextTable, Tone
 from p2p_labeldp.results.result import ClusterResult, Result
 from p2p_labeldp.results.turnout import count_stranded
-from p2p_labeldp.results.verdict import Verdict
+from p2p_labeldp.results.verdict import Usefulness, Verdict
 from p2p_labeldp.wording import counted
 
+if TYPE_CHECKING:
+    from rich.console import RenderableType
+
 SEEDED = "seeded run: no privacy for these labels"
-UNVERIFIED = "unverified: the data set differs from the published one"
-SCOPE = "protects labels, not features"
-MOST_CLUSTERS = 9  # that are listed; more would push the verdict off the screen
-_WIDTH = 100  # of a paragraph
-HELD_OUT = "accuracy is measured on held-out rows, whose labels are not protected"
+UNVERIFIED = "the data set differs from the published one"
+MOST_CLUSTERS = 9  # that are listed one by one
+_TONES = {Usefulness.USEFUL: Tone.GOOD, Usefulness.HARDLY: Tone.WARNING, Usefulness.NONE: Tone.BAD}
 
 
 def show(result: Result, *, title: str, file: IO[str]) -> None:
-    """Prints a run's result to ``file``, with colours if that is a terminal."""
-    Console(file=file, highlight=False, soft_wrap=True).print(render(result, title=title))
+    """Prints the verbose form of a result to ``file``."""
+    layout.show(sections(result, title=title, verbose=True), file)
 
 
 def render(result: Result, *, title: str) -> RenderableType:
-    """Formats a run's result for the terminal: the verdict, accuracy, guarantees, clusters, and the round's size."""
-    risks = aligned(summary.risk_lines(result), "<<")
-    model = [*accuracy_lines(result), *summary.training(result)]
-    sizes = [*_clusters(result.clusters), *_round(result, title)]
-    blocks = (summary.shares(result), risks, model, _guarantees(result), sizes)
-    details = [Text("\n".join(["", *lines])) for lines in blocks if lines]
-    return Group(*_bad_network(result), *_verdict(result), *details)
+    """Returns the verbose form of a result, for a Rich console."""
+    from rich.console import Group
+
+    return Group(*sections(result, title=title, verbose=True))
 
 
-def _bad_network(result: Result) -> list[Text]:
-    """Returns what a simulated bad network did. It comes first, because that is what such a run is made for."""
-    lines = losses.of_bad_network(result)
-    if not lines:
-        return []
-    return [Text(lines[0], style="bold"), *map(Text, lines[1:]), Text()]
+def sections(
+    result: Result, *, verbose: bool = False, title: str = "", reader: Reader = str, strict_epsilon: float | None = None
+) -> list[TextSection]:
+    """Returns the sections "Round", "Model" and "Privacy".
 
-
-def _verdict(result: Result) -> list[Text]:
-    """Returns whether the model is of use and how private it is, with every reason to doubt these answers."""
-    doubts = {
-        f"{SEEDED} (anyone who knows seed {result.seed} can compute every flip)": result.seed is not None,
-        UNVERIFIED: result.unverified,
-        "the round was stopped early, so some reports are missing": not result.complete,
-    }
+    Args:
+        result: The result of a simulated or a real round.
+        verbose: Whether to add each class, cluster, adversary and loss.
+        title: The data and the engine, for the verbose form.
+        reader: Chooses the words of remedies.
+        strict_epsilon: Epsilon at delta = 1/n, for the verbose form.
+    """
     return [
-        *map(Text, summary.question(result)),
-        Text(summary.usefulness(result), style="bold"),
-        *(Text(doubt, style="bold red") for doubt, applies in doubts.items() if applies),
-        *map(Text, privacy_answer.privacy(result)),
-        *(Text(textwrap.fill(text, _WIDTH), style="yellow") for text in summary.unconverged(result)),
+        TextSection("Round", _whole_round(result, title, reader) if verbose else _short_round(result, reader)),
+        TextSection("Model", list(_model(result, reader, verbose=verbose))),
+        privacy_section.of_result(result, verbose=verbose, reader=reader, strict_epsilon=strict_epsilon),
     ]
 
 
-def accuracy_lines(result: Result) -> list[str]:
-    """Returns the correct predictions among the held-out rows, the accuracy, and any advice."""
-    accuracy = result.accuracy
-    verdict = result.verdict
-    if accuracy.private is None:
+def rated(verdict: Verdict, more: str = "") -> Marked:
+    """Returns a verdict as a paragraph, followed by the sentences in ``more``."""
+    rating, _, reason = str(verdict).removeprefix("The model is ").partition(": ")
+    tone = _TONES[verdict.usefulness]
+    if tone is Tone.GOOD and rating != "useful at this epsilon":  # it has a reservation, such as "only by chance"
+        tone = Tone.WARNING
+    return Marked(tone, f"{rating[0].upper()}{rating[1:]}:", f"{reason} {more}")
+
+
+def _short_round(result: Result, reader: Reader) -> list[Part]:
+    sentences = [_turnout(result), *losses.in_brief(result), *_gossip(result), *_sizes(result.clusters)]
+    parts: list[Part] = [" ".join(sentences), *_doubts(result)]
+    return [*parts, *(layout.warning(f"{text}.") for text in losses.of_lost_clusters(result, reader))]
+
+
+def _whole_round(result: Result, title: str, reader: Reader) -> list[Part]:
+    # The first line on a bad network has the number of reports again.
+    lost = losses.of_real_round(result, reader) or losses.of_bad_network(result, reader)[1:]
+    facts = [_costs(result, title), *_masked_groups(result), *summary.gossip(result), *lost]
+    return [_turnout(result), *_doubts(result), Bullets(facts), *_clusters(result.clusters)]
+
+
+def _turnout(result: Result) -> str:
+    reported = losses.outcomes(result).get("reported", 0)
+    sentence = f"{reported:,} of {_all_peers(result):,} peers reported"
+    if (seconds := result.seconds.get("total")) is not None:
+        sentence += f" in {math.ceil(seconds):,} s"
+    if not summary.is_simulated(result):
+        return f"{sentence}."
+    if result.messages is None:
+        return f"{sentence}, in a simulation with arrays."
+    return f"{sentence}, in a simulation {'on a virtual network' if result.bytes is None else 'with real processes'}."
+
+
+def _all_peers(result: Result) -> int:
+    return result.peers + count_stranded(result.turnout)
+
+
+def _gossip(result: Result) -> list[str]:
+    if (gossip := result.gossip) is None or gossip.discovery == "learner":
         return []
-    line = f"accuracy {accuracy.private:.3f}"
-    if verdict is not None:
-        line += f" ({verdict.interval[0]:.3f} to {verdict.interval[1]:.3f} with 95 % confidence)"
-    if accuracy.non_private is not None:
-        line += f"; without privacy {accuracy.non_private:.3f}"
-    lines = [line, HELD_OUT] if result.seed is None else [line]
-    return lines if verdict is None else [*_classes(verdict), *lines, *(f"advice: {text}" for text in verdict.advice)]
+    if gossip.knew_cluster >= gossip.members:
+        return ["All found their cluster by gossip."]
+    return [f"{gossip.knew_cluster:,} found their cluster by gossip, and the learner helped the others."]
 
 
-def _classes(verdict: Verdict) -> list[str]:
-    """Returns the correct predictions of each class, beside those of always predicting the most frequent class."""
-    rows = [["held-out rows", "correct", f"always {verdict.commonest!r}"]]
-    for one in verdict.classes:
-        baseline = one.rows if one.label == verdict.commonest else 0
-        name = one.label if one.label.isprintable() else repr(one.label)
-        rows.append([name, f"{one.found} of {one.rows}", f"{baseline} of {one.rows}"])
-    return aligned(rows, "<>>")
-
-
-def _guarantees(result: Result) -> list[str]:
-    if not result.views:
-        return []
-    rows = [["who learns what", "epsilon", "at delta", "method"]]
-    for one in privacy_answer.protections(result):
-        rows.append([one.adversary, places_up(one.guarantee.epsilon), digits_up(one.guarantee.delta), one.method])
-    seed = "" if result.seed is None else " without a seed"
-    worst = f", in the worst of {len(result.clusters):,} clusters" if len(result.clusters) > 1 else ""
-    claims = privacy_answer.decided(result)
-    rule = textwrap.wrap(" ".join([str(claims.rule or ""), *claims.caveats]), _WIDTH)
-    admission = textwrap.wrap(" ".join([*claims.about_masks, *claims.admission]), _WIDTH)
-    return [f"the guarantee{seed}{worst}; it {SCOPE}", *aligned(rows, "<>><"), *rule, *admission]
-
-
-def _clusters(clusters: Sequence[ClusterResult]) -> list[str]:
-    """Returns each cluster's guarantee. Of many clusters, only the smallest and the largest are listed."""
+def _sizes(clusters: Sequence[ClusterResult]) -> list[str]:
     if not clusters:
         return []
-    listed = clusters
-    notes = []
-    if len(clusters) > MOST_CLUSTERS:
-        by_size = sorted(clusters, key=lambda cluster: cluster.size)
-        listed = [by_size[0], by_size[-1]]
-        notes.append(f"the smallest and the largest of {len(clusters):,} clusters; result.json and --json have all")
-    if any(math.isinf(cluster.local_epsilon) or math.isinf(cluster.epsilon) for cluster in clusters):
-        notes.append("inf: unlimited, which means no privacy")
-    rows = [["cluster", "members", "flip probability", "epsilon", "at delta", "local epsilon"]]
+    sizes = sorted(cluster.size for cluster in clusters)
+    members = f"{sizes[0]:,}" if sizes[0] == sizes[-1] else f"{sizes[0]:,} to {sizes[-1]:,}"
+    return [
+        f"The {len(sizes):,} clusters have {members} peers." if sizes[1:] else f"The one cluster has {members} peers."
+    ]
+
+
+def _doubts(result: Result) -> Iterator[Part]:
+    if result.question:
+        yield f"The private question was {result.question!r}."
+    if not result.complete:
+        yield layout.warning("the round was stopped early, so some reports are missing.")
+    if result.unverified:
+        yield layout.warning(f"{UNVERIFIED}.")
+
+
+def _costs(result: Result, title: str) -> str:
+    outcomes = [f"{count:,} {name}" for name, count in losses.outcomes(result).items()]
+    text = ", ".join([f"{_all_peers(result):,} peers", *outcomes])
+    if result.messages is not None:
+        text += f"; {result.messages:,} messages"
+    if result.messages is not None and result.bytes is not None:
+        text += f", {result.bytes / 1e6:,.1f} MB"
+    return f"{title}: {text}" if title else text
+
+
+def _masked_groups(result: Result) -> list[str]:
+    if not result.groups:
+        return []
+    groups = counted(len(result.groups), "group")
+    clusters = counted(len(result.sums), "cluster")
+    return [f"the peers added up their labels in {groups}; the noisy counts of {clusters} were unmasked"]
+
+
+def _clusters(clusters: Sequence[ClusterResult]) -> Iterator[Part]:
+    """Yields each cluster's guarantee. Of many clusters, only the smallest and the largest are listed."""
+    if not clusters:
+        return
+    by_size = sorted(clusters, key=lambda cluster: cluster.size)
+    listed = [by_size[0], by_size[-1]] if len(clusters) > MOST_CLUSTERS else clusters
+    rows = []
     for one in listed:
         flip = "-" if one.flip_probability is None else f"{one.flip_probability:.5g}"
         bounds = places_up(one.epsilon), digits_up(one.delta), places_up(one.local_epsilon)
         rows.append([str(one.id), str(one.size), flip, *bounds])
-    return [*aligned(rows, ">>>>>>"), *notes]
+    yield TextTable(rows, ("cluster", "members", "flip probability", "epsilon", "delta", "local epsilon"), sides=">")
+    if len(listed) < len(clusters):
+        yield f"These are the smallest and the largest of {len(clusters):,} clusters; result.json and --json have all."
+    if any(math.isinf(cluster.local_epsilon) or math.isinf(cluster.epsilon) for cluster in clusters):
+        yield "An epsilon of inf is unlimited, which means no privacy."
 
 
-def _round(result: Result, title: str) -> list[str]:
-    outcomes = ", ".join(f"{count:,} {name}" for name, count in losses.outcomes(result).items())
-    peers = result.peers + count_stranded(result.turnout)
-    parts = [f"{title}: {peers:,} peers" + (f", {outcomes}" if outcomes else "")]
-    if result.messages is not None:
-        size = "" if result.bytes is None else f", {result.bytes / 1e6:,.1f} MB"
-        parts.append(f"{result.messages:,} messages{size}")
-    if "total" in result.seconds:
-        parts.append(f"{result.seconds['total']:.1f} s")
-    lines = ["; ".join(parts)]
-    if result.groups:
-        groups = counted(len(result.groups), "group")
-        clusters = counted(len(result.sums), "cluster")
-        lines.append(f"the peers added up their labels in {groups}; the noisy counts of {clusters} were unmasked")
-    return [*lines, *summary.gossip(result), *losses.of_real_round(result)]
+def _model(result: Result, reader: Reader, *, verbose: bool) -> Iterator[Part]:
+    verdict = result.verdict
+    if verdict is not None:
+        yield rated(verdict, _accuracy(result, verbose=verbose))
+    elif (baseline := result.accuracy.non_private) is not None and result.accuracy.private is not None:
+        yield f"{summary.usefulness(result, reader)} It has {baseline:.3f} without privacy."  # of an early version
+    elif result.accuracy.private is not None or (result.outcomes.get("reported") and result.accuracy.held_out == 0):
+        yield summary.usefulness(result, reader)
+    else:
+        yield Marked(Tone.BAD, "No model was trained:", "there were no reports.")
+    yield from map(layout.warning, summary.unconverged(result))
+    if shares := summary.shares(result):
+        yield Bullets(shares)
+    if verbose:
+        if figures := summary.risk_lines(result):
+            yield from (layout.listing(figures), "")
+        if verdict is not None:
+            yield _classes(verdict)
+        yield from (f"It was trained with the {sentence}." for sentence in summary.training(result))
+    if verdict is not None:
+        # The advice on each other mechanism is long, and `compare` tries them all.
+        advice = [text for text in verdict.advice if verbose or not text.startswith("--mechanism")]
+        if advice:
+            yield from ("What would help:", Bullets(advice))
+
+
+def _accuracy(result: Result, *, verbose: bool) -> str:
+    accuracy = result.accuracy
+    sentence = f"The accuracy is {accuracy.private:.3f}"
+    if verbose and result.verdict is not None:
+        low, high = result.verdict.interval
+        sentence += f" ({low:.3f} to {high:.3f} with 95 % confidence)"
+    if accuracy.non_private is not None:
+        sentence += f", and {accuracy.non_private:.3f} without privacy"
+    return f"{sentence}."
+
+
+def _classes(verdict: Verdict) -> TextTable:
+    """Returns the correct predictions of each class, beside those of always predicting the most frequent class."""
+    rows = []
+    for one in verdict.classes:
+        baseline = one.rows if one.label == verdict.commonest else 0
+        name = one.label if one.label.isprintable() else repr(one.label)
+        rows.append([name, f"{one.found} of {one.rows}", f"{baseline} of {one.rows}"])
+    return TextTable(rows, ("held-out rows", "correct", f"always {verdict.commonest!r}"))

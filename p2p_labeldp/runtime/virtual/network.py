@@ -118,6 +118,7 @@ class VirtualNetwork:
         faults: Faults to inject. Only those of ``Links`` are used here.
         places: Id of each party by its index, for partitions, outages and regions.
         traced: Whether to record every delivery for ``trace_hash``. The record grows with the length of a run.
+        on_event: Gets each event of ``facts`` when it happens.
     """
 
     def __init__(
@@ -129,6 +130,7 @@ class VirtualNetwork:
         places: dict[int, bytes] | None = None,
         watcher: FaultWatcher | None = None,
         traced: bool = True,
+        on_event: Callable[[Event], None] | None = None,
     ) -> None:
         self.now = 0.0
         self.facts: list[Event] = []
@@ -141,6 +143,7 @@ class VirtualNetwork:
         self._rng = rng
         self._links = Links(rng, latency, list(faults), places or {})
         self._watcher = watcher
+        self._on_event = on_event
         self._processes: dict[bytes, _Process] = {}
         self._heap: list[tuple[float, int, Callable[..., None], tuple[Any, ...]]] = []
         self._count = itertools.count()  # events of the same time happen in the order of their scheduling
@@ -315,6 +318,8 @@ class VirtualNetwork:
         if (public := exported(event)) is not None:
             self._trace.append(public)
             self.facts.append(public)
+            if self._on_event is not None:
+                self._on_event(public)
 
     def _timer_arrives(self, process: _Process, due: float) -> None:
         if process.running and self.now >= process.blocked_until and not process.waiting:

@@ -12,13 +12,14 @@ their output.
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp import randomness
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.events import Averaged, Event
 from p2p_labeldp.randomness import Replay, keyed_stream
 from p2p_labeldp.updates.accounting.epsilon import PeerLedger
 from p2p_labeldp.updates.engines.interface import PUBLIC_SEED, Trained, TrainedModel, UpdateStudy, compute_of
@@ -92,8 +93,8 @@ class _SecretPeers(_Peers):
         return self._secret.noise_generator(round_id=b"%d" % number, number=number, reports=b"")
 
 
-def play(study: UpdateStudy) -> Trained:
-    """Runs all rounds."""
+def play(study: UpdateStudy, *, on_event: Callable[[Event], None] = lambda _event: None) -> Trained:
+    """Runs all rounds, and tells ``on_event`` of the end of each."""
     began = time.monotonic()
     peers = _SecretPeers(study) if study.seed is None else SeededPeers(study)
     manifest = peers.manifest
@@ -111,6 +112,7 @@ def play(study: UpdateStudy) -> Trained:
         parameters = manifest.step(parameters, released)
         report_counts[cohort] += 1
         cohort_sizes.append(len(cohort))
+        on_event(Averaged(peer="learner", round=number, answers=len(study)))
     return Trained(
         model=TrainedModel(
             parameters=tuple(parameters.tolist()),

@@ -2,11 +2,13 @@
 
 import hashlib
 import random
+from collections.abc import Callable
 from functools import partial
 
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.engines.virtual import joins_at, transparent_keys
+from p2p_labeldp.events import Event
 from p2p_labeldp.randomness import Replay, Stream
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.virtual.network import DEFAULT_LATENCY, VirtualNetwork
@@ -45,11 +47,16 @@ def cast(study: UpdateStudy) -> tuple[Aggregator, list[tuple[ContributorSpec, Ke
     return aggregator, [(spec, transparent_keys(spec.coins().identity())) for spec in specs]
 
 
-def play(study: UpdateStudy, *, latency: tuple[float, float] = DEFAULT_LATENCY) -> Trained:
-    """Runs all rounds on a network without faults."""
+def play(
+    study: UpdateStudy,
+    *,
+    latency: tuple[float, float] = DEFAULT_LATENCY,
+    on_event: Callable[[Event], None] | None = None,
+) -> Trained:
+    """Runs all rounds on a network without faults. ``on_event`` gets each event when it happens."""
     local = study
     rng = random.Random(randomness.study_word(local.seed, Stream.FAULTS, 0))  # noqa: S311  latencies are no secret
-    network = VirtualNetwork(rng=rng, latency=latency)
+    network = VirtualNetwork(rng=rng, latency=latency, on_event=on_event)
     aggregator, peers = cast(local)
     network.begin(aggregator, LEARNER)
     for spec, keys in peers:

@@ -47,7 +47,7 @@ def test_the_paired_difference_is_at_most_that_of_two_rows_and_a_notebook_shows_
     resampled, flipped = (getattr(rows[key], difference.metric) for key in ("resampling", "uniform_rr"))
     assert difference.mean <= resampled - flipped + 1e-12
     assert repr(found).startswith(difference.summary)
-    assert difference.summary in found._repr_html_()
+    assert all(line in found._repr_html_() for line in difference.summary.splitlines())
 
 
 @pytest.mark.slow
@@ -78,7 +78,8 @@ def test_python_says_against_whom_the_best_mechanism_protects(found):
 def test_a_notebook_shows_the_main_columns_as_text(found):
     named = dataclasses.replace(found.rows[1], key="own", name="<b>mine")
     page = dataclasses.replace(found, rows=(*found.rows, named))._repr_html_()
-    assert page.count("</th>") == (7 if len(found.classes) == 2 else 6)
+    assert page.count("</th>") == 4
+    assert "they are not private" in page
     assert "&lt;b&gt;mine (claimed)</td>" in page
 
 

@@ -39,6 +39,8 @@ def test_the_command_takes_a_table_with_the_options_of_run(table, named, capsys,
     table()
     given = ["--label", "kind", "--leave-out", "extra", "--separator", ";", "--epsilon", "2"]
     assert main(["measure", *named, *given, *OPTIONS]) == 0
+    assert "so it is not private" in capsys.readouterr().out
+    assert main(["measure", *named, *given, *OPTIONS, "--verbose"]) == 0
     printed = capsys.readouterr().out
     assert printed.startswith("people.csv, population engine")
     assert "AUC, 95 % interval" in printed

@@ -129,7 +129,7 @@ def test_in_a_terminal_the_page_stays_after_the_result_until_ctrl_c():
             printed = b""
             while not (stays := re.search(rb"stays at (\S+) until", printed)):
                 printed += os.read(ours, 4096)  # raises an error if the command has ended
-            assert b"6 reported" in printed
+            assert b"6 of 6 peers reported" in printed
             with urllib.request.urlopen(stays[1].decode() + "events") as events:
                 assert b'"guarantee"' in next(line for line in events if line.startswith(b"data: "))
             run.send_signal(signal.SIGINT)

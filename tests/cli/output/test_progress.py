@@ -1,111 +1,103 @@
-"""Progress counts events and prints one line for each phase."""
+"""A long step has one bar that disappears in a terminal, and a line every ten seconds in a pipe."""
 
-import io
-import itertools
-import re
+import math
+import time
 
+import pytest
+from support.commands.screens import Screen
+
+from p2p_labeldp.cli import main
 from p2p_labeldp.cli.output import progress
-from p2p_labeldp.cli.output.progress import ProgressLine, watching
 from p2p_labeldp.engines.phase_lengths import phases
-from p2p_labeldp.events import Committed, Joined, Listening, Ready, Reported, Took
-
-NEW_PEERS = itertools.count()
+from p2p_labeldp.events import Ready, Reported, Took
 
 
-class Clock:
-    def __init__(self):
+class PassingTime:
+    """Stands for the clock, and for the event that ends a step after so many seconds."""
+
+    def __init__(self, monkeypatch):
         self.now = 0.0
+        self._end = 0.0
+        monkeypatch.setattr(progress, "time", self)
+        monkeypatch.setattr(progress, "SECONDS_UNNOTICED", 2.0)
+        monkeypatch.setattr(progress.LongStep, "_printed_at", 0.0)
 
-    def __call__(self):
+    def monotonic(self):
         return self.now
 
+    def lasting(self, seconds):
+        self._end = self.now + seconds
+        return self
 
-def begin(peers=3, engine="processes"):
-    said, updates, clock = [], [], Clock()
-    watcher = ProgressLine(say=said.append, update=updates.append, interval=5.0, clock=clock)
-    watcher.playing(peers=peers, clusters=1, engine=engine, pace=phases(peers=peers, engine=engine))
-    return watcher, said, updates, clock
-
-
-def test_start_of_a_round_names_the_clock_of_processes():
-    assert begin()[1] == ["3 peers in 1 cluster, on the processes engine, with the real clock"]
-    assert begin(engine="virtual")[1] == ["3 peers in 1 cluster, on the virtual engine"]
+    def wait(self, _seconds):
+        self.now += 1
+        return self.now > self._end
 
 
-def complete(watcher, phase, peers):
-    """Passes on the event with which each of so many peers completes a phase."""
-    for _ in range(peers):
-        fields = dict.fromkeys(phase.__struct_fields__, 0) | {"peer": next(NEW_PEERS)}
-        watcher.happened(phase(**fields))
+def test_a_pipe_gets_a_line_every_ten_seconds_also_across_steps(monkeypatch, capsys):
+    clock = PassingTime(monkeypatch)
+    for text, seconds in (("reading", 6), ("planning", 7), ("training", 21)):
+        progress.LongStep(text, is_shown=True).show_until(clock.lasting(seconds))
+    assert capsys.readouterr().err == "planning: 3 s\ntraining: 5 s\ntraining: 15 s\n"
 
 
-def test_a_peer_with_two_events_for_the_exchange_counts_once():
-    watcher, *_ = begin()
+def wait_for(screen, text):
+    while text not in screen.getvalue():  # a thread draws it
+        time.sleep(0.01)
+
+
+@pytest.mark.parametrize("ending", [None, KeyboardInterrupt])
+def test_the_bar_has_the_count_and_leaves_nothing_behind(monkeypatch, ending):
+    screen = Screen(monkeypatch)
+    monkeypatch.setattr(progress, "SECONDS_BETWEEN_UPDATES", 0.001)
+    try:
+        with progress.long_step("starting") as step:
+            step.announce("60 peers")
+            step.update("3 of 10 trials done", 0.3)
+            wait_for(screen, " s  3 of 10 trials done")
+            if ending:
+                raise ending
+    except KeyboardInterrupt:
+        pass
+    assert screen.lines == []
+    assert "\x1b[?25l" not in screen.getvalue()  # a killed command could not show the cursor again
+
+
+def test_a_quiet_step_shows_nothing(monkeypatch, capsys):
+    monkeypatch.setattr(progress.LongStep, "_printed_at", -math.inf)
+    with progress.long_step("reading", say=False) as step:
+        step.announce("60 peers")
+    assert capsys.readouterr().err == ""
+
+
+@pytest.fixture
+def updates(monkeypatch):
+    """Collects each state of each step."""
+    states = []
+    monkeypatch.setattr(progress.LongStep, "update", lambda _self, text, share=None: states.append((text, share)))
+    return states
+
+
+def test_a_round_shows_its_latest_phase_and_counts_each_peer_once(updates, capsys):
+    watcher = progress.RoundProgress(progress.LongStep("", is_shown=True))
+    watcher.playing(peers=4, clusters=1, engine="processes", pace=phases(peers=4, engine="processes"))
+    assert capsys.readouterr().err == "4 peers in 1 cluster, on the processes engine, with the real clock\n"
     watcher.happened(Took(peer=0, pool=b""))
     watcher.happened(Ready(peer=0, holding=True))
-    assert watcher.line() == "1 of 3 done with the exchange"
+    assert updates[-1] == ("1 of 4 peers done with the exchange", 0.25)
+    watcher.happened(Reported(**dict.fromkeys(Reported.__struct_fields__, 0)))
+    watcher.happened(Took(peer=1, pool=b""))
+    assert updates[-1] == ("1 of 4 peers reported", 0.25)
 
 
-def test_each_phase_gets_one_line_when_all_peers_have_completed_it():
-    watcher, said, _, clock = begin()
-    for phase in (Listening, Joined, Committed, Ready, Reported):
-        for _ in range(3):
-            clock.now += 20
-            complete(watcher, phase, 1)
-    assert said[1:] == ["3 started", "3 in a roster", "3 done with the exchange", "3 reported"]
-
-
-def test_a_phase_that_some_peers_never_complete_gets_one_line_after_the_next_has_begun():
-    watcher, said, _, clock = begin()
-    complete(watcher, Committed, 1)
-    complete(watcher, Ready, 1)  # one cluster is ahead of the other
-    complete(watcher, Committed, 1)
-    assert said[1:] == []
-    clock.now += progress.SECONDS_BETWEEN_LINES
-    complete(watcher, Ready, 1)
-    assert said[1:] == ["2 of 3 in a roster"]
-    complete(watcher, Reported, 2)
-    watcher.learning()
-    assert said[2:-1] == ["2 of 3 done with the exchange", "2 of 3 reported"]
-
-
-def test_the_count_of_the_current_phase_is_updated_at_intervals():
-    watcher, _, updates, clock = begin(peers=1000)
-    for _ in range(100):
-        clock.now += 0.12
-        complete(watcher, Committed, 1)
-    assert updates == ["42 of 1000 in a roster", "84 of 1000 in a roster"]
-
-
-def test_file_gets_plain_lines():
-    file = io.StringIO()
-    with watching(file) as watcher:
-        assert file.getvalue() == ""
-        watcher.learning()
-    assert file.getvalue() == "training on the reports and computing the guarantee\n"
-
-
-def test_terminal_gets_one_changing_line(monkeypatch):
-    class Terminal(io.StringIO):
-        def isatty(self):
-            return True
-
-    monkeypatch.setenv("TERM", "xterm")
-    file = Terminal()
-    with watching(file) as watcher:
-        watcher.learning()
-    assert "training on the reports" in file.getvalue()
-    assert "\x1b[" in file.getvalue()
-    assert "reading and clustering" not in file.getvalue().rpartition("training on the reports")[2]
-
-
-def test_a_long_step_says_what_is_done(monkeypatch, capsys):
-    monkeypatch.setattr(progress, "SECONDS_UNNOTICED", 0.001)
-    said = ""
-    with progress.long_step("reading the table"):
-        while not said:  # a thread prints it
-            said = capsys.readouterr().err
-    assert re.fullmatch(r"reading the table: \d+ s\n", said)
-    with progress.long_step("reading the table", say=False):
-        pass
-    assert capsys.readouterr().err == ""
+@pytest.mark.parametrize(
+    ("command", "count"),
+    [
+        ("run --engine virtual --set data.peers=20 --set clusters.count=1", "20 of 20 peers reported"),
+        ("federate --engine population --set data.peers=20 --set updates.rounds=3", "3 of 3 rounds done"),
+        ("federate --engine virtual --set data.peers=20 --set updates.rounds=3", "3 of 3 rounds done"),
+    ],
+)
+def test_engines_without_processes_count_their_work_too(updates, command, count):
+    assert main(command.split()) == 0
+    assert (count, 1.0) in updates

@@ -107,7 +107,7 @@ def test_titles_footnotes_and_examples_are_on_the_screen_and_in_no_file(tmp_path
     header, *rows = lines_of(["units"])
     lines = ["the first 47 are ill", header, "dose at entry;years of life;", *rows, "row 17 changed to ill"]
     (tmp_path / "t.csv").write_text("\n".join(lines) + "\n")
-    assert main(["run", "t.csv", "--label", "state", "--engine", "population", "--out", "out"]) == 0
+    assert main(["run", "t.csv", "--label", "state", "--engine", "population", "--out", "out", "--verbose"]) == 0
     screen = capsys.readouterr().err
     assert main(["report", "out"]) == 0
     assert main(["look", "t.csv", "--label", "state", "--page", "out/look.html"]) == 0

@@ -183,7 +183,7 @@ async def test_the_last_event_has_the_guarantee_rounded_up():
         assert await viewer.event() is None
         assert viewer.cells["phase"]["name"] == "over"
         assert viewer.cells["result"]["guarantee"] == [["learner alone", "1.000", "1.12e-3"]]
-        assert "protects labels, not features" in viewer.cells["result"]["remarks"]
+        assert "The features are public" in " ".join(viewer.cells["result"]["remarks"])
 
 
 async def test_viewers_learn_that_a_command_ended_without_a_result():

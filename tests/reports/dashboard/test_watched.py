@@ -137,14 +137,17 @@ async def test_a_seeded_run_is_shown_with_its_phases_gossip_and_label_requests(t
         assert await tab.run("[...document.querySelectorAll('#frames .inside')].some((one) => one.getAttribute('d'))")
         assert await tab.run("document.querySelectorAll('#graph .node').length") == 12
         assert await tab.run("document.querySelectorAll('#graph path.ask').length") == 12
-        assert "seed 0" in await tab.run("document.getElementById('remarks').textContent")
-        assert "are not private" in await tab.run("document.getElementById('privacy').textContent")
-        assert await tab.run("document.querySelectorAll('#guarantee tr').length") == 4
+        answer = await tab.run("document.getElementById('answer').textContent")
+        assert answer.startswith("Round12 of 12 peers reported")
+        assert answer.count("seed (0)") == 1
+        assert await tab.run("document.querySelectorAll('#answer tbody tr').length") == 2
+        assert "members without the learner" in await tab.run("document.getElementById('details').textContent")
+        assert await tab.run("document.getElementById('link').textContent") == "finished"
         assert await tab.run("document.querySelectorAll('#clusters tbody tr').length") == 1
         for width, scheme in ((1200, "dark"), (390, "light")):
             assert await fits(tab, width, scheme)
             await tab.picture(tmp_path / f"{width}-{scheme}.png")
-        reached = await focused_by_tab(tab, 6)
+        reached = await focused_by_tab(tab, 7)
         assert reached[0] == "skip"
         assert {"choice", "SUMMARY"} <= set(reached)
         assert tab.complaints == []

@@ -1,5 +1,6 @@
 """The page matches the run, warns exactly when it must, and reveals no label and no label request."""
 
+import dataclasses
 import math
 import re
 from html.parser import HTMLParser
@@ -183,8 +184,8 @@ SMALL = result_warnings.SMALL_CLUSTER
 DUE = {
     "study": ({"seed": 7}, {"seed": None}),
     "delta": (
-        {"views": [view("learner", 0.3, 1 / 200)]},
-        {"views": [view("learner", 0.3, 1 / 201)]},
+        {"views": [view("learner", 0.3, 1 / 200)], "clusters": [cluster(flip_probability=None)]},
+        {"views": [view("learner", 0.3, 1 / 201)], "clusters": [cluster(flip_probability=None)]},
     ),
     "small-clusters": (
         {"clusters": [cluster(), cluster(size=SMALL - 1)]},
@@ -367,3 +368,22 @@ def test_colours_have_enough_contrast_in_light_and_dark_mode():
         assert all(contrast(colours[mark], colours["paper"]) >= 3 for mark in ("learner", "local", "other", "measured"))
     assert contrast("#000000", "#ffffff") == pytest.approx(21)
     assert contrast("#777777", "#888888") < 3
+
+
+@pytest.mark.parametrize(
+    ("seconds", "settings", "said"),
+    [
+        ({"prepare": 0.1, "total": 1.0}, {}, "This run was a simulation.</strong> One computer held every true label"),
+        (
+            {"total": 1.0},
+            {"data": {"name": "iris", "peers": 60}, "policy": {"enrolment_key": "ab" * 32}},
+            "This was a deployment of one owner.</strong> One computer held every true label",
+        ),
+        ({"total": 1.0}, {}, "The result does not show who started them."),
+    ],
+)
+def test_the_summary_says_who_held_the_true_labels(seconds, settings, said):
+    run = kept(changed(seconds=seconds))
+    html = rendered(dataclasses.replace(run, config={**run.config, **settings}))
+    assert said in html.partition("Warnings")[0]
+    assert ("simulation" in html) == ("prepare" in seconds)

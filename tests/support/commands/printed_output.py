@@ -1,6 +1,8 @@
 """Runs a command and returns what it prints: one JSON object, or one error message."""
 
 import json
+import re
+import shlex
 
 import pytest
 
@@ -24,6 +26,22 @@ def complaint(capsys, *arguments, status=2):
     assert err.endswith("\n")
     assert err.count("\n") == 1
     return err.removeprefix("p2p-labeldp: ").strip()
+
+
+def numbered_commands(answer):
+    """Returns the words of each command in the numbered list of an answer."""
+    return [shlex.split(line) for line in re.findall(r"^ +\d+\. (.*)$", answer, re.MULTILINE)]
+
+
+def next_commands(answer):
+    """Returns the words of each of our commands that an answer suggests, without the program's name."""
+    lines = re.findall(r"^ +(?:\d+\. )?(?:\S*p2p-labeldp|\S+ -m p2p_labeldp) (.*)$", answer, re.MULTILINE)
+    return [shlex.split(line) for line in lines]
+
+
+def words_of(text):
+    """Returns a text with one space for each run of white space, so that a test does not depend on its layout."""
+    return " ".join(text.split())
 
 
 def replacing(usual, changes):

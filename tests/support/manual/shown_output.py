@@ -7,17 +7,23 @@ ESTIMATES = re.compile(r"accuracy|non-private|measured|99 % interval|at least|gu
 """Lines and columns whose numbers come from a training or a sample. Versions of a library change them a little."""
 TOLERANCE = 0.05
 _ELLIPSIS = "…"
+_SECONDS = re.compile(r"in \d+ s")
 _DECIMAL = re.compile(r"\(?(\d+\.\d+)")
 
 
 def is_in_output(shown_lines: Sequence[str], output: str) -> bool:
-    """Returns whether each of the shown lines matches some line of the output."""
+    """Returns whether each of the shown lines matches some line of the output.
+
+    A page shows what a terminal shows, so several of its lines can belong to one line of the output.
+    """
     header = shown_lines[0]
-
-    def was_printed(shown: str) -> bool:
-        return any(lines_match(shown, printed, header) for printed in output.splitlines())
-
-    return all(was_printed(shown) for shown in shown_lines)
+    printed_lines = [_SECONDS.sub("in N s", line) for line in output.splitlines()]
+    paragraph = ""
+    for shown in filter(str.strip, shown_lines):
+        paragraph = _SECONDS.sub("in N s", f"{paragraph} {shown}" if paragraph else shown)
+        if any(lines_match(paragraph, printed, header) for printed in printed_lines):
+            paragraph = ""
+    return not paragraph
 
 
 def lines_match(shown: str, printed: str, header: str = "") -> bool:

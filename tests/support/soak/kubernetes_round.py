@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import shlex
 import shutil
 import sqlite3
 import sys
@@ -21,10 +20,16 @@ import yaml
 from p2p_labeldp import events
 from p2p_labeldp.deployment.kubernetes import LEARNER
 from p2p_labeldp.events import Event
+from support.commands.printed_output import numbered_commands
 from support.soak.containers import check, on_disk, releases, selections, wait_until
 from support.soak.local_cluster import NODES, Cluster, Pod, run
 
 WATCH_SECONDS = 0.25  # between two looks at the nodes; a container needs longer than that to start
+STEPS = (
+    *("start the round", "wait for its end", "mount the result", "wait for that pod", "fetch the result"),
+    *("check it", "use it", "clean up"),
+)
+"""The commands that ``deploy k8s`` prints after those for the images."""
 
 
 class Round:
@@ -52,10 +57,8 @@ class Round:
     def deploy(self, arguments: str) -> None:
         """Writes the files with these arguments of ``deploy k8s``, and creates the namespace."""
         (self.folder / "logs").mkdir(parents=True)
-        for line in self._ours("deploy", "k8s", *arguments.split(), "--out", "round").splitlines():
-            if line.startswith("to "):
-                purpose, _, command = line.removeprefix("to ").partition(":")
-                self._printed[purpose] = shlex.split(command)
+        answer = self._ours("deploy", "k8s", *arguments.split(), "--out", "round")
+        self._printed = dict(zip(STEPS, numbered_commands(answer)[-len(STEPS) :], strict=True))
         for file in ("peers.yaml", "learner.yaml"):
             for one in yaml.safe_load_all((self.folder / "round" / file).read_text()):
                 if one["kind"] == "Secret":
@@ -70,7 +73,7 @@ class Round:
             if words[0] == "kubectl":
                 self.kubectl(*words[1:])
             else:
-                self._ours(*words[-3 if purpose == "predict" else -2 :])
+                self._ours(*words[-3 if "predict" in words else -2 :])
 
     def clean_up(self) -> None:
         """Runs the printed command that must delete everything."""
@@ -191,7 +194,7 @@ class Round:
     def _fetch_result(self) -> Path:
         self.wait_for_end([LEARNER])  # the printed command would wait for a day
         self.follow("wait for its end", "mount the result", "wait for that pod", "fetch the result", "check it")
-        self.follow("predict" if "predict" in self._printed else "write a page")
+        self.follow("use it")
         return self.folder / "round-result"
 
     def _outcomes(self) -> dict[str, dict[str, str]]:

@@ -1,0 +1,103 @@
+"""The short answer of ``measure``: the main figures, and whether they agree. ``printed_tables`` has all the others."""
+
+from collections.abc import Iterator, Sequence
+
+from msgspec.structs import asdict
+
+from p2p_labeldp.api.measuring import printed_tables
+from p2p_labeldp.api.measuring.row import Row
+from p2p_labeldp.auditing.error_bars.estimate import FLIP_RATE, UMBRELLA_SAMPLING
+from p2p_labeldp.reports import measurements
+from p2p_labeldp.reports.rounding import places_up
+from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, Tone
+
+_METHODS = {
+    UMBRELLA_SAMPLING: "Measured is what the best attack found, in rounds that were computed with arrays.",
+    FLIP_RATE: "Measured is computed from how often real peers flipped.",
+}
+
+
+def sections(rows: Sequence[Row], *, resamples: bool) -> list[TextSection]:
+    """Returns the table with its meaning, and the verdict."""
+    columns = _columns(rows, resamples=resamples)
+    figures: list[Part] = [_introduction(rows, has_flips="flip" in columns), printed_tables.table(rows, columns)]
+    if comparison := " ".join(_comparison(rows)):
+        figures.append(comparison)
+    return [TextSection("Privacy", figures), verdict(rows)]
+
+
+def verdict(rows: Sequence[Row]) -> TextSection:
+    """Returns the section that says whether the measurement agrees with the calculated epsilon."""
+    methods = [text for name, text in _METHODS.items() if any(row.method == name for row in rows)]
+    meaning = (
+        " ".join([*methods, "It is no guarantee; the exact epsilon is."])
+        if methods
+        else "A lower bound is no guarantee."
+    )
+    parts: list[Part] = [_agreement(rows), meaning]
+    parts += (layout.warning(f"{text}.") for text in printed_tables.contradictions(rows))
+    if missing := list(printed_tables.missing_figures(rows)):
+        parts.append(layout.Bullets(missing))
+    if warning := printed_tables.unconverged(rows):
+        parts.append(layout.warning(warning))
+    return TextSection("Verdict", parts)
+
+
+def _columns(rows: Sequence[Row], *, resamples: bool) -> list[str]:
+    columns = ["size", "pool"] if any(row.pool for row in rows) else ["size"]
+    if len({row.flip_probability for row in rows}) > 1:
+        columns.append("flip")
+    if not resamples:
+        epsilons = ["stated", "at least"]
+    elif rows[0].classes > 2:
+        epsilons = ["at most", "at least"]
+    elif all(row.epsilon_measured is None for row in rows):
+        epsilons = ["exact", "at least"]
+    else:
+        epsilons = ["exact", "measured", "interval"]
+    return [*columns, "delta", *epsilons, "accuracy"]
+
+
+def _introduction(rows: Sequence[Row], *, has_flips: bool) -> str:
+    first = rows[0]
+    if first.claim:
+        return f"The mechanism's epsilon is {first.claim}; a lower bound can only refute it."
+    if first.flip_probability is None:
+        return "The mechanism's stated epsilon, and the lower bound that an attack reaches. The features are public."
+    flip = "" if has_flips else f" with a probability of {first.flip_probability:.5g}"
+    who = f"a pool of them stays; {measurements.POOL}" if any(row.pool for row in rows) else "all take part"
+    return (
+        "Epsilon limits what a learner that follows the protocol learns about one label; smaller is better. Delta is"
+        f" 1/size^2. The members of a cluster flip their labels{flip}, and {who}. The features are public."
+    )
+
+
+def _comparison(rows: Sequence[Row]) -> Iterator[str]:
+    if rows[0].flip_probability is not None:
+        local = sorted(row.local_epsilon for row in rows)
+        values = " to ".join(dict.fromkeys(map(places_up, (local[0], local[-1]))))
+        yield f"If a malicious member helps the learner, only the local epsilon of {values} holds."
+    if baselines := [row.accuracy_non_private for row in rows if row.accuracy_non_private is not None]:
+        yield f"Without privacy, the accuracy is {baselines[0]:.3f}."
+    if rows[0].table:
+        yield "The accuracy was computed from the true labels of your table, so it is not private."
+
+
+def _agreement(rows: Sequence[Row]) -> Marked:
+    if failed := [row for row in rows if row.verdict == "fail"]:
+        return Marked(Tone.BAD, "Failed:", f"the reports contradict the stated guarantee at {_sizes(failed)}.")
+    if above := [row for row in rows if measurements.contradiction(asdict(row))]:
+        return Marked(Tone.WARNING, "Does not agree:", f"the measured epsilon is too large at {_sizes(above)}.")
+    estimated = [row for row in rows if row.epsilon_measured_high is not None]
+    if not estimated:
+        return Marked(Tone.GOOD, "Passed:", "no lower bound is above the stated epsilon, and no check failed.")
+    if below := [row for row in estimated if (row.epsilon_measured_high or 0.0) < row.epsilon]:
+        return Marked(
+            Tone.GOOD, "Passed:", f"no check failed. At {_sizes(below)}, the interval is below the exact one."
+        )
+    return Marked(Tone.GOOD, "Agrees:", "every interval contains the exact epsilon, and no check failed.")
+
+
+def _sizes(rows: Sequence[Row]) -> str:
+    return f"size {', '.join(str(row.cluster_size) for row in rows)}"

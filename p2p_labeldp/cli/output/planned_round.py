@@ -1,0 +1,77 @@
+"""The answer of ``deploy``: what it wrote, what the round will protect, and the commands that run it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from p2p_labeldp.cli.output import next_commands
+from p2p_labeldp.cli.output.next_commands import NextCommand
+from p2p_labeldp.reports.terminal import layout, privacy_section, updates_table
+from p2p_labeldp.results.peer_guarantee import proof_of_sum
+
+if TYPE_CHECKING:
+    from p2p_labeldp.config import Config
+    from p2p_labeldp.deployment.plan import Plan
+
+
+def show(
+    plan: Plan,
+    chosen: Config,
+    *,
+    written: str,
+    secrets: str,
+    warnings: Sequence[str],
+    steps: Sequence[NextCommand],
+    ending: NextCommand,
+    verbose: bool,
+) -> None:
+    """Prints the answer. The ``warnings`` go to stderr just before the commands, so that both stay in view.
+
+    Args:
+        plan: The planned round.
+        chosen: Its configuration.
+        written: Sentences on the files, and on the time and the memory of the round.
+        secrets: Says which files have the keys and the labels, as the subject and the verb of a sentence.
+        warnings: What can make the round fail, or weakens it.
+        steps: The commands that run the round.
+        ending: The command that ends it early, which only the verbose form has.
+        verbose: Whether to add the whole rule, and the commands for special cases.
+    """
+    custody = (
+        f"{secrets} all keys and true labels, so this suits only a trial or a single owner. Each further deployment"
+        " adds to epsilon."
+    )
+    privacy = layout.TextSection(privacy_section.TITLE, [*_guarantee(plan, chosen, verbose=verbose), custody])
+    layout.show([layout.TextSection("Written", [written]), privacy])
+    print()
+    for text in warnings:
+        layout.say(f"warning: {text}")
+    special = next_commands.explained([ending, *_planning(plan, chosen)]) if verbose else []
+    layout.show([next_commands.section(steps, *special, in_order=True)])
+
+
+def _guarantee(plan: Plan, chosen: Config, *, verbose: bool) -> list[layout.Part]:
+    limits = plan.shards[0].limits
+    if plan.of_updates is not None:
+        return updates_table.of_plan(*plan.of_updates)
+    assert plan.guarantee is not None
+    about_masks = proof_of_sum(limits.colluders or 0)
+    parts = privacy_section.of_plan(plan.guarantee, chosen.mechanism.kind, about_masks=about_masks, verbose=verbose)
+    if verbose and chosen.resamples:
+        parts.append(f"Delta is that of the smallest cluster, which has {plan.smallest_cluster:,} members.")
+    return parts
+
+
+def _planning(plan: Plan, chosen: Config) -> list[NextCommand]:
+    """Returns the command that plans for peers that leave. In private updates, they cost only their own reports."""
+    from p2p_labeldp.experiment import preparation
+
+    if plan.updates:
+        return []
+    epsilon = chosen.mechanism.target_epsilon or 1
+    words = ["plan", "--cluster-size", str(plan.smallest_cluster), "--epsilon", f"{epsilon:g}"]
+    adversary = preparation.with_deployed_adversary(chosen).exchange.adversary
+    if adversary is not None:  # against a malicious learner, a majority of the members must remain
+        words += ["--adversary", adversary]
+    return [NextCommand("find the tolerated loss if peers leave", [*words, "--leaving", "0.1"])]

@@ -1,0 +1,49 @@
+"""The answer of ``verify``: the verdict, and every check that its reader must see."""
+
+from collections.abc import Sequence
+
+from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, Tone
+from p2p_labeldp.results.statement.check_result import Check, Status
+from p2p_labeldp.wording import counted
+
+_PRINTED_NAMES = {
+    "terms": "settings",
+    "holding minima": "fewest members",
+    "views": "adversaries",
+    "facts": "events",
+    "coins": "randomness",
+}
+"""Plain names of checks, by the names that ``--json`` has kept for programs since the first release."""
+_ROUTINE = frozenset({
+    *("terms", "deltas", "holding minima", "flips", "epsilons", "config.json", "result.json", "facts", "sizes"),
+    *("reports", "outcomes", "noisy.csv", "who asked whom", "receipts", "model", "files"),
+})  # fmt: skip
+"""Checks of which the short form gives only the name if they pass. The others state a guarantee or its conditions."""
+
+
+def sections(checks: Sequence[Check], *, is_private: bool, verbose: bool = False) -> list[TextSection]:
+    """Returns the checks, followed by the verdict. A run ``is_private`` unless it has a known seed."""
+    routine = [check for check in checks if check.status is Status.OK and check.name in _ROUTINE and not verbose]
+    listed = [check for check in checks if check not in routine]
+    if not verbose:
+        listed.sort(key=lambda check: check.status is Status.FAILED)  # failures stand next to the verdict
+    rows = [(_name(one), "FAILED" if one.status is Status.FAILED else one.status.value, one.text) for one in listed]
+    verdict: list[Part] = [_verdict(checks, is_private=is_private)]
+    if routine:
+        verdict.append(f"Also ok: {', '.join(map(_name, routine))}. --verbose says what each covers.")
+    return [TextSection("", [layout.listing(rows)]), TextSection("Verdict", verdict)]
+
+
+def _verdict(checks: Sequence[Check], *, is_private: bool) -> Marked:
+    if failed := [_name(check) for check in checks if check.status is Status.FAILED]:
+        return Marked(Tone.BAD, "Do not rely on this guarantee.", f"These checks failed: {', '.join(failed)}.")
+    passed = sum(check.status is Status.OK for check in checks)
+    counts = f"{counted(passed, 'check')} passed, and {len(checks) - passed} could not be made."
+    if is_private:
+        return Marked(Tone.GOOD, "No check failed:", counts)
+    return Marked(Tone.WARNING, "No check failed, but this run has no privacy:", counts)
+
+
+def _name(check: Check) -> str:
+    return _PRINTED_NAMES.get(check.name, check.name)

@@ -1,0 +1,138 @@
+"""The section "Privacy" of a finished or a planned round of labels. Epsilons and deltas are rounded up.
+
+It is a small table with the guarantee against the learner alone and the local one, followed by what each row rests on.
+Only a proved guarantee is rated as strong, moderate or weak.
+"""
+
+import math
+from collections.abc import Iterator, Sequence
+
+from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.remedies import Reader
+from p2p_labeldp.reports import chances, epsilon_scale, privacy_answer
+from p2p_labeldp.reports.privacy_answer import Claims, Protection
+from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, TextTable, Tone, warning
+from p2p_labeldp.results.adversaries import LEARNER, RULES, name_of
+from p2p_labeldp.results.peer_guarantee import PeerGuarantee
+from p2p_labeldp.results.result import Result
+
+TITLE = "Privacy"
+PUBLIC_FEATURES = "The features are public."
+SMALLER_IS_BETTER = "Epsilon limits what others learn about one {}; smaller is better."
+LOCAL_ROW = "The last row is the local epsilon, which holds whatever all others do."
+SHUFFLER = "The first row needs a trusted shuffler."
+NOT_PROVED = "not proved"
+_EVERYONE = "learner+all"
+_HEADINGS = ("a label is protected against the", "epsilon", "delta", "")
+
+
+def seeded(seed: int) -> Marked:
+    """Says that a seeded run has no privacy, and introduces the guarantee that it would otherwise have."""
+    return Marked(Tone.WARNING, "None in this run,", f"because its seed ({seed}) is known. Without a seed:")
+
+
+def row(adversary: str, epsilon: float, delta: float, rating: str = "") -> tuple[str, str, str, str]:
+    """Returns a guarantee as a row for ``table``. A given ``rating`` replaces that of the scale."""
+    rating = rating or ("none" if math.isinf(epsilon) else epsilon_scale.rating(epsilon, delta))
+    return adversary, places_up(epsilon), digits_up(delta), rating
+
+
+def table(rows: Sequence[Sequence[str]], heading: str = _HEADINGS[0]) -> TextTable:
+    """Returns the table of guarantees."""
+    return TextTable(rows, (heading, *_HEADINGS[1:]), sides="<>><")
+
+
+def of_result(result: Result, *, verbose: bool, reader: Reader, strict_epsilon: float | None = None) -> TextSection:
+    """Returns the section of a finished round. ``strict_epsilon`` is its epsilon at delta = 1/n, if it has one."""
+    claims = privacy_answer.decided(result)
+    if claims.learner is None:
+        reason = "no cluster took part, so no label was released."
+        return TextSection(TITLE, [Marked(Tone.WARNING, "No guarantee:", reason)])
+    unprotected = PUBLIC_FEATURES
+    if result.accuracy.private is not None:
+        unprotected = "The features are public, and the held-out labels are not protected."
+    if math.isinf(claims.learner.epsilon):
+        return TextSection(TITLE, [Marked(Tone.BAD, "None:", f"the learner can learn the labels. {PUBLIC_FEATURES}")])
+
+    protections = [one for one in privacy_answer.protections(result) if verbose or _is_essential(one, claims)]
+    parts: list[Part] = [SMALLER_IS_BETTER.format("label") if result.seed is None else seeded(result.seed)]
+    parts.append(table([_rated(one, claims, is_claimed=bool(result.claim)) for one in protections]))
+    conditions = [*_about_learner(claims, result.claim, verbose=verbose), _about_local(claims, result.claim, verbose)]
+    parts.append(" ".join([*map(reader, conditions), unprotected]))
+    parts += map(warning, claims.admission) if result.open_to_all else claims.admission
+    if verbose:
+        parts += _details(result, protections, strict_epsilon)
+    return TextSection(TITLE, parts)
+
+
+def of_plan(guarantee: PeerGuarantee, mechanism: str, *, about_masks: str, verbose: bool) -> list[Part]:
+    """Returns the table and its conditions for a round that has not begun."""
+    rows = [
+        row(guarantee.learner, guarantee.epsilon, guarantee.delta),
+        row(name_of(_EVERYONE, mechanism), guarantee.local_epsilon, 0.0),
+    ]
+    rule = guarantee.rule
+    condition = about_masks if rule is None else str(rule) if verbose else rule.first_row
+    return [table(rows, "as planned, a label is protected against the"), f"{condition} {LOCAL_ROW} {PUBLIC_FEATURES}"]
+
+
+def _is_essential(protection: Protection, claims: Claims) -> bool:
+    """Whether the short form has this adversary. That of a masked sum has all, because its proof names colluders."""
+    view = protection.guarantee.view
+    if view == LEARNER:
+        return not _is_only_local(claims)
+    return view == _EVERYONE or (kinds.is_masked(claims.mechanism) and view.startswith(LEARNER))
+
+
+def _is_only_local(claims: Claims) -> bool:
+    """Whether the local guarantee is as strong as that against the learner, which then adds nothing."""
+    learner, local = claims.learner, claims.local
+    if learner is None or local is None:
+        return False
+    return local.epsilon <= learner.epsilon and local.delta <= learner.delta
+
+
+def _rated(protection: Protection, claims: Claims, *, is_claimed: bool) -> tuple[str, ...]:
+    view = protection.guarantee
+    needs_proof_of_rule = view.view.startswith(LEARNER) and view.view != _EVERYONE
+    is_unproved = needs_proof_of_rule and (claims.outside_proof or claims.rule == RULES[None])
+    return row(protection.adversary, view.epsilon, view.delta, NOT_PROVED if is_claimed or is_unproved else "")
+
+
+def _about_learner(claims: Claims, claim: str, *, verbose: bool) -> Iterator[str]:
+    """Yields what the guarantee against the learner alone rests on."""
+    if claim:
+        yield f"Every epsilon here is {claim}."
+    yield from claims.about_masks
+    if verbose and claims.rule is not None:
+        yield from (str(claims.rule), *claims.caveats)
+    elif not verbose and _is_only_local(claims):  # the table then has no row for the learner alone
+        return
+    elif claims.outside_proof:
+        yield "Calls could fail in this run, so the first row is not proved."
+    elif claims.rule is not None:
+        yield from (claims.rule.first_row, *claims.caveats)
+    elif claims.mechanism == "permute":
+        yield SHUFFLER
+
+
+def _about_local(claims: Claims, claim: str, verbose: bool) -> str:
+    local = claims.local
+    if claims.curator:
+        return "There is no local epsilon: a trusted curator sees the true labels."
+    if local is None or math.isinf(local.epsilon):
+        return "There is no local epsilon: with the help of others, the learner can learn the labels."
+    if not verbose:
+        return "This is the local epsilon, which holds whatever all others do." if _is_only_local(claims) else LOCAL_ROW
+    sentence = f"The local epsilon, which holds whatever all others do, is {places_up(local.epsilon)}."
+    return sentence if claim else f"{sentence} With it, {chances.about_guessing(local.epsilon, local.delta)}."
+
+
+def _details(result: Result, protections: Sequence[Protection], strict_epsilon: float | None) -> list[Part]:
+    worst = f", each in the worst of {len(result.clusters):,} clusters" if len(result.clusters) > 1 else ""
+    methods = "; ".join(one.method for one in protections)
+    parts: list[Part] = [f"How the rows were calculated{worst}: {methods}.", epsilon_scale.DESCRIPTION]
+    if strict_epsilon is not None:
+        parts.append(privacy_answer.at_one_in_n(strict_epsilon, result.peers))
+    return parts
