@@ -20,7 +20,7 @@ def is_in_output(shown_lines: Sequence[str], output: str) -> bool:
     printed_lines = [_SECONDS.sub("in N s", line) for line in output.splitlines()]
     paragraph = ""
     for shown in filter(str.strip, shown_lines):
-        paragraph = _SECONDS.sub("in N s", f"{paragraph} {shown}" if paragraph else shown)
+        paragraph = _SECONDS.sub("in N s", f"{paragraph} {shown.lstrip()}" if paragraph else shown)
         if any(lines_match(paragraph, printed, header) for printed in printed_lines):
             paragraph = ""
     return not paragraph
