@@ -145,3 +145,13 @@ def test_more_leaving_peers_than_are_tolerated_get_a_warning(tolerated_loss, cou
     prepared = prepare(load("iris", settings), engine="virtual", seed=0)
     warnings = early_warnings.of_simulation(prepared, has_fixed_count=True)
     assert sum("raise mechanism.tolerated_loss" in warning for warning in warnings) == count
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("features")
+def test_a_deployment_plans_the_epsilon_at_one_in_n_that_its_simulation_has(capsys):
+    options = [*TABLE, "--clusters", "30", "--set", "exchange.adversary=malicious", "--verbose"]
+    assert main(["deploy", "compose", *options, "--out", "round"]) == 0
+    assert main(["run", *options, "--engine", "population"]) == 0
+    planned, simulated = re.findall("At a delta of 1/800, .*", capsys.readouterr().out)
+    assert planned == simulated

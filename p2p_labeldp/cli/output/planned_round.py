@@ -5,9 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from p2p_labeldp.accounting.planning import plan_roster
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.cli.output.next_commands import NextCommand
+from p2p_labeldp.cli.output.progress import long_step
+from p2p_labeldp.reports import privacy_answer
 from p2p_labeldp.reports.terminal import layout, privacy_section, updates_table
+from p2p_labeldp.results import worst_cluster
 from p2p_labeldp.results.peer_guarantee import proof_of_sum
 
 if TYPE_CHECKING:
@@ -60,7 +65,26 @@ def _guarantee(plan: Plan, chosen: Config, *, verbose: bool) -> list[layout.Part
     parts = privacy_section.of_plan(plan.guarantee, chosen.mechanism.kind, about_masks=about_masks, verbose=verbose)
     if verbose and chosen.resamples:
         parts.append(f"Delta is that of the smallest cluster, which has {plan.smallest_cluster:,} members.")
+        parts += _at_one_in_n(plan, chosen)
     return parts
+
+
+def _at_one_in_n(plan: Plan, chosen: Config) -> list[str]:
+    """States the planned epsilon at delta = 1/n, if that is a smaller delta and the round has a target epsilon."""
+    target = chosen.mechanism.target_epsilon
+    sizes = {size for size in plan.cluster_sizes if size**2 < plan.peers}
+    if target is None or not sizes:
+        return []
+    assert plan.guarantee is not None
+    classes = len(plan.shards[0].classes)
+    rule = Rule.of(plan.guarantee.adversary)
+    with long_step("computing epsilon at a smaller delta"):
+        rosters = [
+            plan_roster(size, target_epsilon=target, tolerated_loss=plan.tolerated_loss, num_classes=classes, rule=rule)
+            for size in sizes
+        ]
+        epsilon = max(target, worst_cluster.largest_epsilon(rosters, 1 / plan.peers))
+    return [privacy_answer.at_one_in_n(epsilon, plan.peers)]
 
 
 def _planning(plan: Plan, chosen: Config) -> list[NextCommand]:
