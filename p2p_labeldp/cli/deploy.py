@@ -175,7 +175,7 @@ def compose(
     warnings = [*_about_losses(plan, chosen), *plan.warnings, *_about_machine(plan, this_one=memory is None)]
     if warning := planned_effort.warning_for_compose(plan, cores=machine.cores, memory_mib=memory_mib):
         warnings.append(warning)
-    effort = planned_effort.summary(plan, cores=machine.cores, verbose=verbose)
+    effort = planned_effort.summary(plan, cores=machine.cores)
     planned_round.show(
         plan,
         chosen,
@@ -251,7 +251,7 @@ def k8s(
     warnings = [*_about_losses(plan, chosen), *plan.warnings]
     if warning := planned_effort.warning_for_kubernetes(plan):
         warnings.append(warning)
-    effort = planned_effort.summary(plan, cores=machine_limits.read().cores, verbose=verbose)
+    effort = planned_effort.summary(plan, cores=machine_limits.read().cores)
     requests = f" Together they request {cores:g} cores and {mib:,} MiB." if verbose else ""
     planned_round.show(
         plan,

@@ -48,7 +48,7 @@ def test_peers_start_from_seeds_unless_the_user_has_chosen_a_topology(deploy, ch
 
 def test_it_says_the_calls_the_memory_and_the_time(deploy):
     said = deploy(f"compose {IRIS}")
-    assert "roughly 717 MiB and 1 minute on this computer's 2 cores. The round has 3,540 calls between peers." in said
+    assert "roughly 717 MiB and 1 minute on this computer's 2 cores, for 3,540 calls between peers." in said
     assert re.findall("warning: (.*?),", said) == ["with one cluster"]
 
 

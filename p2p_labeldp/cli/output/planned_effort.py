@@ -13,13 +13,12 @@ if TYPE_CHECKING:
 LONG_SECONDS = 1800.0
 
 
-def summary(plan: Plan, *, cores: float, verbose: bool = False) -> str:
+def summary(plan: Plan, *, cores: float) -> str:
     """Says what the containers need, and how long they take on this computer, which has ``cores``."""
     time = _rough_time(plan.seconds_on(cores))
     computer = f"this computer's {cores:g} {'core' if cores == 1 else 'cores'}"
-    sentence = f"They need roughly {plan.total_mib:,} MiB and {time} on {computer}."
-    calls = f"{plan.effort.calls:,} calls" if plan.effort.calls else "no calls"
-    return f"{sentence} The round has {calls} between peers." if verbose else sentence
+    calls = f", for {plan.effort.calls:,} calls between peers" if plan.effort.calls else ""
+    return f"They need roughly {plan.total_mib:,} MiB and {time} on {computer}{calls}."
 
 
 def warning_for_compose(plan: Plan, *, cores: float, memory_mib: int | None) -> str | None:

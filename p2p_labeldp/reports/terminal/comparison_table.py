@@ -16,6 +16,7 @@ from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSecti
 Record = Mapping[str, Any]
 
 CENTRAL = "inf: a trusted party sees the true labels"
+_MAJORITY = "majority"
 _BY_AUC = "compare by the AUC, because finding a rare class can lower the accuracy"
 _NAMES = {kinds.RESAMPLING: "resampling", uniform_rr.KIND.key: "flipping alone"}  # the JSON has the paper's names
 
@@ -46,6 +47,8 @@ def _main_scores(record: Record) -> list[Part]:
     proved = _proved_rows(record)
     rows = []
     for row in record["rows"]:
+        if key == "auc" and row["key"] == _MAJORITY:  # its AUC is always 1/2
+            continue
         local = "none" if math.isinf(row["local_epsilon"]) else places_up(row["local_epsilon"])
         rows.append((name_of(row), f"{row[key]:.3f}", row["against"], local))
     delta = digits_up(max(row["delta"] for row in proved))
