@@ -74,7 +74,7 @@ def _introduction(rows: Sequence[Row], *, has_flips: bool) -> str:
 
 
 def _comparison(rows: Sequence[Row]) -> Iterator[str]:
-    if rows[0].flip_probability is not None:
+    if rows[0].flip_probability is not None and not rows[0].claim:  # a claimed flip probability proves nothing
         local = sorted(row.local_epsilon for row in rows)
         values = " to ".join(dict.fromkeys(map(places_up, (local[0], local[-1]))))
         yield f"If a malicious member helps the learner, only the local epsilon of {values} holds."

@@ -133,7 +133,11 @@ _NOTICES = {"warning:": Tone.WARNING, "p2p-labeldp:": Tone.BAD}
 
 def is_terminal(file: IO[str] | None) -> bool:
     """Returns whether a person sees the file, and Rich is there to lay it out."""
-    return file is not None and file.isatty() and ("rich" in sys.modules or find_spec("rich") is not None)
+    return file is not None and file.isatty() and _has_rich()
+
+
+def _has_rich() -> bool:
+    return sys.modules.get("rich") is not None or find_spec("rich") is not None
 
 
 def show(sections: Iterable[TextSection], file: IO[str] | None = None) -> None:
@@ -148,6 +152,8 @@ def show(sections: Iterable[TextSection], file: IO[str] | None = None) -> None:
 
 def as_text(sections: Iterable[TextSection]) -> str:
     """Returns an answer as a pipe gets it."""
+    if not _has_rich():
+        return "\n".join(_clean(line) for section in sections for part in section.parts for line in _bare_lines(part))
     return "\n".join(line.plain for line in _answer_lines(sections, None))
 
 
@@ -213,6 +219,15 @@ def _print(console: Console, lines: Iterable[Text]) -> None:
 
 
 # Breaking and aligning. A width of None stands for a pipe.
+
+
+def _bare_lines(part: Part) -> Sequence[str]:
+    """Returns a part without any layout, for commands such as ``manifest check`` in the installation of a peer."""
+    if isinstance(part, TextTable):
+        return [_GAP.join(row) for row in (part.headings, *part.rows) if row]
+    if isinstance(part, Bullets):
+        return part.items
+    return part.lines if isinstance(part, Commands) else [str(part)]
 
 
 def _answer_lines(sections: Iterable[TextSection], width: int | None) -> Iterator[Text]:

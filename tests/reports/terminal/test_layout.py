@@ -142,3 +142,11 @@ def test_a_peer_without_rich_prints_plain_messages(monkeypatch):
     monkeypatch.setattr(layout, "find_spec", lambda _name: None)
     layout.say(f"warning: {SENTENCE}")
     assert screen.getvalue() == f"warning: {SENTENCE}\n"
+
+
+def test_a_peer_without_rich_gets_the_whole_answer(monkeypatch, capsys):
+    for name in ["rich", *(name for name in sys.modules if name.startswith("rich."))]:
+        monkeypatch.setitem(sys.modules, name, None)
+    layout.show(ANSWER)
+    lines = capsys.readouterr().out.splitlines()
+    assert (lines[0], lines[2], lines[-1]) == (f"Useful: {SENTENCE}", "size  0.844 to 0.914  1.57e-2  0.906", COMMAND)
