@@ -14,6 +14,7 @@ from functools import partial
 from typing import IO
 
 import typer
+from rich.console import Group, RenderableType
 from rich.table import Table
 from rich.text import Text
 
@@ -26,7 +27,7 @@ from p2p_labeldp.events import Averaged, Event, Name
 from p2p_labeldp.reports import chances, epsilon_scale
 from p2p_labeldp.reports.privacy_answer import decided
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.reports.terminal import layout, updates_table
+from p2p_labeldp.reports.terminal import layout, result_table, updates_table
 from p2p_labeldp.results.adversaries import RULES
 from p2p_labeldp.results.result import Result, ViewResult
 from p2p_labeldp.updates.result import FederatedResult
@@ -55,6 +56,16 @@ def columns(*names: str, left: tuple[str, ...] = ()) -> Table:
     for name in names:
         table.add_column(name, justify="left" if name in left else "right", no_wrap=True)
     return table
+
+
+def show(result: Result, *, title: str, file: IO[str]) -> None:
+    """Prints the verbose form of a result to ``file``."""
+    layout.show(result_table.sections(result, title=title, verbose=True), file)
+
+
+def render(result: Result, *, title: str) -> RenderableType:
+    """Returns the verbose form of a result, for a Rich console."""
+    return Group(*result_table.sections(result, title=title, verbose=True))
 
 
 def told(done: FederatedResult, *, title: str) -> list[str]:

@@ -89,15 +89,14 @@ def _table(rows: Sequence[Row], columns: Sequence[str]) -> list[list[str]]:
     return [heads, *([_cell(row, COLUMNS[head]) for head in columns] for row in rows)]
 
 
-def notes(rows: Sequence[Row], *, all_tables: bool = True) -> Iterator[str]:
-    """Yields explanations and warnings. Without ``all_tables``, only the columns of the main table are explained."""
+def notes(rows: Sequence[Row]) -> Iterator[str]:
+    """Yields explanations and warnings."""
     yield from (f"measured: {text}" for name, text in measurements.METHODS.items() if name in {r.method for r in rows})
     yield "at least: lower bound from plain rounds; it assumes only that rounds are independent"
     if rows[0].claim:
         yield f"the mechanism's epsilon is {rows[0].claim}; a lower bound can only refute it"
     if rows[0].flip_probability is not None:
         yield "epsilon is that of one label against the learner"
-    if rows[0].flip_probability is not None and all_tables:
         if rows[0].classes == 2:
             yield "'paper' is the paper's rate, (flip x size)^(-1/2); without its constants it can be below 'exact'"
             yield "'paper' is inf where that rate is 1 or more, because the paper states nothing there"

@@ -3,11 +3,8 @@
 The terminal, the dashboard and a notebook show these same sections. Epsilons and deltas are rounded up.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
-from typing import IO, TYPE_CHECKING
 
 from p2p_labeldp.remedies import Reader
 from p2p_labeldp.reports import losses, summary
@@ -19,25 +16,10 @@ from p2p_labeldp.results.turnout import count_stranded
 from p2p_labeldp.results.verdict import Usefulness, Verdict
 from p2p_labeldp.wording import counted
 
-if TYPE_CHECKING:
-    from rich.console import RenderableType
-
 SEEDED = "seeded run: no privacy for these labels"
 UNVERIFIED = "the data set differs from the published one"
 MOST_CLUSTERS = 9  # that are listed one by one
 _TONES = {Usefulness.USEFUL: Tone.GOOD, Usefulness.HARDLY: Tone.WARNING, Usefulness.NONE: Tone.BAD}
-
-
-def show(result: Result, *, title: str, file: IO[str]) -> None:
-    """Prints the verbose form of a result to ``file``."""
-    layout.show(sections(result, title=title, verbose=True), file)
-
-
-def render(result: Result, *, title: str) -> RenderableType:
-    """Returns the verbose form of a result, for a Rich console."""
-    from rich.console import Group
-
-    return Group(*sections(result, title=title, verbose=True))
 
 
 def sections(

@@ -13,16 +13,16 @@ from p2p_labeldp.updates.shared_result import CENTRAL_ADVERSARY, LOCAL_ADVERSARY
 from p2p_labeldp.wording import counted
 
 _HEADING = "features and label are protected against"
-_READERS = "anyone who sees only the models"
+_ABOUT_LOCAL = f"The last row is the local epsilon, against {LOCAL_ADVERSARY}."
 
 
 def of_shared(result: SharedResult, *, verbose: bool = False) -> list[TextSection]:
     """Returns the answer for a user's table or a real run."""
     local = result.local
-    rows = [_central_row(_READERS, result.central), privacy_section.row("the learner", local.epsilon, 0.0)]
+    rows = _rows(result.central, local.epsilon)
     conditions = [
         _about_central(result.central),
-        f"The last row is the local epsilon, against {LOCAL_ADVERSARY}.",
+        _ABOUT_LOCAL,
         *([_about_reports(local.reports, local.epsilon_report)] if verbose else []),
         updates_summary.unprotected(result),
     ]
@@ -61,8 +61,8 @@ def of_seeded(done: FederatedResult, *, title: str, verbose: bool = False) -> li
 
 def of_plan(central: Central, local_epsilon: float) -> list[Part]:
     """Returns the guarantees of a run that has not begun."""
-    rows = [_central_row(_READERS, central), privacy_section.row("the learner", local_epsilon, 0.0)]
-    conditions = f"{_about_central(central)} The last row is the local epsilon, against {LOCAL_ADVERSARY}."
+    rows = _rows(central, local_epsilon)
+    conditions = f"{_about_central(central)} {_ABOUT_LOCAL}"
     return [privacy_section.table(rows, f"as planned, {_HEADING}"), conditions]
 
 
@@ -86,8 +86,8 @@ def _seeded_privacy(done: FederatedResult, *, verbose: bool) -> list[Part]:
     if done.masks is None:
         assert done.local is not None
         local = done.local
-        rows = [_central_row(_READERS, central), privacy_section.row("the learner", local.epsilon, 0.0)]
-        sentences = [_about_central(central), f"The last row is the local epsilon, against {LOCAL_ADVERSARY}."]
+        rows = _rows(central, local.epsilon)
+        sentences = [_about_central(central), _ABOUT_LOCAL]
         if verbose:
             sentences.append(_about_reports(local.participations, local.epsilon_report))
             sentences.append("It has no budget." if local.budget is None else f"Its budget is {local.budget:g}.")
@@ -111,6 +111,12 @@ def _seeded_privacy(done: FederatedResult, *, verbose: bool) -> list[Part]:
 
 def _first_line(seed: int | None) -> Part:
     return privacy_section.SMALLER_IS_BETTER.format("row") if seed is None else privacy_section.seeded(seed)
+
+
+def _rows(central: Central, local_epsilon: float) -> list[tuple[str, ...]]:
+    """Returns the central and the local guarantee of updates without masks."""
+    against_learner = privacy_section.row("the learner", local_epsilon, 0.0)
+    return [_central_row("anyone who sees only the models", central), against_learner]
 
 
 def _central_row(adversary: str, central: Central) -> tuple[str, ...]:
