@@ -22,7 +22,15 @@ from pathlib import Path
 import msgspec
 import pytest
 from support.commands import unhurried
-from support.manual.markdown import PROGRAMS, Block, find_dead_links, has_target, parse_blocks, read_anchors
+from support.manual.markdown import (
+    PROGRAMS,
+    Block,
+    find_dead_links,
+    has_target,
+    parse_blocks,
+    read_anchors,
+    read_forwarding_links,
+)
 from support.manual.shell import TIMEOUT_SECONDS, Shell, preloaded_environment
 from support.manual.shown_output import is_in_output, lines_match
 from support.network.free_ports import free_ports
@@ -38,8 +46,9 @@ PAGES = sorted(path.relative_to(ROOT).as_posix() for path in ROOT.glob("docs/**/
 DOCUMENTS = ("README.md", "CONTRIBUTING.md", *PAGES)
 MINIMUM_BLOCKS = {
     "README.md": 2,
-    "docs/guide/deploy.md": 3,
+    "docs/guide/deploy.md": 1,
     "docs/guide/measure.md": 6,
+    "docs/guide/people.md": 2,
     "docs/guide/python.md": 5,
     "docs/guide/simulate.md": 6,
     "docs/guide/tutorial.md": 11,
@@ -78,6 +87,7 @@ RELEASED_LINKS = {
     "docs/optional/updates.md": ("each-person-runs-their-own-peer", "which-rows-are-protected"),
     "docs/optional/updates-in-depth.md": ("updates-under-masks",),
     "docs/reference/configuration.md": (),
+    "docs/reference/containers.md": (),
     "docs/reference/files.md": (),
     "docs/reference/operations.md": ("run-a-party-as-a-service",),  # the systemd units say that this page explains them
     "docs/reference/proof.md": ("masked-counts",),
@@ -116,8 +126,14 @@ def test_named_files_exist(name):
 
 
 @pytest.mark.parametrize("name", RELEASED_LINKS)
-def test_links_of_released_versions_have_a_target(name):
-    assert set(RELEASED_LINKS[name]) <= read_anchors(ROOT / name)
+def test_links_of_released_versions_lead_to_their_section(name):
+    """A section that has moved leaves a forwarding link behind, which must lead to a heading with the same words."""
+    page = ROOT / name
+    forwarded = read_forwarding_links(page)
+    for anchor in set(RELEASED_LINKS[name]) - read_anchors(page):
+        assert anchor in forwarded
+        assert forwarded[anchor].endswith(f"#{anchor}")
+        assert has_target(forwarded[anchor], page)
 
 
 @pytest.mark.parametrize("pattern", ["p2p_labeldp/**/*.py", "configs/deploy/*.*", "configs/experiments/*.toml"])

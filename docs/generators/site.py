@@ -15,6 +15,7 @@ NAVIGATION = {
         "docs/guide/simulate",
         "docs/guide/measure",
         "docs/guide/deploy",
+        "docs/guide/people",
         "docs/guide/tables",
         "docs/guide/python",
         "docs/glossary",
