@@ -14,6 +14,7 @@ import numpy.typing as npt
 from p2p_labeldp import experiment
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
+from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.api import array_warnings, class_values, own_mechanism
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
 from p2p_labeldp.api.arguments import (
@@ -64,6 +65,7 @@ _TEXT_WARNING = (
 )
 
 
+@fills_added_fields
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False, repr=False)
 class Simulated(Tabular, ResultWithModel):
     """Result of ``simulate``: the guarantees, the noisy reports, and the model that was trained on them.
@@ -142,7 +144,7 @@ class Simulated(Tabular, ResultWithModel):
             ConfigurationError: A column is missing or not understood, or no peer reported and there is no model.
         """
         predictions: npt.NDArray[Any] = self.classes_[self._predict_indices(X)]
-        if getattr(self, "_warns_of_texts", False):  # a result that an earlier version pickled lacks it
+        if self._warns_of_texts:
             array_warnings.warn([_TEXT_WARNING.format(self.label_space.classes[-1])], UserWarning)
         return predictions
 
@@ -178,8 +180,7 @@ class Simulated(Tabular, ResultWithModel):
         return class_values.accuracy(self.label_space.classes, self._predict_indices(X), y, sample_weight)
 
     def _label_values(self) -> npt.NDArray[Any]:
-        values = getattr(self, "_values_of_y", None)  # a result that an earlier version pickled lacks it
-        return self.classes_ if values is None else values
+        return self.classes_ if self._values_of_y is None else self._values_of_y
 
     def _require_model(self) -> Any:
         if self.model is None:

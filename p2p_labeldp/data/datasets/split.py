@@ -10,6 +10,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp import randomness
+from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
 from p2p_labeldp.data.datasets.images import Images, read_images
@@ -21,6 +22,7 @@ SYNTHETIC_PEERS = 1000
 """Number of training rows of ``synthetic`` if no number of peers is given."""
 
 
+@fills_added_fields
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Split:
     """A data set, split into one row per peer and held-out rows.

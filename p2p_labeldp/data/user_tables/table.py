@@ -12,6 +12,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp import randomness
+from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.data.datasets.split import Split, check_test_share
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import (
@@ -57,6 +58,7 @@ _CATEGORICAL = ("categor", "enum")  # types of columns in pandas and polars
 _LAYOUT = "remarks on the form of the file, such as titles or totals that were left out, are on the screen only"
 
 
+@fills_added_fields
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class UserTable:
     """A user's table, converted to features and labels.

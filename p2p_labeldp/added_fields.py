@@ -1,0 +1,37 @@
+"""Lets a dataclass gain fields although users have pickled it.
+
+Python pickles a frozen dataclass with slots as a list of its values, without their names. If the class has gained a
+field since, that slot stays empty after loading, and printing or copying the object raises ``AttributeError``. So a
+result, or a class that results contain, gets a new field in three steps: put the field last, give it a default, and
+decorate the class with ``fills_added_fields``.
+
+A ``msgspec.Struct`` needs only the default, because it is restored by its constructor.
+"""
+
+from __future__ import annotations
+
+from dataclasses import MISSING, Field, fields
+from typing import Any, TypeVar
+
+_Class = TypeVar("_Class", bound=type)
+
+
+def fills_added_fields(cls: _Class) -> _Class:
+    """Gives the fields that a pickle lacks their defaults. Write it above ``@dataclass(frozen=True, slots=True)``."""
+    # A base class could not do this, because `dataclass` overrides an inherited `__setstate__`.
+    cls.__setstate__ = _restore  # type: ignore[attr-defined]
+    return cls
+
+
+def _restore(self: Any, stored_values: list[Any]) -> None:
+    for position, field in enumerate(fields(self)):
+        value = stored_values[position] if position < len(stored_values) else _default_of(field)
+        object.__setattr__(self, field.name, value)
+
+
+def _default_of(field: Field[Any]) -> Any:
+    if field.default_factory is not MISSING:
+        return field.default_factory()
+    if field.default is MISSING:
+        raise TypeError(f"the pickle has no value for the field {field.name!r}, which has no default")
+    return field.default

@@ -1,0 +1,90 @@
+"""Every kind of result that 0.7.0 or 0.8.0 has pickled can be used, printed, copied and pickled again.
+
+``pickles.zip`` in ``stored-0.7.0/`` was written by commit 36fca79b, and in ``stored-0.8.0/`` by 6f36965f, from invented
+rows and bundled data sets. Never regenerate them.
+
+    NAME.pickle         what the function NAME returned; a suffix says how it was called
+    predictions.json    for each model, some rows and what it predicted for them
+    fields.json         the fields that each pickled dataclass had
+
+If a new field makes one of these tests fail, see ``p2p_labeldp/added_fields.py``.
+"""
+
+import copy
+import dataclasses
+import io
+import json
+import pickle
+import pkgutil
+import warnings
+import zipfile
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+from sklearn.exceptions import InconsistentVersionWarning
+
+from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.data.user_tables import UserTable
+
+ARCHIVES = {
+    version: zipfile.Path(io.BytesIO((Path(__file__).parent / f"stored-{version}/pickles.zip").read_bytes()))
+    for version in ("0.7.0", "0.8.0")
+}
+PREDICTIONS = {version: json.loads((files / "predictions.json").read_bytes()) for version, files in ARCHIVES.items()}
+RESULTS = [
+    (version, file.stem) for version, files in ARCHIVES.items() for file in files.iterdir() if file.suffix == ".pickle"
+]
+MODELS = [(version, name) for version, names in PREDICTIONS.items() for name in names]
+
+
+def unpickled(version, name):
+    """Loads a stored result, or skips the test if the installed libraries do not promise to read their part of it."""
+    data = (ARCHIVES[version] / f"{name}.pickle").read_bytes()
+    if b"numpy._core" in data and np.__version__.startswith("1."):
+        pytest.skip("NumPy 2 has pickled the arrays")
+    with warnings.catch_warnings():
+        warnings.simplefilter("error", InconsistentVersionWarning)
+        try:
+            return pickle.loads(data)
+        except InconsistentVersionWarning:
+            pytest.skip("another version of scikit-learn has pickled the model")
+
+
+def copies_of(result):
+    return [copy.copy(result), copy.deepcopy(result), pickle.loads(pickle.dumps(result))]
+
+
+@pytest.mark.parametrize(("version", "name"), RESULTS)
+def test_a_result_is_printed_copied_and_pickled_again(version, name):
+    result = unpickled(version, name)
+    for same in copies_of(result):
+        assert type(same) is type(result)
+        assert repr(same).partition(" at 0x")[0] == repr(result).partition(" at 0x")[0]
+    if getattr(result, "_repr_html_", None):
+        assert "<" in result._repr_html_()
+    if hasattr(result, "frame"):
+        assert len(result.frame())
+
+
+@pytest.mark.parametrize(("version", "name"), MODELS)
+def test_a_model_and_its_copies_predict_what_it_did(version, name):
+    model = unpickled(version, name)
+    stored = PREDICTIONS[version][name]
+    rows = pd.DataFrame(stored["rows"]) if isinstance(stored["rows"], dict) else np.array(stored["rows"])
+    for same in [model, *copies_of(model)]:
+        assert same.predict(rows).tolist() == stored["predicted"]
+
+
+@pytest.mark.parametrize("version", ARCHIVES)
+def test_new_fields_come_last_because_a_pickle_has_only_the_values(version):
+    for name, stored_fields in json.loads((ARCHIVES[version] / "fields.json").read_bytes()).items():
+        fields = [field.name for field in dataclasses.fields(pkgutil.resolve_name(name))]
+        assert fields[: len(stored_fields)] == stored_fields, name
+
+
+def test_a_table_of_0_7_0_has_no_groups():
+    table = UserTable.__new__(UserTable)
+    table.__setstate__([np.zeros((1, 1)), np.zeros(1), LabelSpace(classes=("no", "yes")), ("age",), (), None, (), ()])
+    assert copy.deepcopy(table).groups is None
