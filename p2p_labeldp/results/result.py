@@ -62,8 +62,8 @@ class ClusterResult(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tru
     """Upper bound against the learner with all other members; ln((1 - f)(K - 1)/f) for flipped labels. It holds at
     delta = 0, except for masked feature sums. Infinite if a curator sees the labels."""
     adversary: Adversary | None = None
-    """The learner against which the rule of the cluster's roster protects. Left out for the rule of version 0.2.0, and
-    for mechanisms other than resampling."""
+    """The learner against which the rule of the cluster's roster protects. Left out if the cluster agrees on no pool,
+    as with mechanisms other than resampling."""
 
 
 class ViewResult(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -158,7 +158,7 @@ class ConditionsResult(msgspec.Struct, frozen=True, kw_only=True):
     reports: int
     """Number of reports that the learner has."""
     missing: dict[str, int] | None = None
-    """Number of peers that stayed although the learner has no report of them, by reason; null in earlier versions."""
+    """Number of peers that stayed although the learner has no report of them, by reason; null if not recorded."""
     spent_without_report: dict[str, int]
     """Number of peers that spent their label although the learner has no report of them, by reason."""
     lost_clusters: list[int]
