@@ -154,6 +154,22 @@ def test_the_readme_and_the_guide_can_be_read_in_an_hour(pattern, limit):
     assert 0 < words <= limit, "move what is only looked up to the reference, and delete what stands elsewhere"
 
 
+def table_rows(name, heading):
+    """Returns the cells of the first table after a heading, without the table's header."""
+    section = read_page(name).partition(f"# {heading}\n")[2]
+    table = re.search(r"(^\|.*\n)+", section, re.MULTILINE)[0]
+    return [line.strip("| ").split(" | ") for line in table.splitlines()[2:]]
+
+
+def test_the_means_of_the_readme_are_those_of_benchmarks():
+    rows = table_rows("docs/reference/benchmarks.md", "Resampling or flipping alone")
+    measured = {data: [float(cell.split()[0]) for cell in cells[:3]] for data, _classes, *cells in rows}
+    sources = ["the demo (accuracy)", "flchain", "banking"]
+    for source, (_description, *quoted) in zip(sources, table_rows("README.md", "Results"), strict=True):
+        decimals = len(quoted[0].partition(".")[2])
+        assert quoted == [f"{mean:.{decimals}f}" for mean in measured[source]]
+
+
 def test_every_peer_of_the_tutorial_limits_its_epsilon():
     lines = [line for block in read_blocks("docs/guide/tutorial.md") for line in block.lines]
     peer_commands = [line for line in lines if "p2p-labeldp peer " in line]
