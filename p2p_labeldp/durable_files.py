@@ -1,7 +1,9 @@
 """Writes files so that they survive a crash or a power failure, and locks them, on Linux, macOS and Windows."""
 
 import errno
+import logging
 import os
+import stat
 import sys
 import tempfile
 import time
@@ -19,6 +21,10 @@ BINARY: int = getattr(os, "O_BINARY", 0)
 _LOCKED_BYTE = 1 << 30  # beyond the content, because Windows lets nobody else read a locked byte
 _PAUSE_SECONDS = 0.05  # between two attempts on Windows
 _RENAME_ATTEMPTS = 40
+_UNSUPPORTED = (errno.EINVAL, errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOTTY, errno.ENOSYS)
+
+_log = logging.getLogger(__name__)
+_warned_devices: set[int] = set()
 
 
 def flush(descriptor: int) -> None:
@@ -28,7 +34,7 @@ def flush(descriptor: int) -> None:
             fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
             return
         except OSError as exc:
-            if exc.errno not in (errno.ENOTSUP, errno.ENOTTY, errno.EINVAL):  # as some network drives answer
+            if exc.errno not in _UNSUPPORTED:  # as some network drives answer
                 raise
     os.fsync(descriptor)
 
@@ -36,15 +42,31 @@ def flush(descriptor: int) -> None:
 def sync(path: Path) -> None:
     """Returns when the content of a file, or the names in a directory, are on disk.
 
-    Windows cannot do this for a directory. There, a new name reaches the disk when its file is synced.
+    Windows cannot do this for a directory. There, a new name reaches the disk when its file is synced. Some file
+    systems cannot do it either, such as the shared folders of virtual machines. They get one warning.
     """
     if sys.platform == "win32" and path.is_dir():
         return
     descriptor = os.open(path, os.O_RDWR | BINARY if sys.platform == "win32" else os.O_RDONLY)
     try:
         flush(descriptor)
+    except OSError as exc:
+        status = os.fstat(descriptor)
+        if exc.errno not in _UNSUPPORTED or not stat.S_ISDIR(status.st_mode):
+            raise
+        _warn_once(path, status.st_dev)
     finally:
         os.close(descriptor)
+
+
+def _warn_once(directory: Path, device: int) -> None:
+    if device not in _warned_devices:
+        _warned_devices.add(device)
+        _log.warning(
+            "warning: the file system of %r cannot sync directories, so a power failure can lose new files there; keep"
+            " keys and state files on a local disk, because a peer that loses them can release its label again",
+            os.path.abspath(directory),
+        )
 
 
 def sync_name(file: Path) -> None:

@@ -154,6 +154,50 @@ def test_a_directory_can_be_created_in_one_that_may_not_be_read(monkeypatch, tmp
     assert (tmp_path / "new").is_dir()
 
 
+def refuse_syncs(monkeypatch, is_kind, code):
+    """Makes ``os.fsync`` fail with an error code, for directories or for regular files."""
+
+    def fsync(descriptor):
+        if is_kind(os.fstat(descriptor).st_mode):
+            raise OSError(code, os.strerror(code))
+
+    monkeypatch.setattr(os, "fsync", fsync)
+    monkeypatch.setattr(durable_files, "_warned_devices", set())
+
+
+def save_a_result(out):
+    with run_directory.claimed(out) as directory:
+        directory.write_files({"result.json": "{}"})
+
+
+@needs("syncs of directories")
+@pytest.mark.parametrize("code", [errno.EINVAL, errno.ENOTSUP])
+@pytest.mark.parametrize(
+    "write",
+    [
+        lambda path: files.write(str(path), public={}, secret={"secrets/shard-0.json": "keys"}),
+        save_a_result,
+        lambda path: keygen.command(str(path)),
+        lambda path: key_state.open_beside(path, peer_id=ME).close(),
+    ],
+    ids=["deployment", "result", "key", "state"],
+)
+def test_a_file_system_that_cannot_sync_directories_gets_one_warning(write, code, disk, monkeypatch, tmp_path, caplog):
+    refuse_syncs(monkeypatch, stat.S_ISDIR, code)
+    write(tmp_path / "new")
+    assert list(tmp_path.glob("new*"))
+    [warning] = caplog.messages
+    assert f"{str(tmp_path)!r} cannot sync directories" in warning
+
+
+@needs("syncs of directories")
+@pytest.mark.parametrize(("is_kind", "code"), [(stat.S_ISDIR, errno.EIO), (stat.S_ISREG, errno.EINVAL)])
+def test_other_failures_of_a_sync_are_errors(is_kind, code, disk, monkeypatch, tmp_path):
+    refuse_syncs(monkeypatch, is_kind, code)
+    with pytest.raises(OSError, match=os.strerror(code)):
+        keygen.command(str(tmp_path / "ada.key"))
+
+
 @needs("the module fcntl")
 def test_macos_empties_the_drives_cache_and_uses_fsync_only_where_that_is_unsupported(monkeypatch):
     descriptor = 7
