@@ -7,6 +7,7 @@ import re
 import unicodedata
 from collections.abc import Iterable
 from dataclasses import dataclass
+from functools import lru_cache
 
 MAX_NUMBER = 1e150  # as in clustering
 
@@ -35,6 +36,9 @@ _GROUPED = {
 such as dates and IP addresses, are not numbers."""
 _SPACED = re.compile(rf"\d{{1,3}}([{_SPACES}]\d{{3}})+([.,]\d*)?")
 _EITHER = re.compile(r"(?!0)\d{1,3}([.,])\d{3}")
+_SHAPE = str.maketrans("23456789", "11111111")
+"""Turns a text into its *shape*: 4.207 into 1.101. Numbers of one shape say the same about the decimal sign, and a
+table has few shapes, so most cells need not be parsed for it."""
 _LONGEST = 200  # characters of a number; the time of ``_TEXT`` grows faster than the length
 _SAME_UNITS = (
     "€ eur euro, $ usd, £ gbp, ¥ jpy, ₹ inr, % percent prozent, kg kilogram kilograms, g gram grams, μg ug mcg, lb lbs,"
@@ -145,26 +149,32 @@ def signs(texts: Iterable[str]) -> Signs:
 
 
 def _adds_nothing(text: str, sign: str, either: str | None) -> bool:
-    """Returns whether a text is a plain number that only confirms ``sign``. This spares most cells the full parser."""
+    """Returns whether a text is a plain number that only confirms ``sign``. Long ones have too many shapes to cache."""
     whole, _, fraction = text.lstrip("-").partition(sign)
     return whole.isdecimal() and fraction.isdecimal() and (either is not None or len(fraction) != 3)
 
 
-def _add_evidence(text: str, signs: Signs) -> None:
-    digits = text
-    exponent = None
-    if not _EITHER.fullmatch(text):
-        if (match := _parts(text)) is None:
-            return
-        digits = match["digits"]
-        exponent = match["exponent"]
-    either = None if exponent else _EITHER.fullmatch(digits)
-    if either and either[1] == ",":
-        signs.either_comma = signs.either_comma or text
-    elif either:
-        signs.either_point = signs.either_point or text
-    elif _value(digits, ".", "") is None:
-        if _value(digits, ",", "") is not None:
-            signs.comma = signs.comma or text
-    elif _value(digits, ",", "") is None:
-        signs.point = signs.point or text
+def _add_evidence(text: str, evidence: Signs) -> None:
+    field = _evidence_of_shape(text.translate(_SHAPE))
+    if field is None:  # perhaps because the shape has lost the digit of a unit such as m2
+        field = _evidence_of(text)
+    if field and getattr(evidence, field) is None:
+        setattr(evidence, field, text)
+
+
+def _evidence_of(text: str) -> str | None:
+    """Returns the field of ``Signs`` for which a text is an example; empty if there is none, and None for no number."""
+    parts = _parts(text)
+    if parts is None:
+        return None
+    digits = parts["digits"]
+    if not parts["exponent"] and (either := _EITHER.fullmatch(digits)):
+        return "either_comma" if either[1] == "," else "either_point"
+    fits_point = _value(digits, ".", "") is not None
+    fits_comma = _value(digits, ",", "") is not None
+    if fits_point == fits_comma:
+        return ""
+    return "point" if fits_point else "comma"
+
+
+_evidence_of_shape = lru_cache(maxsize=4096)(_evidence_of)
