@@ -3,7 +3,8 @@
 The learner asks these first for peer records. An attacker can send any address, in an attempt at denial of service.
 Therefore the number of entries is capped, in total and per address, each one is tried only a few times, and the next
 one is chosen at random. So invalid addresses only delay other peers. An attacker that keeps naming an honest peer's
-address can use up the entries for it, however. That peer's record must then arrive through other peers.
+address can use up the entries for it, however. The learner then does not call that peer back, and a deployed peer shows
+its record to nobody before that call. So the attacker can keep it out of the round, but its label is not released.
 """
 
 import random
