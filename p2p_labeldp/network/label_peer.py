@@ -13,6 +13,7 @@ from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, PrivacyError, ProtocolError
 from p2p_labeldp.events import Ended, Event, Explained, Outcome, Reason, Rejected, RosterDue
 from p2p_labeldp.network import leaving, reachability, visits
+from p2p_labeldp.network.learner_silence import LearnerSilence
 from p2p_labeldp.network.manifest_wait import wait_for_round
 from p2p_labeldp.network.peer_causes import explain_outcome
 from p2p_labeldp.network.peer_context import Ending, PeerContext
@@ -63,6 +64,7 @@ async def _run_without_port(
 ) -> None:
     """Runs a deployed outbound-only peer. Only its cluster or the round's time limit can end its round."""
     unstoppable = replace(context, sink=visit, stopped=None)
+    host.on_result = LearnerSilence(setup.learner, setup.on_silence or context.scout.log_silence).note_request
     failure: Ended | None = None
 
     async def take_part() -> None:

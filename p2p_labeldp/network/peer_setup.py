@@ -56,6 +56,8 @@ class PeerSetup:
         only_round: Id of the round whose question its owner has answered. None: it joins the learner's open round.
         is_attended: Whether a person is waiting at an outbound-only peer, so that it keeps polling every few seconds.
         on_no_manifest: Gets the reason, in place of the log, if the learner sends no manifest for some seconds.
+        on_silence: Gets True, in place of the log, if the learner of an outbound-only peer stops answering during the
+            round, and False if it answers again.
     """
 
     keys: KeyRing
@@ -79,6 +81,7 @@ class PeerSetup:
     only_round: bytes | None = None
     is_attended: bool = False
     on_no_manifest: Callable[[str], None] | None = None
+    on_silence: Callable[[bool], None] | None = None
     _start_id: bytes = field(default_factory=lambda: os.urandom(STATE_BYTES), compare=False, repr=False)
 
     @property

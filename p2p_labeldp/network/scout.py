@@ -34,6 +34,7 @@ class Scout:
         self._first_done = asyncio.Event()
         self._asking = asyncio.Semaphore(ASKING_AT_ONCE)
         self._warned_of_manifest = False
+        self._warned_of_silence = False
         self._warned_of_clock = False
 
     async def wait_for_opening(self) -> None:
@@ -69,6 +70,16 @@ class Scout:
         if not self._warned_of_manifest:
             self._warned_of_manifest = True
             _log.warning("no manifest from the learner yet; asking again: %s", why)
+
+    def log_silence(self, is_silent: bool) -> None:
+        """Logs that the learner has stopped answering during a round, or answers again; once for all peers."""
+        if is_silent == self._warned_of_silence:
+            return
+        self._warned_of_silence = is_silent
+        if is_silent:
+            _log.warning("the learner has not answered for a minute, so the round may be over; asking again")
+        else:
+            _log.warning("the learner answers again")
 
     def log_clock_skew_once(self, skew: ClockSkew) -> None:
         """Logs once that the peers keep their rounds although the learner refuses their requests."""

@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from unittest.mock import AsyncMock
 
 import pytest
 from support.network import own_clock
@@ -103,6 +104,35 @@ def test_a_failed_visit_keeps_the_round(failing, error, cause, monkeypatch):
             assert await visit_until_all_end(opened.address, [[] for _ in ALL]) == ["reported"] * 4
 
     run(play)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("has_roster", [False, True])
+def test_the_log_says_when_the_learner_has_been_silent_for_a_minute_and_when_it_is_back(
+    has_roster, monkeypatch, caplog
+):
+    def logged():
+        return [record.getMessage()[:41] for record in caplog.records if record.name == "p2p_labeldp.network.peers"]
+
+    async def play():
+        async with learner() as opened:
+            waiting = asyncio.create_task(peer(opened.address, 0))
+            for number in ALL[1:] if has_roster else ():
+                await peer(opened.address, number, once=True)
+            await asyncio.sleep(10)
+            caplog.clear()
+            with monkeypatch.context() as patch:
+                patch.setattr(HttpClient, "post", AsyncMock(side_effect=PeerUnreachable("down")))
+                await asyncio.sleep(55)
+                assert not logged()
+                await asyncio.sleep(65)
+                assert logged() == ["the learner has not answered for a minute"]
+            await asyncio.sleep(35)
+            assert logged()[1:] == ["the learner answers again"]
+            waiting.cancel()
+            await asyncio.wait([waiting])
+
+    own_clock.run(play(), step=0.25, limit=2000.0)
 
 
 @pytest.mark.slow

@@ -196,7 +196,8 @@ class _Interview:
             self.folder.store(event)
         if may_still_wait:
             self.terminal.say("Telling the earlier organiser that you have left.")
-            participation.leave(setup, earlier.tls)
+            if not participation.leave(setup, earlier.tls):
+                self.terminal.say(participation.NOT_TOLD)
 
     def _store_for_a_restart(self, label_id: str, name: str, features: tuple[float, ...]) -> None:
         opened = self.shown.opened

@@ -22,19 +22,21 @@ _FILE = "questions.json"
 _NAME_COLUMNS = 60
 
 
-class Question(msgspec.Struct, frozen=True, kw_only=True):
+class Question(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """A question that the person has agreed to answer.
 
     Args:
         name: The person's own name for it.
         date: The day of the answer, as YYYY-MM-DD.
         address: That of the learner, as it was typed. With ``classes``, it is needed to leave the round.
+        is_notice_due: Whether the person has left the round, and its learner has not been told yet.
     """
 
     name: str
     date: str
     address: str
     classes: tuple[str, ...]
+    is_notice_due: bool = False
 
 
 def read_questions(folder: OwnFolder) -> dict[str, Question]:

@@ -13,6 +13,7 @@ from p2p_labeldp.cli.dialogue.quoting import quote
 from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.cli.running_peers import take_part
 from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.network.leaving import says_learner_is_untold
 from p2p_labeldp.network.peer_causes import explain_outcome, objection_in
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.randomness import secure
@@ -29,6 +30,7 @@ _SHORT_ID_DIGITS = 4  # as in the learner's list of those who have joined
 _CAUSE_COLUMNS = 300
 _TO_CONTINUE = "To continue, run `p2p-labeldp peer` again with the same address."
 TO_WITHDRAW = "To withdraw, run `p2p-labeldp peer --leave`."
+NOT_TOLD = "The organiser could not be told, so the others may wait for you."
 _ORDINARY_ENDINGS: dict[events.Outcome | events.Reason, str] = {
     events.Outcome.LATE: "The round has gone on without you, or is over.",
     events.Reason.CLUSTER_TOO_SMALL: "Too few people have joined your group, so it does not report.",
@@ -64,14 +66,15 @@ def build_setup(
     )
 
 
-def leave(setup: PeerSetup, tls: Tls | None) -> None:
-    """Leaves the peer's round for good, and tries for a few seconds to tell its learner."""
+def leave(setup: PeerSetup, tls: Tls | None) -> bool:
+    """Leaves the peer's round for good, and tries for a few seconds to tell its learner. Returns whether it could."""
+    heard: list[events.Event] = []
+    leaver = replace(setup, leave=True)
     with Stopping() as stopping:
-        take_part(
-            [replace(setup, leave=True)], tell=None, ended=lambda _: None, stopping=stopping, operator=None, tls=tls
-        )
+        take_part([leaver], tell=heard.append, ended=lambda _: None, stopping=stopping, operator=None, tls=tls)
     if stopping.asked:
         raise KeyboardInterrupt
+    return not any(map(says_learner_is_untold, heard))
 
 
 def run(terminal: Terminal, folder: OwnFolder, setup: PeerSetup, tls: Tls | None) -> Exit:
@@ -79,14 +82,19 @@ def run(terminal: Terminal, folder: OwnFolder, setup: PeerSetup, tls: Tls | None
     progress = _Progress(terminal)
     outcomes: list[events.Ended] = []
 
-    def say_probably_over(_reason: str) -> None:
+    def tell_of_silence(is_silent: bool) -> None:
         """The peer keeps asking, because a learner that restarts is silent too."""
+        if not is_silent:
+            terminal.say("The organiser answers again. Keep this window open.")
+            return
         terminal.say(
             "The organiser does not answer, so the round is probably over."
             f" {describe_use(folder, setup.example.label_id)} Press Ctrl-C to stop, or wait if the round goes on."
         )
+        if setup.is_in_a_round and not setup.spent:
+            terminal.say(TO_WITHDRAW)
 
-    setup = replace(setup, on_no_manifest=say_probably_over)
+    setup = replace(setup, on_no_manifest=lambda _reason: tell_of_silence(True), on_silence=tell_of_silence)
     if setup.is_in_a_round:
         terminal.say(f"Continuing as {_short_id(setup.name)}. Keep this window open.")
     with Stopping() as stopping:

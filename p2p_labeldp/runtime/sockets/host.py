@@ -78,6 +78,7 @@ class Host:
         reached: Set when a signed request of that party arrives.
         fixed_replies: Encoded replies by the kind of request, which the state machine then never sees.
         on_reply: Called with the verified sender of a request and the reply, also before the state machine has started.
+        on_result: Called with the recipient of each request that may be logged, whether it was answered, and ``now``.
         last_failure: The latest error, other than a timeout, of a request that may be logged. A reply to such a
             request empties it.
 
@@ -132,6 +133,7 @@ class Host:
         self.reached = asyncio.Event()
         self.fixed_replies: dict[type[Message], bytes] = {}
         self.on_reply: Callable[[bytes, Message], None] = lambda _sender, _reply: None
+        self.on_result: Callable[[Address, bool, float], None] = lambda _to, _is_answered, _now: None
         self.last_failure = ""
 
         self._clock = clock
@@ -352,6 +354,7 @@ class Host:
         """Keeps and logs what the operator may know of a request, which is nothing if it could show a selection."""
         if not send.counted or send.message._unlogged:
             return
+        self.on_result(send.to, error is None, self.now)
         if error is None:
             self.last_failure = ""
         elif not isinstance(error, DeadlineExceeded):

@@ -3,6 +3,7 @@
 import shutil
 import sqlite3
 from contextlib import closing
+from unittest.mock import AsyncMock
 
 import pytest
 from support.commands.scripted_dialogue import ScriptedTerminal, question
@@ -272,13 +273,10 @@ def withdraw(answers):
 
 @pytest.mark.parametrize(("is_released", "words"), [(False, "has not been used"), (True, "counts as given")])
 def test_a_withdrawal_is_confirmed_and_frees_no_answer(account, monkeypatch, is_released, words):
-    async def stay_silent(*_arguments):
-        return False
-
     assert "nothing to leave" in withdraw(LEAVE)[1].screen
     join_and_be_killed(account, is_released=is_released)
     monkeypatch.setattr(participation, "take_part", take_part)
-    monkeypatch.setattr(leaving, "_notify_learner", stay_silent)
+    monkeypatch.setattr(leaving, "_notify_learner", AsyncMock(return_value=True))
     assert withdraw({})[0] == 5
 
     status, terminal = withdraw(LEAVE)
@@ -286,3 +284,31 @@ def test_a_withdrawal_is_confirmed_and_frees_no_answer(account, monkeypatch, is_
     assert words in terminal.screen.partition("You have left the round")[2]
     assert released_ids() == (["answer-1"] if is_released else [])
     assert "nothing to leave" in withdraw(LEAVE)[1].screen
+
+
+def test_a_notice_that_did_not_reach_the_learner_can_be_repeated(account, monkeypatch):
+    join_and_be_killed(account, is_released=False)
+    monkeypatch.setattr(participation, "take_part", take_part)
+    monkeypatch.setattr(leaving, "_notify_learner", AsyncMock(side_effect=[False, False, True]))
+    assert "could not be told" in withdraw(LEAVE)[1].screen
+    assert "could not be told" in withdraw({})[1].screen
+    assert "has been told" in withdraw({})[1].screen
+    assert "nothing to leave" in withdraw({})[1].screen
+
+
+@pytest.mark.parametrize("is_released", [False, True])
+def test_a_waiting_person_is_told_when_the_learner_falls_silent_and_returns(account, monkeypatch, is_released):
+    usual = participation.take_part
+
+    def meet_silence(setups, **options):
+        usual(setups, **options)
+        setups[0].on_silence(True)
+        setups[0].on_silence(False)
+
+    monkeypatch.setattr(participation, "take_part", meet_silence)
+    account.others_come = is_released
+    account.stop_after = None if is_released else 2.0
+    notice = account.talk()[1].screen.partition("The organiser does not answer")[2]
+    advice, returned, _ = notice.partition("The organiser answers again")
+    assert returned
+    assert ("counts as given" in advice, "--leave" in advice) == (is_released, not is_released)
