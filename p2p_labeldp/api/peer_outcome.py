@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
+from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.api import array_warnings
 from p2p_labeldp.events import Adversary, Away, Ended, Event, Explained, Guaranteed, Outcome, Reason
 from p2p_labeldp.network import deployed_peers
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.updates.protocol.manifest import OpenedFederation
 
 
+@fills_added_fields
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PeerOutcome:
     """How a round ended for a peer. The guarantees are None if it had no roster, or if a visit failed before using it.

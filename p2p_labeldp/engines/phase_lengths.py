@@ -15,6 +15,7 @@ import os
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.config import Config
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import sharing
@@ -42,6 +43,7 @@ PAIRS_A_SECOND = 4000  # of a masked sum: a signature and two key exchanges (0.3
 _LOSSY_SECONDS = 120.0, 30.0, 20.0, 20.0
 
 
+@fills_added_fields
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Pace:
     """Gossip period and lengths of the phases, in seconds.

@@ -1,7 +1,7 @@
-"""Every kind of result that 0.7.0 or 0.8.0 has pickled can be used, printed, copied and pickled again.
+"""Every kind of result that an earlier version has pickled can be used, printed, copied and pickled again.
 
-``pickles.zip`` in ``stored-0.7.0/`` was written by commit 36fca79b, and in ``stored-0.8.0/`` by 6f36965f, from invented
-rows and bundled data sets. Never regenerate them.
+``pickles.zip`` was written from invented rows and bundled data sets: in ``stored-0.4.0/`` by commit e5d9c479, in
+``stored-0.7.0/`` by 36fca79b, and in ``stored-0.8.0/`` by 6f36965f. Never regenerate them.
 
     NAME.pickle         what the function NAME returned; a suffix says how it was called
     predictions.json    for each model, some rows and what it predicted for them
@@ -30,7 +30,7 @@ from p2p_labeldp.data.user_tables import UserTable
 
 ARCHIVES = {
     version: zipfile.Path(io.BytesIO((Path(__file__).parent / f"stored-{version}/pickles.zip").read_bytes()))
-    for version in ("0.7.0", "0.8.0")
+    for version in ("0.4.0", "0.7.0", "0.8.0")
 }
 PREDICTIONS = {version: json.loads((files / "predictions.json").read_bytes()) for version, files in ARCHIVES.items()}
 RESULTS = [

@@ -3,6 +3,7 @@
 from dataclasses import asdict, dataclass
 from typing import Any
 
+from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.api.comparing.confidence_interval import CONFIDENCE
 from p2p_labeldp.api.comparing.difference import PairedDifference
 from p2p_labeldp.api.frames import Tabular
@@ -17,6 +18,7 @@ READS = (
 """Warnings that belong to every comparison."""
 
 
+@fills_added_fields
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Compared:
     """Accuracy and guarantee of one mechanism in a comparison.
@@ -68,6 +70,7 @@ class Compared:
     deployable: bool = False
 
 
+@fills_added_fields
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class Comparison(Tabular):
     """Result of ``compare``: all mechanisms on the same data at the same epsilon. ``frame()`` has a row for each.
