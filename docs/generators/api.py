@@ -20,7 +20,13 @@ shows how to use them.
 
 All functions take NumPy's numbers and arrays wherever they take numbers and lists, and paths wherever they take file
 names, also in `settings`. One value can stand for a list of sizes, colluders or contacts, but give `classes` as a list.
-An argument that has no effect gets a `UserWarning` with its name, and so does a column that the model does not use.
+An argument that has no effect gets a `UserWarning` with its name, and so do a column that the model does not use
+and rows without a label.
+
+The results of `simulate`, `open_round` and `federate` have the method `as_classifier()`. It returns a
+`SavedClassifier`, as `load_model` does, whose classes are sorted and have the type of `y`. All these models find the
+columns of a frame by their names, and those of an array by their order in the training table. Their `score` leaves out
+rows without a label, with a warning, and refuses labels of which none is a class.
 """
 DOCSTRINGS = """\
 Each has a docstring with all arguments and a tested example, which you can read with Python's `help` or in the site

@@ -57,7 +57,7 @@ TOPICS = {
         Entry("simulate"),
         Entry("api.simulation.Simulated", returned=True),
         Entry("load_model"),
-        Entry("api.saved_classifier.SavedClassifier", returned=True),
+        Entry("api.saved_classifier.SavedClassifier", returned=True, internal=("values",)),
         Entry("federate"),
         Entry("FederatedModel", returned=True, internal=("of", "run")),
     ),

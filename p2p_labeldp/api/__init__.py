@@ -3,6 +3,7 @@
 - ``simulation``: the function ``simulate``, with ``groups`` for a user's own clusters; ``federation``: ``federate``
 - ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``
 - ``saved_classifier``: ``load_model``; ``fitted_classifier`` and ``class_values`` adapt models to scikit-learn's tools
+- ``new_rows`` and ``encoded_arrays``: how every model reads the rows that it is to score
 - ``planning``: ``plan``; ``audits``: ``audit``; ``accountant``: ``Accountant``
 - ``notebook``: ``account``, ``measure`` and ``compare``; ``measuring/`` and ``comparing/`` do the work of the last two
 - ``learner_round`` and ``take_part``: a real learner and a real peer; ``public_table`` reads that learner's table

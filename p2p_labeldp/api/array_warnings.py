@@ -12,18 +12,16 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data import given_clusters
+from p2p_labeldp.api import explained_groups
 from p2p_labeldp.data.user_tables import UserTable, disclosure_warnings
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.findings import left_out_warnings
+from p2p_labeldp.data.user_tables.findings import left_out_warnings, unlabelled_warnings
 from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, may_be_identifier
 from p2p_labeldp.data.user_tables.index_columns import named_as_index
 from p2p_labeldp.data.user_tables.revealing_columns import revealed_by_groups
-from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, warn_caller
+from p2p_labeldp.errors import PrivacyWarning, warn_caller
 
 _DEVIATIONS = 4  # standard deviations by which an order must differ from a random one
-_NEAR_OWN_MEAN = 0.8  # groups count as clusters of the features if this fraction of rows is nearest to its group's mean
-_SAMPLED_ROWS = 2000  # enough to estimate that share
 
 
 def warn(sentences: Iterable[str], category: type[Warning] = PrivacyWarning) -> None:
@@ -78,9 +76,10 @@ def about_table(table: UserTable | None) -> list[str]:
 
 
 def warn_of_table(table: UserTable | None, *, names: bool) -> None:
-    """Warns of the columns that reveal labels or are left out. With ``names``, also as ``about_names`` does."""
+    """Warns of revealing columns, and of columns and rows that are left out. With ``names``, see ``about_names``."""
     warn([*about_table(table), *(about_names(table) if names else ())])
-    warn(left_out_warnings(table.findings if table else ()), UserWarning)
+    findings = table.findings if table else ()
+    warn([*left_out_warnings(findings), *unlabelled_warnings(findings)], UserWarning)
 
 
 def about_names(table: UserTable | None) -> list[str]:
@@ -98,23 +97,12 @@ def about_groups(groups: npt.NDArray[np.int64], X: Any, labels: npt.NDArray[np.i
     groups get the warning only if they give almost every label.
     """
     revealed, is_almost_all = revealed_by_groups(groups, labels)
-    if not revealed or (not is_almost_all and _follow_the_features(groups, X)):
+    if not revealed or (not is_almost_all and explained_groups.are_explained(groups, X, labels)):
         return []
     return [
         f"the groups alone reveal {revealed}: groups are public, so these labels are not protected; form the groups"
         " only from what may be public"
     ]
-
-
-def _follow_the_features(groups: npt.NDArray[np.int64], X: Any) -> bool:
-    """Returns whether the groups look like clusters of the features, either standardised or as they are."""
-    sample = slice(None, None, math.ceil(len(groups) / _SAMPLED_ROWS))
-    try:
-        rows = np.asarray(X, dtype=np.float64).reshape(len(groups), -1)
-        clusterings = [given_clusters.by_means(rows, groups, rescale=rescale) for rescale in (True, False)]
-        return any(np.mean(one.assign(rows[sample]) == groups[sample]) >= _NEAR_OWN_MEAN for one in clusterings)
-    except (TypeError, ValueError, ConfigurationError):  # with groups, X may have strings and missing values
-        return False
 
 
 def about_group_order(groups: Any, X: Any) -> list[str]:

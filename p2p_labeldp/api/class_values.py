@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import reprlib
 from collections import Counter
 from collections.abc import Sequence
 from typing import Any
@@ -10,9 +11,17 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.column_readings import MISSING_FOR_PANDAS
+from p2p_labeldp.data.user_tables.label_column import UNLABELLED
 from p2p_labeldp.data.user_tables.spellings import folded
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.data.user_tables.table import cell_text
+from p2p_labeldp.errors import ConfigurationError, warn_caller
+from p2p_labeldp.wording import counted
 
+_NO_LABEL = -1
+_NO_CLASS = -2
+_EQUAL_VALUES = {"0": "false", "1": "true", "false": "0", "true": "1"}
 _INTEGER = re.compile(r"[+-]?[0-9]{1,19}")
 _NUMBER = re.compile(r"[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?")
 
@@ -66,14 +75,54 @@ def distinct(values: Any, name: str) -> tuple[npt.NDArray[Any], npt.NDArray[np.i
 def accuracy(
     names: Sequence[str], predicted: npt.NDArray[np.int64], y: npt.ArrayLike, sample_weight: npt.ArrayLike | None
 ) -> float:
-    """Returns the fraction of rows in which ``y`` has the ``predicted`` class, which is an index into ``names``."""
+    """Returns the fraction of rows with a label in which ``y`` has the ``predicted`` class, an index into ``names``.
+
+    Raises:
+        ConfigurationError: The lengths differ, or no label is one of the classes.
+    """
+    labels = Cells.of(map(cell_text, np.asarray(y, dtype=object).ravel().tolist()))
+    weights = np.ones(len(predicted)) if sample_weight is None else np.asarray(sample_weight, dtype=np.float64).ravel()
+    for field, what, count in (("y", "labels", len(labels)), ("sample_weight", "weights", len(weights))):
+        if count != len(predicted):
+            raise ConfigurationError(f"{count} {what} given for {len(predicted)} rows", field=field)
+    true = _class_indices(labels.texts, names)[labels.codes]
+    _check_labels(labels, true, names)
+    has_label = true != _NO_LABEL
+    if not np.isfinite(weights[has_label]).all() or not weights[has_label].sum():
+        raise ConfigurationError("rows with a label need finite weights whose sum is not 0", field="sample_weight")
+    return float(np.average((true == predicted)[has_label], weights=weights[has_label]))
+
+
+def _class_indices(texts: Sequence[str], names: Sequence[str]) -> npt.NDArray[np.int64]:
+    """Returns the index of each label's class, or ``_NO_LABEL`` or ``_NO_CLASS``. As in Python, True equals 1."""
     index_of_class = {_normalised(name): index for index, name in enumerate(names)}
-    labels = np.asarray(y, dtype=object).ravel().tolist()
-    if len(labels) != len(predicted):
-        raise ConfigurationError(f"{len(labels)} labels given for {len(predicted)} rows", field="y")
-    true = np.array([index_of_class.get(_normalised(label), -1) for label in labels])
-    weights = None if sample_weight is None else np.asarray(sample_weight, dtype=np.float64)
-    return float(np.average(true == predicted, weights=weights))
+    equal = {_EQUAL_VALUES[name]: index for name, index in index_of_class.items() if name in _EQUAL_VALUES}
+    known = {**equal, **index_of_class}
+    indices = [known.get(_normalised(text), _NO_LABEL if text.lower() in UNLABELLED else _NO_CLASS) for text in texts]
+    return np.array(indices, dtype=np.int64)
+
+
+def _check_labels(labels: Cells, true: npt.NDArray[np.int64], names: Sequence[str]) -> None:
+    """Refuses labels of which none is a class, and warns of those that are missing or are no class."""
+    classes = reprlib.repr(list(names))
+    unknown = reprlib.repr([labels.texts[code] for code in np.unique(labels.codes[true == _NO_CLASS])])
+    missing_count = int((true == _NO_LABEL).sum())
+    unknown_count = int((true == _NO_CLASS).sum())
+    lost = sorted(MISSING_FOR_PANDAS.intersection(names).difference(labels.texts))
+    remedy = f"; pandas reads the class {lost[0]!r} as missing, unless it gets keep_default_na=False" if lost else ""
+    if missing_count == len(true):
+        raise ConfigurationError(f"no row has a label; give labels among {classes}{remedy}", field="y")
+    if missing_count + unknown_count == len(true):
+        raise ConfigurationError(f"{unknown} given; the labels must be among the classes {classes}", field="y")
+    warnings = []
+    if missing_count:
+        warnings.append(f"the score leaves out {counted(missing_count, 'row')} without a label{remedy}")
+    if unknown_count:
+        warnings.append(
+            f"the score counts {counted(unknown_count, 'row')} as wrong, because {unknown} is not among the classes"
+            f" {classes}; correct or remove such labels"
+        )
+    warn_caller(warnings, UserWarning)
 
 
 def _normalised(value: object) -> str:

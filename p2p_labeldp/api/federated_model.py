@@ -6,12 +6,13 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.accounting.ledger.releases import NoisySteps, PureRelease, UpdateRounds
+from p2p_labeldp.api import class_values, new_rows
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.fitted_classifier import ResultWithModel
@@ -19,8 +20,8 @@ from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables.column_readings import Floats
 from p2p_labeldp.data.user_tables.spellings import normalised
-from p2p_labeldp.data.user_tables.table import cell_text, rows_of
-from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.data.user_tables.table import cell_text
+from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
 from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.reports import updates_summary
 from p2p_labeldp.reports.html.text_sections import html_of
@@ -28,13 +29,18 @@ from p2p_labeldp.reports.terminal import layout, updates_table
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.updates import given_rows, saved_run
 from p2p_labeldp.updates.shared_result import Finished, SharedResult
+from p2p_labeldp.wording import counted
+
+if TYPE_CHECKING:
+    from p2p_labeldp.api.saved_classifier import SavedClassifier
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False, eq=False)
 class FederatedModel(Tabular, ResultWithModel):
     """Result of ``federate``: a model from rounds of private updates, with its guarantees.
 
-    scikit-learn's tools accept it as a fitted classifier. ``frame()`` has a row for each adversary.
+    It keeps the order of your ``classes``, so give other libraries its ``as_classifier()``. ``frame()`` has a row for
+    each adversary.
 
     Args:
         run: The finished run. It holds no protected row.
@@ -127,16 +133,21 @@ class FederatedModel(Tabular, ResultWithModel):
     def predict_proba(self, X: Any) -> Floats:
         """Returns a score for each class, shape (n, K). With two classes, scores are risks.
 
-        A data frame is read like the one that trained the model, and its columns are found by name.
+        The columns of a data frame are found by their names, and those of an array by their order. A missing number
+        gets the median, with a warning if the unprotected rows had no gaps in its column.
         """
         model = self.run.model
-        if hasattr(X, "columns") and not given_rows.is_of_array(model.reading):
-            with renaming_field({"data.csv": "X"}):
-                encoded = model.reading.apply(rows_of(X), decimal=".", others=True)
-            if encoded.problems:
-                raise ConfigurationError(f"{encoded.problems[0]}; correct or remove these rows", field="X")
-            return model.scores(encoded.features)
-        return model.scores(given_rows.filled(given_rows.numbers(X, "X"), model.reading))
+        given_names = set(map(str, getattr(X, "columns", ())))
+        if given_rows.is_of_array(model.reading) and not given_names.issuperset(model.reading.features):
+            numbers = given_rows.numbers(X, "X")
+            features = given_rows.filled(numbers, model.reading)
+            if gaps := int((features != numbers).sum()):
+                warn_caller([f"the median replaces {counted(gaps, 'missing or infinite value')} of X"], UserWarning)
+            return model.scores(features)
+        converted = new_rows.converted(X, model.reading, decimal=".", others=True)
+        # The known ranges are those of a few unprotected rows, so values outside them are no reason for a warning.
+        new_rows.warn_of(converted, new_rows.MISSING_VALUES)
+        return model.scores(converted.features)
 
     def predict(self, X: Any) -> npt.NDArray[Any]:
         """Returns the predicted class of each row.
@@ -147,12 +158,18 @@ class FederatedModel(Tabular, ResultWithModel):
         return np.asarray(self.classes_[self._predict_indices(X)])
 
     def score(self, X: Any, y: Any, sample_weight: Any = None) -> float:
-        """Returns the accuracy on true labels. It reads them, so the result is not private."""
-        predicted = self.predict(X)
-        labels = np.asarray(y).ravel()
-        if len(labels) != len(predicted):
-            raise ConfigurationError(f"{len(labels)} labels given; X has {len(predicted)} rows", field="y")
-        return float(np.average(predicted == labels, weights=sample_weight))
+        """Returns the accuracy on true labels, as ``SavedClassifier.score`` does. The result is not private."""
+        return class_values.accuracy(self.run.model.reading.classes, self._predict_indices(X), y, sample_weight)
+
+    def as_classifier(self) -> SavedClassifier:
+        """Returns the model as a plain scikit-learn classifier, as ``load_model`` would for this run.
+
+        Give this to scorers, explainers and other libraries, because they assume sorted classes. Its ``classes_`` are
+        sorted and have the type of the labels, and it reads an array by the columns of the training table.
+        """
+        from p2p_labeldp.api.saved_classifier import SavedClassifier
+
+        return SavedClassifier(self.run.model, self.classes_)
 
     @own_errors
     @plain_arguments
@@ -166,9 +183,6 @@ class FederatedModel(Tabular, ResultWithModel):
 
     def _predict_indices(self, X: Any) -> npt.NDArray[np.int64]:
         return self.run.model.predicted(self.predict_proba(X))
-
-    def _label_values(self) -> npt.NDArray[Any]:
-        return self.classes_
 
     def _rows(self) -> list[dict[str, Any]]:
         central = self.result.central

@@ -1,21 +1,17 @@
-"""Lets scikit-learn's scorers, displays and inspection tools use a model that a round has trained.
+"""What the models that a round has trained have in common, so that other libraries can use them.
 
-These tools assume, without checking it, that ``classes_`` is sorted and has the values of ``y``. With the classes
+These libraries assume, without checking it, that ``classes_`` is sorted and has the values of ``y``. With the classes
 ``["well", "ill"]``, for example, the scorer ``roc_auc`` takes the last column of ``predict_proba`` for the scores of
 "well", and reports 0.1 for a model whose AUC is 0.9.
 
 The model of ``load_model`` follows that convention. The results of ``simulate``, ``open_round`` and ``federate`` cannot
 adopt it: programs rely on the order of their argument ``classes``, as in ``predict_proba(X)[:, 1]``, and ``simulate``
-predicts texts by default. scikit-learn has no hook through which an object could offer it another view. So a
-``ResultWithModel`` checks which module asks for ``classes_``, ``predict`` or ``predict_proba``, and gives scikit-learn
-those of a ``SortedClasses``. Each side always gets three that agree with each other.
+predicts texts by default. So their method ``as_classifier`` returns a model like that of ``load_model``.
 """
 
 from __future__ import annotations
 
-import sys
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn, Self
 
 import numpy as np
 import numpy.typing as npt
@@ -36,7 +32,8 @@ class FittedClassifier:
         The method exists because scikit-learn's tools accept only objects that have it.
         """
         raise ConfigurationError(
-            "this model was trained in a round and cannot be fitted again; to train a new one, use LabelDPClassifier",
+            "this model was trained in a round and cannot be fitted again; for a tool that calls fit, wrap it in"
+            " sklearn.frozen.FrozenEstimator, and to train a new one, use LabelDPClassifier",
             field="fit",
         )
 
@@ -52,7 +49,7 @@ class FittedClassifier:
 
 
 class ResultWithModel(FittedClassifier):
-    """A result that keeps its caller's order of classes, and shows scikit-learn the sorted order."""
+    """A result that predicts, with the classes in its caller's order."""
 
     __slots__ = ()
 
@@ -64,32 +61,30 @@ class ResultWithModel(FittedClassifier):
         """Returns the position of each row's predicted class in that order."""
         raise NotImplementedError  # abstract
 
-    def _label_values(self) -> npt.NDArray[Any]:
+    def _values_for_scorers(self) -> npt.NDArray[Any]:
         """Returns the classes in that order, as values that equal the caller's labels."""
-        raise NotImplementedError  # abstract
+        return self._own_classes()
+
+    def _own_classes(self) -> npt.NDArray[Any]:
+        classes: npt.NDArray[Any] = object.__getattribute__(self, "classes_")
+        return classes
+
+    def _follows_convention(self) -> bool:
+        """Returns whether ``classes_`` is sorted and has the values of ``y``. Classes without an order count too."""
+        try:
+            return bool(self._own_classes().tolist() == sorted(self._values_for_scorers().tolist()))
+        except TypeError:
+            return True
+
+    def __sklearn_clone__(self) -> Self:
+        """Returns the result itself, because it cannot change. If a tool then calls ``fit``, it gets the remedy."""
+        return self
 
     if not TYPE_CHECKING:  # a type checker would then accept any misspelled attribute
 
         def __getattribute__(self, name: str) -> Any:
-            if name in _DEPEND_ON_CLASSES:
-                asking_module = sys._getframe(1).f_globals.get("__name__", "")
-                if asking_module.startswith("sklearn."):
-                    return getattr(SortedClasses(self), name)
+            if name in _DEPEND_ON_CLASSES and not self._follows_convention():
+                from p2p_labeldp.legacy import sorted_view  # legacy: programs of 0.8.0 pass results to scorers
+
+                return sorted_view.attribute(self, name)
             return super().__getattribute__(name)
-
-
-@dataclass(frozen=True, slots=True)
-class SortedClasses:
-    """The classes, predictions and scores of a result, by the convention of scikit-learn."""
-
-    result: ResultWithModel
-
-    @property
-    def classes_(self) -> npt.NDArray[Any]:
-        return np.sort(self.result._label_values())
-
-    def predict(self, X: Any) -> npt.NDArray[Any]:
-        return self.result._label_values()[self.result._predict_indices(X)]
-
-    def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
-        return self.result.predict_proba(X)[:, np.argsort(self.result._label_values())]

@@ -8,14 +8,18 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import numpy.typing as npt
-from msgspec.structs import replace
 
-from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
+from p2p_labeldp.errors import ConfigurationError, warn_caller
 
 if TYPE_CHECKING:
     import pandas as pd
 
-    from p2p_labeldp.data.user_tables import NewRows, TableReading
+    from p2p_labeldp.data.user_tables import TableReading
+
+_UNCLEAR_ARRAY = (
+    "the array is read as encoded features, like noisy.features, but its values do not show whether it has the columns"
+    " of the training table instead; if it has, give a data frame, or use as_classifier()"
+)
 
 
 def frame_of(rows: Iterable[Mapping[str, Any]]) -> pd.DataFrame:
@@ -54,12 +58,9 @@ class Tabular:
 
 
 def feature_matrix(X: Any, reading: TableReading | None) -> npt.NDArray[np.float64]:
-    """Converts ``X`` to an array. A data frame is read like the training frame; columns are found by name."""
-    if reading is not None and hasattr(X, "columns"):
-        columns = {str(column): column for column in X.columns}
-        has_all_features = columns.keys() >= set(reading.features)
-        is_encoded = has_all_features and any(column.name not in columns for column in reading.columns)
-        X = X[[columns[name] for name in reading.features]] if is_encoded else _read(X, reading)
+    """Converts ``X`` to features. With a ``reading``, it has the columns of the training table, or encoded features."""
+    if reading is not None:
+        return _read(X, reading)
     try:
         matrix = np.asarray(X, dtype=np.float64)
     except (TypeError, ValueError) as exc:
@@ -72,24 +73,19 @@ def feature_matrix(X: Any, reading: TableReading | None) -> npt.NDArray[np.float
     return matrix
 
 
-def _read(frame: Any, reading: TableReading) -> npt.NDArray[np.float64]:
-    from p2p_labeldp.data.user_tables.column_readings import NumberColumn
-    from p2p_labeldp.data.user_tables.table import rows_of
+def _read(X: Any, reading: TableReading) -> npt.NDArray[np.float64]:
+    from p2p_labeldp.api import encoded_arrays, new_rows
 
-    # A missing value stays an error in a column that had none in the training.
-    columns = tuple(
-        replace(column, median=np.nan) if isinstance(column, NumberColumn) and not column.marked else column
-        for column in reading.columns
-    )
-    with renaming_field({"data.csv": "X"}):
-        encoded = replace(reading, columns=columns).apply(rows_of(frame), decimal=".")
-    return features_of_all(encoded)
-
-
-def features_of_all(encoded: NewRows) -> npt.NDArray[np.float64]:
-    """Returns the features of the rows of ``X``. Refuses rows that were not converted, and warns of unusual values."""
-    if encoded.problems:
-        raise ConfigurationError(f"{encoded.problems[0]}; correct or remove these rows", field="X")
-    messages = [finding.text for finding in encoded.findings if finding.kind in ("outside", "fractions")]
-    warn_caller(messages, UserWarning)
-    return encoded.features
+    array = encoded_arrays.candidate(X, reading)
+    if array is not None:
+        is_encoded = new_rows.columns_of_array(array, reading) is None or encoded_arrays.is_encoded(array, reading)
+        if is_encoded is None:
+            warn_caller([_UNCLEAR_ARRAY], UserWarning)
+        if is_encoded is not False:
+            return array
+    converted = new_rows.converted(X, reading, decimal=".")
+    for finding in converted.findings:
+        if finding.kind == new_rows.NEW_GAPS:
+            raise ConfigurationError(finding.text, field="X")
+    new_rows.warn_of(converted, (*new_rows.MISSING_VALUES, *new_rows.UNUSUAL_VALUES))
+    return converted.features

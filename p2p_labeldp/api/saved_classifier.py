@@ -1,13 +1,13 @@
 """``load_model``: the model of a saved run, as a scikit-learn classifier.
 
-``results.saved_model`` converts the rows and scores them, here as for the command ``predict``. This module only turns a
-frame or an array into the cells that a file would have, and sorts the classes.
+``new_rows`` converts the rows, and ``results.saved_model`` scores them, here as for the command ``predict``. This
+module only sorts the classes, and gives them the type of the caller's labels.
 """
 
 from __future__ import annotations
 
 import reprlib
-from collections.abc import Iterable, Iterator
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -15,28 +15,23 @@ import numpy as np
 import numpy.typing as npt
 from sklearn.base import BaseEstimator, ClassifierMixin
 
-from p2p_labeldp.api import class_values
+from p2p_labeldp.api import class_values, encoded_arrays, new_rows
 from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.fitted_classifier import FittedClassifier
-from p2p_labeldp.api.frames import feature_matrix, features_of_all
-from p2p_labeldp.data.user_tables import TableReading, vector_advice
-from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, Floats, NumberColumn
-from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
-from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.table import cell_text, columns_of
-from p2p_labeldp.data.user_tables.table_layout import unique
-from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
+from p2p_labeldp.data.user_tables.column_readings import Floats
+from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.saved_model import SavedModel
 
 
 class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type: ignore[misc]  # scikit-learn has no types
-    """Result of ``load_model``: a fitted scikit-learn classifier, which can be pickled.
+    """Result of ``load_model`` and ``as_classifier``: a fitted scikit-learn classifier, which can be pickled.
 
     Its methods take a data frame with the columns of the training table, in any order, and ignore further columns.
-    Strings and missing values are read as the command ``predict`` reads them. An array needs the columns in the order
-    of ``feature_names_in_``. A frame can also have the encoded features, as the run's ``noisy.csv`` does.
+    Strings and missing values are read as the command ``predict`` reads them. A missing number gets the median, with a
+    warning if its column had no gaps in the training or has become empty. An array needs the columns of
+    ``feature_names_in_``, or all columns of the training table without the label, in their order. A frame can also have
+    the encoded features, as the run's ``noisy.csv`` does.
 
     Example:
         >>> from sklearn.datasets import load_breast_cancer
@@ -47,22 +42,30 @@ class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type
         (3, 2)
     """
 
-    def __init__(self, saved: SavedModel) -> None:
+    values: npt.NDArray[Any] | None = None  # for a classifier that an earlier version has pickled
+
+    def __init__(self, saved: SavedModel, values: npt.NDArray[Any] | None = None) -> None:
         self.saved = saved
+        self.values = values  # of the classes, in their saved order
 
     @property
     def classes_(self) -> npt.NDArray[Any]:
-        """The classes, sorted. They are booleans or numbers if pandas would read the label column as such."""
+        """The classes, sorted. They have the type of ``y``, or the type that pandas gives the file's label column."""
         return np.sort(self._label_values())
 
-    @property
+    @cached_property
     def feature_names_in_(self) -> npt.NDArray[Any]:
-        """Names of the columns that the model uses."""
-        return np.array([column.name for column in self.saved.reading.columns], dtype=object)
+        """Names of the columns that the model uses, as pandas reads them from the training file.
+
+        Explainers such as SHAP overwrite this attribute. That does not change how rows are read.
+        """
+        reading = self.saved.reading
+        names = reading.frame_names
+        return np.array([names.get(column.name, column.name) for column in reading.columns], dtype=object)
 
     @property
     def n_features_in_(self) -> int:
-        """Number of columns that the model uses."""
+        """Number of columns that the model uses. For a library that checks it, pass ``X[model.feature_names_in_]``."""
         return len(self.saved.reading.columns)
 
     def predict(self, X: Any) -> npt.NDArray[Any]:
@@ -75,7 +78,8 @@ class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type
             ConfigurationError: A column is missing, or a row has a value for which the command gives no prediction,
                 such as a new category. The message names the column and the rows.
         """
-        return np.asarray(self._label_values()[self.saved.predicted(self._scores(X))])
+        scores = self._scores_of_probe(X) if self._is_probe(X) else self._scores(X)
+        return np.asarray(self._label_values()[self.saved.predicted(scores)])
 
     def predict_proba(self, X: Any) -> Floats:
         """Returns a score for each class, shape (m, K), ordered as ``classes_``. The scores of a row add up to 1.
@@ -85,28 +89,38 @@ class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type
         return self._scores(X)[:, np.argsort(self._label_values())]
 
     def score(self, X: Any, y: npt.ArrayLike, sample_weight: npt.ArrayLike | None = None) -> float:
-        """Returns the accuracy on true labels. It reads them, so the result is not private."""
+        """Returns the accuracy on true labels. It reads them, so the result is not private.
+
+        Rows without a label are left out, and a label that is no class counts as an error, both with a warning.
+
+        Raises:
+            ConfigurationError: No label is one of the classes.
+        """
         predicted = self.saved.predicted(self._scores(X))
         return class_values.accuracy(self.saved.reading.classes, predicted, y, sample_weight)
 
     def _label_values(self) -> npt.NDArray[Any]:
-        return class_values.as_pandas_reads(self.saved.reading.classes)
+        return class_values.as_pandas_reads(self.saved.reading.classes) if self.values is None else self.values
 
     @own_errors
     def _scores(self, X: Any) -> Floats:
         """Returns the scores in the saved order of the classes."""
         reading = self.saved.reading
-        if _is_encoded(X, reading):
-            return self.saved.scores(feature_matrix(X[list(reading.features)], None))
-        if _is_read_by_name(X, reading):
-            rows = _rows_of([str(name) for name in X.columns], columns_of(X))
-        else:
-            array = _array_of(X, reading)
-            if _needs_no_conversion(array, reading):
-                return self.saved.scores(array.astype(np.float64))
-            rows = _rows_of(self.feature_names_in_.tolist(), array.T.tolist())
-        warn_caller(_about_lost_categories(rows, reading), UserWarning)
-        return self.saved.scores(features_of_all(self.saved.convert(rows)))
+        array = encoded_arrays.candidate(X, reading)
+        if array is not None and array.shape[1] != self.n_features_in_ and encoded_arrays.is_encoded(array, reading):
+            return self.saved.scores(array)
+        converted = new_rows.converted(X, reading, others=self.saved.knows_others)
+        new_rows.warn_of(converted, (*new_rows.MISSING_VALUES, *new_rows.UNUSUAL_VALUES))
+        return self.saved.scores(converted.features)
+
+    def _is_probe(self, X: Any) -> bool:
+        """Returns whether ``X`` is one row of zeros. With such a row, MAPIE tests whether a model is fitted."""
+        is_one_row = isinstance(X, np.ndarray) and X.dtype == np.float64 and X.shape == (1, self.n_features_in_)
+        return is_one_row and not X.any()
+
+    def _scores_of_probe(self, X: Floats) -> Floats:
+        """Scores the row without a refusal or warning, although 0 is usually no category and outside the ranges."""
+        return self.saved.scores(new_rows.converted(X, self.saved.reading, others=True).features)
 
     def __repr__(self) -> str:
         classes = reprlib.repr(self.classes_.tolist())
@@ -146,63 +160,3 @@ def load_model(directory: str | Path) -> SavedClassifier:
         )
     with renaming_field({"DIR": "directory"}):
         return SavedClassifier(saved_model.load(directory))
-
-
-def _is_encoded(X: Any, reading: TableReading) -> bool:
-    """Returns whether ``X`` is a frame with all features, among them some that only the encoding makes."""
-    features = set(reading.features)
-    derived = features - {column.name for column in reading.columns}
-    return bool(derived) and features <= set(getattr(X, "columns", ()))
-
-
-def _is_read_by_name(X: Any, reading: TableReading) -> bool:
-    """Returns whether ``X`` is a frame whose names count. A model of an array calls its columns x0, x1 and so on."""
-    if not hasattr(X, "columns"):
-        return False
-    names = [column.name for column in reading.columns]
-    is_of_array = names == [f"x{place}" for place in range(len(names))]
-    return not is_of_array or not set(names).isdisjoint(map(str, X.columns))
-
-
-def _array_of(X: Any, reading: TableReading) -> npt.NDArray[Any]:
-    if hasattr(X, "toarray"):
-        raise ConfigurationError(vector_advice.about_sparse(X), field="X")
-    array = np.asarray(X, dtype=None if hasattr(X, "shape") else object)  # the cells of a list keep their types
-    names = [column.name for column in reading.columns]
-    if array.ndim != 2 or array.shape[1] != len(names):
-        raise ConfigurationError(
-            f"shape {array.shape} given; give a data frame with the columns {reprlib.repr(names)}, or an array of shape"
-            f" (rows, {len(names)})",
-            field="X",
-        )
-    return array
-
-
-def _needs_no_conversion(array: npt.NDArray[Any], reading: TableReading) -> bool:
-    """Returns whether an array already holds the features. This spares wide embeddings the slow way through texts."""
-    are_plain = all(isinstance(one, NumberColumn) and not (one.marked or one.texts) for one in reading.columns)
-    return are_plain and array.dtype.kind in "biuf" and bool((np.abs(array.astype(np.float64)) < MAX_NUMBER).all())
-
-
-def _rows_of(names: list[str], columns: Iterable[list[Any]]) -> Rows:
-    return Rows(names=unique(names)[0], columns=list(map(_cells_of, columns)), separator=",", notes=[])
-
-
-def _cells_of(values: list[Any]) -> Cells:
-    """Marks the numbers as a workbook does, so that the decimal sign is detected only in strings such as "1,5"."""
-    cells = Cells.of(map(cell_text, values))
-    strings = {cell_text(value) for value in values if isinstance(value, str)}
-    return Cells(cells.texts, cells.codes, np.array([text not in strings for text in cells.texts], dtype=np.bool_))
-
-
-def _about_lost_categories(rows: Rows, reading: TableReading) -> Iterator[str]:
-    """Yields a warning for each column in which pandas seems to have read the category "None" as a missing value."""
-    for column in reading.columns:
-        name = rows.find(column.name)
-        if name is not None and isinstance(column, CategoryColumn) and "None" in column.categories:
-            texts = rows.column(name).texts
-            if "" in texts and "None" not in texts:
-                yield (
-                    f"{name!r} has missing values, but not its category 'None', which pandas reads as missing; read the"
-                    " file with keep_default_na=False"
-                )

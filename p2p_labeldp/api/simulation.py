@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Literal, TypeAlias, cast
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias, cast
 
 import msgspec
 import numpy as np
@@ -37,6 +37,7 @@ from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
+from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms import kinds
@@ -47,10 +48,13 @@ from p2p_labeldp.reports import losses, privacy_answer, summary
 from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal import result_table
-from p2p_labeldp.results import central_mechanisms
+from p2p_labeldp.results import central_mechanisms, saved_model
 from p2p_labeldp.results.result import NoisyReports, Result, ViewResult
 from p2p_labeldp.results.turnout import count_stranded
 from p2p_labeldp.wording import counted
+
+if TYPE_CHECKING:
+    from p2p_labeldp.api.saved_classifier import SavedClassifier
 
 Engine: TypeAlias = Literal["population", "virtual", "processes"]
 Predictions: TypeAlias = Literal["text", "as given"]
@@ -70,8 +74,8 @@ _TEXT_WARNING = (
 class Simulated(Tabular, ResultWithModel):
     """Result of ``simulate``: the guarantees, the noisy reports, and the model that was trained on them.
 
-    scikit-learn's scorers, displays and ``permutation_importance`` accept it as a fitted classifier. They get the
-    classes sorted and with the type of ``y``, as they require. ``frame()`` has a row for each cluster.
+    It keeps the order of your ``classes``, so give other libraries its ``as_classifier()``. ``frame()`` has a row for
+    each cluster.
 
     Args:
         result: The summary: outcomes, clusters, guarantees, accuracy and notes.
@@ -80,10 +84,11 @@ class Simulated(Tabular, ResultWithModel):
             ``noisy.features``, so give a frame to ``predict`` instead.
         label_space: The classes.
         values: What ``predict`` returns for each class, shape (K,). Default: the names of the classes.
-        reading: How the columns were read if ``X`` was a frame. Later frames are read in the same way.
+        reading: How the columns were read if ``X`` was a frame. Later rows are read in the same way.
         accountant: Privacy cost of the round; None if the true labels were released.
         _warns_of_texts: Whether ``predict`` warns that its texts cannot equal the values of ``y``.
-        _values_of_y: The classes as scikit-learn's tools need them. Default: as ``predict`` returns them.
+        _values_of_y: The classes with the type of ``y``. Default: ``values``.
+        _asks_for_texts: Whether the caller has chosen texts in place of that type.
 
     Example:
         >>> from sklearn.datasets import load_breast_cancer
@@ -105,6 +110,7 @@ class Simulated(Tabular, ResultWithModel):
     accountant: Accountant | None = None
     _warns_of_texts: bool = False
     _values_of_y: npt.NDArray[Any] | None = None
+    _asks_for_texts: bool = False
 
     @property
     def epsilon(self) -> float:
@@ -138,7 +144,9 @@ class Simulated(Tabular, ResultWithModel):
         Choosing the more probable class instead would miss most of its cases.
 
         Args:
-            X: Features, shape (m, d), encoded as for the training. The columns of a frame are found by their names.
+            X: Rows like those of the training. The columns of a frame are found by their names, and those of an array
+                by their order. An array can also have encoded features, like ``noisy.features``. If its values do not
+                show which of the two it has, it is read as encoded features, with a warning.
 
         Raises:
             ConfigurationError: A column is missing or not understood, or no peer reported and there is no model.
@@ -175,12 +183,35 @@ class Simulated(Tabular, ResultWithModel):
     def score(self, X: Any, y: npt.ArrayLike, sample_weight: npt.ArrayLike | None = None) -> float:
         """Fraction of rows that are predicted correctly.
 
-        Numbers are compared by value: 1, 1.0 and "1" are one class.
+        Numbers are compared by value: 1, 1.0 and "1" are one class. Rows without a label are left out, and a label that
+        is no class counts as an error, both with a warning.
+
+        Raises:
+            ConfigurationError: No label is one of the classes.
         """
         return class_values.accuracy(self.label_space.classes, self._predict_indices(X), y, sample_weight)
 
-    def _label_values(self) -> npt.NDArray[Any]:
-        return self.classes_ if self._values_of_y is None else self._values_of_y
+    def as_classifier(self) -> SavedClassifier:
+        """Returns the model as a plain scikit-learn classifier, as ``load_model`` would for this run.
+
+        Give this to scorers, explainers and other libraries, because they assume sorted classes. Its ``classes_`` are
+        sorted and have the type of the labels, and it reads an array by the columns of the training table.
+
+        Raises:
+            ConfigurationError: No peer reported, so there is no model.
+        """
+        from p2p_labeldp.api.saved_classifier import SavedClassifier
+
+        saved = saved_model.of_fitted(self._require_model(), self.noisy, self.reading or self._reading_of_array())
+        return SavedClassifier(saved, self.values if self._values_of_y is None else self._values_of_y)
+
+    def _reading_of_array(self) -> TableReading:
+        medians = np.median(self.noisy.features, axis=0).tolist()
+        columns = tuple(NumberColumn(name=f"x{place}", median=median) for place, median in enumerate(medians))
+        return TableReading(label="y", classes=self.label_space.classes, columns=columns)
+
+    def _values_for_scorers(self) -> npt.NDArray[Any]:
+        return self._own_classes() if self._values_of_y is None or self._asks_for_texts else self._values_of_y
 
     def _require_model(self) -> Any:
         if self.model is None:
@@ -373,17 +404,17 @@ def simulate(
         values = class_values.as_pandas_reads(label_space.classes)
     else:
         values = class_values.as_given(label_space.classes, y, classes)
-    asks_for_texts = labels == "text" and labels is not _TEXT
     return Simulated(
         result=msgspec.structs.replace(run.result, notes=notes, plain_notes=None),
         noisy=run.noisy,
         model=run.model,
         label_space=label_space,
         values=values if labels == "as given" and y is not None else None,
-        reading=None if table is None else table.reading,
+        reading=run.reading,
         accountant=account_of(run, kind, seeded=run_seed is not None),
         _warns_of_texts=labels is _TEXT and y is not None and not _has_texts(y),
-        _values_of_y=None if asks_for_texts else values,
+        _values_of_y=values,
+        _asks_for_texts=labels == "text" and labels is not _TEXT,
     )
 
 

@@ -231,7 +231,7 @@ def extract_features(
     if seen.questions:
         raise user_tables.UnsettledTable(seen.findings)
     encoded = feature_columns.features(seen.rows, label="", choices=choices)
-    return encoded.matrix(), TableReading(label=label, classes=classes, columns=tuple(encoded.readings))
+    return encoded.matrix(), TableReading.of(seen.rows, label=label, classes=classes, columns=encoded.readings)
 
 
 def label_warnings(reading: TableReading) -> list[str]:

@@ -70,6 +70,8 @@ def _advise_more_clusters(prepared: PreparedRun) -> str:
     """Advises settings that have been tried on the features, because merging can leave one cluster again."""
     if len(prepared.sizes) > 1:
         return "a model needs reports from several clusters, so more of their members must take part"
+    if prepared.split.train_groups is not None:
+        return "give several groups, or leave out groups"
     features = prepared.split.train_features
     usual_size = prepared.config.clusters.minimum_size
     size = usual_size

@@ -38,7 +38,7 @@ from p2p_labeldp.mechanisms.no_privacy import NoPrivacy
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.results.result import Accuracy, LearnerResult, NoisyReports
 from p2p_labeldp.results.risk_figures import RiskFigures, figures_of
-from p2p_labeldp.results.verdict import Verdict, commonest_class, other_mechanisms, verdict_of
+from p2p_labeldp.results.verdict import Verdict, commonest_class, other_mechanisms, verdict_of, with_given_groups
 
 
 def method_for_table(learner: Learner, classes: int, *, resamples: bool = True) -> LearnerMethod:
@@ -254,7 +254,8 @@ def held_out_verdict(
     )
     if prepared.kind.key == kinds.RESAMPLING and len(np.unique(noisy.clusters)) == 1:
         return single_cluster.explain_verdict(verdict, prepared)
-    return verdict
+    ignores_clusters = isinstance(prepared.mechanism, UniformRR | NoPrivacy | MaskedFeatureSums)
+    return verdict if split.train_groups is None or ignores_clusters else with_given_groups(verdict)
 
 
 def _keys_refused_with(prepared: PreparedRun, kind: kinds.Kind) -> list[str]:

@@ -127,10 +127,12 @@ class SavedModel:
 
 
 def files(model: Any, noisy: NoisyReports, reading: TableReading) -> dict[str, str | bytes]:
-    """Returns the content of ``columns.json`` and ``model.npz``, by file name.
+    """Returns the content of ``columns.json`` and ``model.npz`` for the arguments of ``of_fitted``, by file name."""
+    return files_of(of_fitted(model, noisy, reading))
 
-    ``model`` is a pipeline that ``erm`` or ``risk_model`` fitted to ``noisy``.
-    """
+
+def of_fitted(model: Any, noisy: NoisyReports, reading: TableReading) -> SavedModel:
+    """Returns a pipeline that ``erm`` or ``risk_model`` fitted to ``noisy`` as the arrays that a run saves."""
     scaler, fitted = (step for _, step in model.steps)
     if cluster_means.is_fitted_to_means(model):  # nearest neighbours are saved as the rows that they were fitted to
         noisy = replace(noisy, features=cluster_means.mean_rows(noisy.features, noisy.clusters))
@@ -145,7 +147,7 @@ def files(model: Any, noisy: NoisyReports, reading: TableReading) -> dict[str, s
         arrays |= {"recalibrated": True, **_calibration_arrays(arrays, calibration)}
     elif calibration is not None:
         arrays |= {f"risk_{name}": value for name, value in asdict(calibration).items()}
-    return files_of(SavedModel(reading=reading, arrays=arrays))
+    return SavedModel(reading=reading, arrays={name: np.asarray(value) for name, value in arrays.items()})
 
 
 def _calibration_arrays(arrays: Mapping[str, Any], calibration: ClassCalibration) -> dict[str, Any]:

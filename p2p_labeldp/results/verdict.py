@@ -77,6 +77,10 @@ class Verdict(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         plain = {**(self.plain_advice or {}), **plain_words(advice)} if advice else None
         return msgspec.structs.replace(self, advice=list(map(str, advice)), plain_advice=plain)
 
+    def without_options(self, advice: Sequence[str]) -> list[str]:
+        """Returns some of the ``advice`` in the words for a reader who runs no command."""
+        return [(self.plain_advice or {}).get(text, text) for text in advice]
+
     def __str__(self) -> str:
         """Returns the verdict as it is printed, with a second sentence if the risks cannot be taken at face value."""
         caution = "" if self.risk is None else self.risk.caution
@@ -155,6 +159,21 @@ def verdict_of(
         plain_advice=plain_words(other_mechanisms()),
         risk=risk,
     ).advising([] if usefulness is Usefulness.USEFUL else _advice(rows, flip, len(names), alternatives))
+
+
+def with_given_groups(verdict: Verdict) -> Verdict:
+    """Names the user's groups as a possible cause of a poor model, because no epsilon makes up for similar groups."""
+    if verdict.usefulness is Usefulness.USEFUL:
+        return verdict
+    _, _, reason = verdict.sentence.partition(": ")
+    sentence = (
+        f"{verdict.usefulness.value} with these groups: {reason}; a run without groups shows whether they are the cause"
+    )
+    advice = (
+        "the model learns from how the groups differ in their features, so groups with similar people teach it little"
+        " at any epsilon: leave out groups, or form them from the features"
+    )
+    return msgspec.structs.replace(verdict, sentence=sentence, advice=[advice, *verdict.advice])
 
 
 def _by_ranking(

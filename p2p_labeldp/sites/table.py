@@ -25,6 +25,7 @@ from p2p_labeldp.sites.study import Study
 from p2p_labeldp.wording import counted
 
 _REMEDY = "the study asks for it, so talk to the office before you take part"
+_MANY_ROWS = 20  # fewer rows often have one class by chance
 
 
 def reading_of(study: Study, *, fill_gaps: bool) -> TableReading:
@@ -152,4 +153,9 @@ def _disclosure_lines(rows: Rows, study: Study, examples: list[Example]) -> list
         *disclosure_warnings.warnings(rows, sent, label=check_column(study.label, rows, FIELD), remedy=_REMEDY),
         *revealing.warnings,
     ]
+    if len(labels) >= _MANY_ROWS and np.ptp(labels) == 0:
+        warnings.append(
+            f"all {len(labels):,} rows have the class {study.classes[labels[0]]!r}, and the learner sees the site of"
+            " each row: if others know that your site has only such people, these labels are not protected"
+        )
     return [*(f"note: {text}" for text in revealing.notes), *(f"warning: {text}" for text in warnings)]

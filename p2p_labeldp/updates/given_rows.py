@@ -109,7 +109,10 @@ def _of_arrays(
     public = PublicRows.of_arrays(known[indices >= 0], indices[indices >= 0], classes=space.classes, source=source)
     rows = Rows(names=["y"], columns=[Cells.of(map(text_of, labels))], separator="", notes=[])
     encoded = protected_rows.labels_of(rows, public.reading, choices=choices, otherwise=public.commonest)
-    return TableSplit(public=public, features=filled(features, public.reading), labels=encoded)
+    warnings = table_split.about_unlabelled(int((indices < 0).sum()), public, choices)
+    return TableSplit(
+        public=public, features=filled(features, public.reading), labels=encoded, left_out=tuple(warnings)
+    )
 
 
 def numbers(given: Any, field: str) -> Floats:

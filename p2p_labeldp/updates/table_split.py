@@ -27,9 +27,10 @@ from p2p_labeldp.data.user_tables import (
     table_pairs,
     unused_readings,
 )
+from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS
 from p2p_labeldp.data.user_tables.column_readings import Floats
 from p2p_labeldp.data.user_tables.divided_rows import Words
-from p2p_labeldp.data.user_tables.findings import Finding, left_out_warnings
+from p2p_labeldp.data.user_tables.findings import LOST_BY_PANDAS, Finding, left_out_warnings
 from p2p_labeldp.data.user_tables.label_column import CLASSES_OPTION
 from p2p_labeldp.data.user_tables.merged_notes import merged
 from p2p_labeldp.data.user_tables.protected_rows import NumberForm
@@ -51,7 +52,7 @@ class TableSplit:
         labels: Their classes as indices, shape (n,).
         remarks: Notes on the two tables, for the screen.
         findings: How the unprotected rows were read, for the screen. They can name lines.
-        left_out: A warning for a Python caller that names the columns that are not used, if there are any.
+        left_out: Warnings for a Python caller about columns that are not used, and unprotected rows without a label.
     """
 
     public: PublicRows
@@ -174,14 +175,26 @@ def _encode_rows(
     table: UserTable, protected: Rows, *, choices: Choices, source: Source, form: NumberForm | None
 ) -> TableSplit:
     public = PublicRows.of_examined(table, source)
+    unlabelled = sum(column.missing for column in table.columns if column.kind == "label")
     protected = protected_rows.taking_part(protected, label=public.reading.label, choices=choices)
     return TableSplit(
         public=public,
         features=protected_rows.features_of(protected, public.reading, form),
         labels=protected_rows.labels_of(protected, public.reading, choices=choices, otherwise=public.commonest),
         findings=tuple(table.findings),
-        left_out=tuple(left_out_warnings(table.findings)),
+        left_out=(*left_out_warnings(table.findings), *about_unlabelled(unlabelled, public, choices)),
     )
+
+
+def about_unlabelled(count: int, public: PublicRows, choices: Choices) -> list[str]:
+    """Returns a warning if ``count`` unprotected rows have no label. Protected rows are never examined for this."""
+    if not count or UNLABELLED_ROWS in choices.leave_out:
+        return []
+    commonest = public.reading.classes[public.commonest]
+    return [
+        f"a label is missing in {count:,} of the {public.source}, and a protected row without one counts as"
+        f" {commonest!r}, so remove such rows; {LOST_BY_PANDAS}"
+    ]
 
 
 @contextmanager

@@ -26,3 +26,7 @@ def test_a_class_gets_its_usual_spelling_and_an_absent_one_its_whole_name():
 
 def test_the_accuracy_can_be_weighted():
     assert class_values.accuracy(["0", "1"], np.array([0, 0]), [0.0, 1.0], [3, 1]) == 0.75
+
+
+def test_truth_values_equal_the_classes_0_and_1():
+    assert class_values.accuracy(["0", "1"], np.array([0, 1]), [False, True], None) == 1.0

@@ -1,10 +1,11 @@
-"""scikit-learn's tools give correct numbers for results, and programs keep the order of their classes."""
+"""Other libraries get correct numbers from ``as_classifier()``, and programs keep the order of their classes."""
 
 import asyncio
 import pickle
 
 import numpy as np
 import pytest
+from sklearn.base import clone
 from sklearn.frozen import FrozenEstimator
 from sklearn.metrics import get_scorer
 from sklearn.pipeline import make_pipeline
@@ -13,6 +14,7 @@ from support.results.scikit_learn_tools import check_tools
 
 from p2p_labeldp import ConfigurationError, federate, load_model, open_round, simulate, take_part
 from p2p_labeldp.api import fitted_classifier
+from p2p_labeldp.learning.erm import MODELS
 
 RANDOM = np.random.default_rng(0)
 X = RANDOM.normal(size=(300, 2))
@@ -39,6 +41,38 @@ def test_the_tools_are_right_for_any_type_and_order_of_classes(classes, argument
     check_tools(done, X, labels_of(classes), classes)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("labels", ["text", "as given"])
+@pytest.mark.parametrize("classes", [UNSORTED, [1, 0], [True, False], ["2", "10"]], ids=str)
+def test_the_classifier_has_sorted_classes_with_the_type_of_y(classes, labels):
+    done = simulated(classes, labels=labels)
+    model = pickle.loads(pickle.dumps(done.as_classifier()))
+    assert repr(model.classes_.tolist()) == repr(sorted(classes))
+    assert model.predict_proba(X) == pytest.approx(done.predict_proba(X)[:, ::-1])
+    assert np.mean(model.predict(X) == labels_of(classes)) == done.score(X, labels_of(classes)) > 0.7
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", MODELS)
+def test_the_classifier_predicts_like_every_kind_of_model(name):
+    done = simulated(["low", "medium", "high"], model=name)
+    assert done.as_classifier().predict(X).tolist() == done.predict(X).tolist()
+
+
+def ask_as_a_library(model):
+    library = {"__name__": "conformal.sets"}
+    exec(compile("def ask(model): return model.classes_", "site-packages/conformal/sets.py", "exec"), library)
+    return library["ask"](model).tolist()
+
+
+def test_the_user_of_another_library_is_warned_only_of_unsorted_classes():
+    done = simulated(UNSORTED)
+    with pytest.warns(UserWarning, match=r"conformal gets .* \['well', 'ill'\].*as_classifier\(\)") as caught:
+        assert ask_as_a_library(done) == UNSORTED
+    assert caught[0].filename == __file__
+    assert ask_as_a_library(done.as_classifier()) == ask_as_a_library(simulated(sorted(UNSORTED))) == ["ill", "well"]
+
+
 def test_without_the_sorted_classes_a_scorer_would_reverse_the_auc(monkeypatch):
     done = simulated(UNSORTED)
     auc = get_scorer("roc_auc")(done, X, labels_of(UNSORTED))
@@ -55,8 +89,8 @@ def test_the_classes_and_scores_of_a_wrapper_agree(wrap):
 
 
 def test_a_result_is_not_fitted_to_true_labels():
-    with pytest.raises(ConfigurationError, match="cannot be fitted again"):
-        simulated(UNSORTED).fit(X, labels_of(UNSORTED))
+    with pytest.raises(ConfigurationError, match=r"cannot be fitted again.*FrozenEstimator"):
+        clone(simulated(UNSORTED)).fit(X, labels_of(UNSORTED))
 
 
 @pytest.mark.slow
@@ -65,6 +99,7 @@ def test_the_tools_are_right_for_private_updates(tmp_path):
     check_tools(model, X, labels_of(UNSORTED), UNSORTED)
     model.save(tmp_path / "run")
     assert np.array_equal(load_model(tmp_path / "run").predict_proba(X), model.predict_proba(X)[:, ::-1])
+    assert np.array_equal(model.as_classifier().predict_proba(X), model.predict_proba(X)[:, ::-1])
 
 
 @pytest.mark.slow
@@ -88,3 +123,4 @@ def test_the_tools_are_right_for_a_real_round(tmp_path, own_state):
     own_clock.run(play(), step=0.5, limit=10**5)
     check_tools(results[0], ages, labels, UNSORTED)
     assert load_model(tmp_path / "run").predict_proba(ages) == pytest.approx(results[0].predict_proba(ages)[:, ::-1])
+    assert results[0].as_classifier().predict_proba(ages) == pytest.approx(results[0].predict_proba(ages)[:, ::-1])

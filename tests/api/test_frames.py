@@ -51,7 +51,7 @@ def test_new_rows_are_examined_and_notes_name_no_options():
         "a code for missing?",
         "remove it from X",
     ]
-    with pytest.warns(UserWarning, match="'x'.* far outside.* row 1$"):
+    with pytest.warns(UserWarning, match="'x'.* far outside.* index 0$"):
         run.predict(frame[:1].assign(x=1000.0))
     with pytest.raises(ConfigurationError, match="is in lb, not in kg"):
         run.predict(frame.assign(weight="132 lb"))

@@ -4,9 +4,10 @@ import pickle
 
 import numpy as np
 import pytest
-from sklearn.cluster import KMeans
+from sklearn.cluster import AgglomerativeClustering, KMeans
 from sklearn.datasets import load_breast_cancer
 from sklearn.ensemble import GradientBoostingClassifier
+from sklearn.mixture import GaussianMixture
 
 from p2p_labeldp import ConfigurationError, load, release_labels, run, simulate
 from p2p_labeldp.api import array_warnings
@@ -55,7 +56,8 @@ def test_real_peers_give_the_reports_of_the_population_engine(engine, arguments)
 @pytest.mark.parametrize("features", [X, FRAME], ids=["array", "frame"])
 def test_rows_without_a_label_need_no_group(features):
     has_label = np.arange(60) % 10 > 0
-    check_clusters(simulate(X=features, y=np.where(has_label, Y, None), groups=np.where(has_label, GROUPS, None)))
+    with pytest.warns(UserWarning, match="6 rows without a label"):
+        check_clusters(simulate(X=features, y=np.where(has_label, Y, None), groups=np.where(has_label, GROUPS, None)))
 
 
 def test_a_group_that_is_held_out_whole_gets_no_cluster():
@@ -99,6 +101,37 @@ def test_a_group_of_one_class_gets_a_warning_unless_the_features_explain_it():
     assert array_warnings.about_groups(wards, features, labels)
     assert array_warnings.about_groups(labels, features, labels)
     assert not array_warnings.about_groups(KMeans(8, random_state=0).fit_predict(features), features, labels)
+
+
+@pytest.mark.parametrize("share", [0.7, 0.9])
+def test_a_ward_with_most_cases_gets_a_warning_although_the_features_find_the_cases(share):
+    features, labels = load_breast_cancer(return_X_y=True)
+    ward = (labels == 0) & (np.random.default_rng(0).random(len(labels)) < share)
+    assert array_warnings.about_groups(ward.astype(int), features, labels)
+
+
+def test_a_small_ward_of_rare_cases_gets_a_warning_beside_a_large_group():
+    random = np.random.default_rng(0)
+    labels = (random.random(3000) < 0.04).astype(int)
+    features = random.normal(size=(3000, 4)) + 1.2 * labels[:, None]
+    assert array_warnings.about_groups(labels * (random.random(3000) < 0.25), features, labels)
+
+
+@pytest.mark.parametrize("clustering", [GaussianMixture(3, random_state=0), AgglomerativeClustering(3)], ids=repr)
+def test_pure_clusters_of_other_shapes_get_no_warning(clustering):
+    features, labels = load_breast_cancer(return_X_y=True)
+    assert not array_warnings.about_groups(clustering.fit_predict(features), features, labels)
+
+
+@pytest.mark.slow
+def test_the_verdict_on_a_poor_model_names_the_groups_and_a_notebook_no_option():
+    done = simulate(X=X, y=Y, groups=GROUPS, epsilon=8.0, seed=0)
+    assert "with these groups" in str(done.result.verdict)
+    assert "epsilon" not in str(done.result.verdict)
+    assert "leave out groups" in done.result.verdict.advice[0]
+    assert "the command" not in done._repr_html_()
+    assert "groups" in simulate(X=X, y=Y, groups=np.zeros(60), seed=0).result.verdict.advice[0]
+    assert "--clusters" not in simulate(X=X, y=Y, clusters=1, seed=0)._repr_html_()
 
 
 @pytest.mark.parametrize("name", ["clusters", "minimum_size"])

@@ -88,7 +88,8 @@ def test_every_kind_of_model_fills_gaps_that_the_training_did_not_have(name):
     frame = pd.read_csv("table.csv")
     frame.loc[::7, "age"] = np.nan
     frame.to_csv("table.csv", index=False)
-    check_like_the_command("run", frame)
+    with pytest.warns(UserWarning, match="a value is missing in 'age'"):
+        check_like_the_command("run", frame)
 
 
 @pytest.mark.slow
@@ -106,6 +107,25 @@ def test_a_category_that_pandas_drops_gets_a_warning_whose_remedy_works():
     check_like_the_command("run", pd.read_csv("table.csv", keep_default_na=False))
 
 
+@pytest.mark.slow
+def test_the_names_are_those_of_pandas_and_a_kept_category_is_missed():
+    random = np.random.default_rng(0)
+    first, second, third, fourth = random.normal(size=(4, 100)).round(2)
+    regions = random.choice(["NA", "EU", ""], 100, p=[0.45, 0.45, 0.1])
+    rows = zip(range(100), first, second, third, fourth, regions, np.where(first > second, "a", "b"), strict=True)
+    lines = ["id,dose ,dose, body  mass\t,dose,region,outcome", *(",".join(map(str, row)) for row in rows)]
+    Path("table.csv").write_text("\n".join(lines))
+    command = "run table.csv --label outcome --read region:NA=NA --engine population --seed 0 --out run"
+    assert main(command.split()) == 0
+    model = load_model("run")
+    frame = pd.read_csv("table.csv", keep_default_na=False)
+    assert model.feature_names_in_.tolist() == frame.columns[1:-1].tolist()
+    check_like_the_command("run", frame[model.feature_names_in_])
+    assert model.predict_proba(frame.iloc[:, :-1].to_numpy()) == pytest.approx(model.predict_proba(frame))
+    with pytest.warns(UserWarning, match="its category 'NA'.*keep_default_na=False"):
+        model.predict(pd.read_csv("table.csv"))
+
+
 @pytest.mark.parametrize("run", [WITH_CATEGORIES, OF_AN_ARRAY], ids=["categories", "numbers"])
 def test_arrays_and_lists_have_the_columns_in_their_saved_order(run):
     model = load_model(run)
@@ -118,7 +138,7 @@ def test_arrays_and_lists_have_the_columns_in_their_saved_order(run):
     ("change", "message"),
     [
         (lambda frame: frame.drop(columns="age"), "X: the table has no column 'age'"),
-        (lambda frame: frame.assign(age="old"), "X: age 'old' is not a number: row 1"),
+        (lambda frame: frame.assign(age="old"), "X: age 'old' is not a number: index 0"),
         (lambda frame: frame["age"], r"X: shape \(20,\) given; give a data frame"),
     ],
 )

@@ -43,7 +43,7 @@ def test_columns_of_a_frame_are_found_by_name():
     assert (done.predict(others) == done.predict(frame)).all()
     with pytest.raises(ConfigurationError, match="X: the table has no column 'age'"):
         done.predict(frame.drop(columns="age"))
-    with pytest.raises(ConfigurationError, match="X: a value is missing or infinite"):
+    with pytest.raises(ConfigurationError, match="X: a value is missing in 'age'"):
         done.predict(frame.assign(age=np.nan))
 
 

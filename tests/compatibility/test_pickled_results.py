@@ -75,6 +75,8 @@ def test_a_model_and_its_copies_predict_what_it_did(version, name):
     rows = pd.DataFrame(stored["rows"]) if isinstance(stored["rows"], dict) else np.array(stored["rows"])
     for same in [model, *copies_of(model)]:
         assert same.predict(rows).tolist() == stored["predicted"]
+    if hasattr(model, "as_classifier"):
+        assert list(map(str, model.as_classifier().predict(rows))) == list(map(str, stored["predicted"]))
 
 
 @pytest.mark.parametrize("version", ARCHIVES)

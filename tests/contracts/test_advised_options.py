@@ -46,10 +46,12 @@ EXCEPTIONS = {
     "it is about the arguments of another function, or of a method of the result": [
         ("accounting.ledger.history.History", "fresh=", ANYONE),
         ("api.accountant.Accountant", "fresh= n_jobs=", ANYONE),
+        ("api.class_values._check_labels", "keep_default_na=", ANYONE),
+        ("api.new_rows._lost_categories", "keep_default_na=", ANYONE),
         ("api.node_arguments._by_number", "key=", "run_nodes()"),
         ("api.node_search.", "faults= seed=", "search_faults()"),
         ("api.released_labels.ReleasedLabels", "scoring=", ANYONE),
-        ("api.saved_classifier._about_lost_categories", "keep_default_na=", ANYONE),
+        ("data.user_tables.findings.LOST_BY_PANDAS", "keep_default_na=", ANYONE),
         ("api.simulation._TEXT_WARNING", "labels=", "open_round()"),
         ("data.user_tables.file_kinds._NO_TABLE", "index=", ANYONE),
         ("runtime.node_checks.build_codec", "tag=", ANYONE),

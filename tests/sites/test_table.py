@@ -43,6 +43,7 @@ def join(monkeypatch, capsys):
             "warning",
             {"age", "100"},
         ),
+        ("age,diagnosis\n" + "".join(f"{age},yes\n" for age in range(40, 60)), "warning", {"20", "yes"}),
         ("age,diagnosis\n61,yes\n47,no\n108,Total\n", "note", {"4", "Total"}),
     ],
 )

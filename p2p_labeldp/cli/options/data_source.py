@@ -185,7 +185,8 @@ class TableOptions:
         both = zip(OF_BOTH.items(), (self.clusters, self.epsilon), strict=True)
         shortcuts = {**(shortcuts or {}), **{key: (option, value) for (key, option), value in both}}
         typed = {key: pair for key, pair in shortcuts.items() if pair[1] is not None}
-        options = _options(own=csv is not None, typed=typed, overrides=changes)
+        of_table = OF_A_TABLE if self.csv is not None else {**OF_A_TABLE, "data.csv": "TABLE"}
+        options = _options({} if csv is None else {**of_table, **OF_BOTH}, typed=typed, overrides=changes)
         changes += [f"{key}={_literal(value)}" for key, (_, value) in typed.items()]
         if csv is None:
             refuse_given(data, "given without --csv; add --csv FILE")
@@ -198,9 +199,9 @@ class TableOptions:
         own = csv is not None
         title = csv or configuration or DEFAULT
         with renaming_field(options):
-            of_table = {"data": {"csv": csv, **data}, "clusters": {"count": 1}}
+            sections = {"data": {"csv": csv, **data}, "clusters": {"count": 1}}
             if own:
-                chosen = from_mapping(of_table, changes, deployed=deployed)
+                chosen = from_mapping(sections, changes, deployed=deployed)
             else:
                 chosen = load(title, changes, deployed=deployed)
         if seed is None and not own and chosen.data.csv is None:
@@ -208,7 +209,7 @@ class TableOptions:
         fixed = not own or any(change.partition("=")[0].strip() == "clusters.count" for change in changes)
         # The label of a deployed learner's table can be a placeholder, which the user has not typed.
         reading = {"csv": csv, **(self._reading_options() if deployed else data)}
-        earlier = {f"data.{name}": (OF_A_TABLE[f"data.{name}"], value) for name, value in reading.items()}
+        earlier = {f"data.{name}": (of_table[f"data.{name}"], value) for name, value in reading.items()}
         given = Given.of(chosen, None if own else title, overrides or (), typed, earlier=earlier)
         return Subject(
             title=title, config=chosen, own=own, fixed=fixed, seed=seed, options=options, changes=changes, given=given
@@ -238,13 +239,14 @@ def _literal(value: object) -> str:
     return json.dumps(value, ensure_ascii=False) if isinstance(value, str) else str(value)
 
 
-def _options(*, own: bool, typed: Mapping[str, tuple[str, Any]], overrides: Sequence[str]) -> dict[str, str]:
+def _options(
+    known: Mapping[str, str], *, typed: Mapping[str, tuple[str, Any]], overrides: Sequence[str]
+) -> dict[str, str]:
     """Maps configuration keys to the command-line options that set them, so that errors can name the option.
 
     A key that was given with ``--set`` keeps its own name.
     """
     overridden = {override.partition("=")[0].strip() for override in overrides}
-    known = {**OF_A_TABLE, **OF_BOTH} if own else {}
     return {
         **OF_ROUNDS,
         **{key: option for key, option in known.items() if key not in overridden},

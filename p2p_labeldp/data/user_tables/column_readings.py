@@ -28,6 +28,9 @@ MISSING_NUMBERS = frozenset({
 })  # fmt: skip
 """Words that mean a missing value in a numeric column, in lower case. In a text column they can be a category."""
 
+MISSING_FOR_PANDAS = frozenset({"None", "NA", "N/A", "n/a", "#N/A", "#NA", "<NA>", "NULL", "null", "NaN", "nan"})
+"""Texts that ``pandas.read_csv`` turns into missing values by default."""
+
 _PLAIN_GAPS = frozenset(text for text in MISSING if not text.strip(".-"))
 
 Floats: TypeAlias = npt.NDArray[np.float64]

@@ -26,8 +26,9 @@ import csv
 import io
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from itertools import dropwhile, islice
 from statistics import mode
 
@@ -89,6 +90,7 @@ def parse(
     parts = _parts(islice(_lines(data, name), skipped, None), chosen, skipped)
     table = table_of(parts, header, separator=SEPARATORS.get(chosen, "space"), classes=classes)
     notes += table.notes
+    header = replace(header, written=_with_leading_spaces(header.written, sample, chosen, line=header.line))
     return Rows(
         names=table.names,
         columns=table.columns,
@@ -96,7 +98,18 @@ def parse(
         separator=chosen,
         notes=notes,
         unnamed_columns=table.unnamed_columns(header),
+        frame_names=table.frame_names(header),
     )
+
+
+def _with_leading_spaces(header: Record, lines: Iterable[str], separator: str, *, line: int) -> Record:
+    """Returns the header that ends in this ``line`` with the spaces after its separators, which the parser skips."""
+    reader = csv.reader(islice(lines, line), delimiter=separator)
+    with suppress(csv.Error):
+        for record in reader:
+            if reader.line_num == line and len(record) == len(header):
+                return record
+    return header
 
 
 def body_of(data: bytes, *, encoding: str | None, separator: str | None, label: str) -> Body:
@@ -118,7 +131,9 @@ def body_of(data: bytes, *, encoding: str | None, separator: str | None, label: 
     for more, _ in parts:
         records += more
         check_size(len(records), len(header))
-    return Body(header=header, line=int(ends[0]), records=records, separator=chosen)
+    line = int(ends[0])
+    written = _with_leading_spaces(header, lines, chosen, line=line)
+    return Body(header=header, line=line, records=records, separator=chosen, written_header=written)
 
 
 def _widest(lines: list[str], separators: Sequence[str]) -> tuple[str, Record]:

@@ -116,6 +116,7 @@ def _of_body(body: Body, *, label: str, choices: Choices, share: float, words: W
             separator=body.separator,
             notes=table.notes,
             unnamed_columns=table.unnamed_columns(header),
+            frame_names=table.frame_names(replace(header, written=body.written_header or body.header)),
             hidden_columns=tuple(name for name, at in zip(table.names, table.places, strict=True) if at in hidden),
         )
 

@@ -12,6 +12,7 @@ from p2p_labeldp.remedies import Wording, Wordings, for_python, joined, worded, 
 from p2p_labeldp.wording import counted
 
 FIELD = "data.csv"
+LOST_BY_PANDAS = "pandas reads a class such as 'None' or 'NA' as missing, unless it gets keep_default_na=False"
 MOST_WORDS = 8  # categories that a summary names
 
 
@@ -80,6 +81,12 @@ def left_out_warnings(findings: Iterable[Finding]) -> list[str]:
     """Returns a warning for a Python caller, who sees no notes, if columns were left out without being asked for."""
     notes = [for_python(one.wording).removeprefix("left out ") for one in findings if one.kind == "left out"]
     return [f"the model does not use {counted(len(notes), 'column')}: " + "; ".join(notes)] if notes else []
+
+
+def unlabelled_warnings(findings: Iterable[Finding]) -> list[str]:
+    """Returns a warning for a Python caller if rows have no label, because a whole class can be lost in this way."""
+    notes = [for_python(one.wording) for one in findings if one.kind == "no label"]
+    return ["; ".join([*notes, LOST_BY_PANDAS])] if notes else []
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -43,6 +43,7 @@ class Body:
     """The header of a file, the ``line`` on which it ends, and all records below it, none of which was examined.
 
     ``hidden_rows`` are indices of ``records``, and ``hidden_columns`` are places in the header.
+    ``written_header`` is the header of a text file with the spaces after its separators.
     """
 
     header: Record
@@ -51,6 +52,7 @@ class Body:
     separator: str = ""
     hidden_rows: Sequence[int] = ()
     hidden_columns: Sequence[int] = ()
+    written_header: Record = ()
 
 
 def collected(parts: Iterable[Part], width: int) -> Records:

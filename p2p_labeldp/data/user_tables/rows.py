@@ -29,6 +29,8 @@ class Rows:
         hidden_columns: Names of the columns that a workbook hides.
         value_labels: By column, the number behind each text that a statistics file shows in its place.
         unnamed_columns: Number of columns at the start that have no name in the file.
+        frame_names: By column, its name in a data frame that pandas reads from the file, if that is known.
+        index: The index of a data frame, by which messages name its rows.
     """
 
     names: list[str]
@@ -40,6 +42,8 @@ class Rows:
     hidden_columns: tuple[str, ...] = ()
     value_labels: Mapping[str, Mapping[str, float]] = field(default_factory=dict)
     unnamed_columns: int = 0
+    frame_names: Mapping[str, str] = field(default_factory=dict)
+    index: Sequence[object] | None = None
     _exact: dict[str, int] = field(init=False, repr=False, compare=False, default_factory=dict)
     _loose: dict[str, str | None] = field(init=False, repr=False, compare=False, default_factory=dict)
     _alike: dict[str, str | None] = field(init=False, repr=False, compare=False, default_factory=dict)
@@ -56,6 +60,9 @@ class Rows:
 
     def place(self, row: int) -> str:
         """Returns the location of a row for a message, such as "line 7". ``row`` counts from 0."""
+        if self.index is not None:
+            key = self.index[row]
+            return f"index {key!r}" if isinstance(key, str) else f"index {key}"
         return f"row {row + 1}" if self.lines is None else f"line {self.lines[row]}"
 
     def places(self, chosen: npt.NDArray[np.bool_]) -> str:
@@ -84,7 +91,9 @@ class Rows:
     def taken(self, kept: npt.NDArray[np.int64]) -> Rows:
         """Returns the rows with these indices, in this order. None of them counts as hidden."""
         lines = None if self.lines is None else np.asarray(self.lines)[kept].tolist()
-        return replace(self, columns=[column.rows(kept) for column in self.columns], lines=lines, hidden_rows=())
+        index = None if self.index is None else [self.index[row] for row in kept.tolist()]
+        columns = [column.rows(kept) for column in self.columns]
+        return replace(self, columns=columns, lines=lines, index=index, hidden_rows=())
 
     def __len__(self) -> int:
         return len(self.columns[0])

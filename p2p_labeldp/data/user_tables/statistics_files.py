@@ -32,10 +32,18 @@ def read_statistics_file(content: Content) -> Rows:
     if not columns or not len(columns[0]):
         problem = "the file has no rows of single values; each person needs one row"
         raise table_error(f"{problem}; {left_out[0]}" if left_out else problem)
-    used = [(" ".join(str(name).split()), labels) for name, cells, labels in file_columns if isinstance(cells, Cells)]
-    names, notes = unique([name for name, _ in used])
+    used = [(str(name), labels) for name, cells, labels in file_columns if isinstance(cells, Cells)]
+    names, notes = unique([" ".join(name.split()) for name, _ in used])
+    frame_names = {name: written for name, (written, _) in zip(names, used, strict=True)}
     value_labels = {name: labels for name, (_, labels) in zip(names, used, strict=True) if labels}
-    return Rows(names=names, columns=columns, separator="", notes=[*left_out, *notes], value_labels=value_labels)
+    return Rows(
+        names=names,
+        columns=columns,
+        separator="",
+        notes=[*left_out, *notes],
+        value_labels=value_labels,
+        frame_names=frame_names,
+    )
 
 
 def _of_arrow(content: Content) -> list[_Column]:

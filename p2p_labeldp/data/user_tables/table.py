@@ -236,7 +236,7 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: S
         label_space=space,
         names=tuple(features.names),
         notes=saved_notes(findings),
-        reading=TableReading(label=label, classes=space.classes, columns=tuple(features.readings)),
+        reading=TableReading.of(rows, label=label, classes=space.classes, columns=features.readings),
         columns=result.columns,
         findings=result.findings,
     )
@@ -314,7 +314,14 @@ def rows_of(frame: Any, text_of: Callable[[object], str] | None = None) -> Rows:
     ``text_of`` converts a cell, by default as ``cell_text`` does.
     """
     columns = [Cells.of(map(text_of or cell_text, values)) for values in columns_of(frame)]
-    return Rows(names=unique([str(name) for name in frame.columns])[0], columns=columns, separator=";", notes=[])
+    names, _ = unique([str(name) for name in frame.columns])
+    return Rows(names=names, columns=columns, separator=";", notes=[], index=index_of(frame))
+
+
+def index_of(frame: Any) -> list[object] | None:
+    """Returns the index of a data frame; None if it has none, as in polars."""
+    index: Any = getattr(frame, "index", None)
+    return index.tolist() if hasattr(index, "tolist") else None
 
 
 def columns_of(frame: Any) -> Iterator[list[Any]]:

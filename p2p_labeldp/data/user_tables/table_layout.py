@@ -33,9 +33,10 @@ Known: TypeAlias = str | Sequence[str] | None
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Header:
-    """The header of a table: the number of records above it, the line on which it ends, and its names as written.
+    """The header of a table: the number of records above it, the line on which it ends, and its names.
 
-    ``longer_rows`` says whether most rows have one field more than the header in the file.
+    ``longer_rows`` says whether most rows have one field more than the header in the file. ``written`` has the fields
+    of the header before their spaces were tidied.
     """
 
     place: int
@@ -43,6 +44,7 @@ class Header:
     names: list[str]
     notes: list[str] = field(default_factory=list)
     longer_rows: bool = False
+    written: Record = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,6 +60,19 @@ class Table:
     def unnamed_columns(self, header: Header) -> int:
         """Returns the number of columns at the start for which the header has no name."""
         return next((count for count, place in enumerate(self.places) if header.names[place]), len(self.places))
+
+    def frame_names(self, header: Header) -> dict[str, str]:
+        """Returns by column the name that pandas gives it: with all its spaces, and a number if it is repeated."""
+        occurrences: Counter[str] = Counter()
+        by_place = {}
+        first = len(header.names) - len(header.written)  # 1 if the rows begin with a row name
+        for place, cell in enumerate(header.written):
+            name = (cell.lstrip("\ufeff") if isinstance(cell, str) else plain(cell)) or f"Unnamed: {place}"
+            by_place[first + place] = f"{name}.{occurrences[name]}" if occurrences[name] else name
+            occurrences[name] += 1
+        return {
+            name: by_place[place] for name, place in zip(self.names, self.places, strict=False) if place in by_place
+        }
 
 
 def header_of(
@@ -87,7 +102,8 @@ def header_of(
     longer = width > 1 and names[-1] != "" and multimode(map(len, below))[:1] == [width + 1]
     if longer and any(_text(cell) for record in below for cell in record[width:]):
         names = [ROW_NAMES, *names]  # otherwise a separator ends each row
-    return Header(place=place, line=records[place][0], names=names, notes=notes, longer_rows=longer)
+    line, written = records[place]
+    return Header(place=place, line=line, names=names, notes=notes, longer_rows=longer, written=written)
 
 
 def names_found(record: Record, known: Known) -> int:

@@ -8,6 +8,7 @@ Training and scoring use the same record and the same examination of numbers, so
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 import msgspec
@@ -61,13 +62,29 @@ class NewRows:
 class TableReading(msgspec.Struct, frozen=True, kw_only=True):
     """Rules that convert the columns of a table to features. They are saved with the model, in the format ``version``.
 
-    ``classes`` are in the order of the model's outputs. New rows need no ``label`` column.
+    ``classes`` are in the order of the model's outputs. New rows need no ``label`` column. ``header`` has all other
+    columns of the training table in their order, also those that are left out, each with its name in a data frame. It
+    is set only if it says more than ``columns``.
     """
 
     label: str
     classes: tuple[str, ...]
     columns: tuple[ColumnReading, ...]
     version: int = 1
+    header: dict[str, str] | msgspec.UnsetType = msgspec.UNSET
+
+    @classmethod
+    def of(cls, rows: Rows, *, label: str, classes: tuple[str, ...], columns: Sequence[ColumnReading]) -> TableReading:
+        """Returns the reading of the training table ``rows``, of which the model uses the ``columns``."""
+        reading = cls(label=label, classes=classes, columns=tuple(columns))
+        used = reading.frame_names
+        header = {name: rows.frame_names.get(name, name) for name in rows.names if name != label or name in used}
+        return reading if header == used else msgspec.structs.replace(reading, header=header)
+
+    @property
+    def frame_names(self) -> dict[str, str]:
+        """The ``header``, or what ``columns`` says about it."""
+        return self.header or {column.name: column.name for column in self.columns}
 
     @property
     def label_space(self) -> LabelSpace:

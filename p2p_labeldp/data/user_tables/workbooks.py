@@ -129,7 +129,7 @@ def _table(content: Content, sheet: CalamineSheet, label: Known, classes: Sequen
     if hidden is None or survey is None:
         notes.append(_UNCHECKED)
     rows = Rows(names=table.names, columns=table.columns, lines=table.lines.tolist(), separator="", notes=notes)
-    rows = replace(rows, unnamed_columns=table.unnamed_columns(header))
+    rows = replace(rows, unnamed_columns=table.unnamed_columns(header), frame_names=table.frame_names(header))
     if hidden is None:
         return rows
     return replace(

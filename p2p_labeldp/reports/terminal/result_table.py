@@ -165,7 +165,7 @@ def _model(result: Result, reader: Reader, *, verbose: bool) -> Iterator[Part]:
         # The advice on each other mechanism is long, and `compare` tries them all.
         advice = [text for text in verdict.advice if verbose or not text.startswith("--mechanism")]
         if advice:
-            yield from ("What would help:", Bullets(advice))
+            yield from ("What would help:", Bullets(advice if reader is str else verdict.without_options(advice)))
 
 
 def _accuracy(result: Result, *, verbose: bool) -> str:

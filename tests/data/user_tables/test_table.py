@@ -339,7 +339,7 @@ def test_a_frame_is_understood_as_a_file_is(tmp_path):
     assert (len(found), found.label_space.classes) == (ROWS - 1, ("no", "yes"))
     assert found.features[9].tolist() == [20 + 70 % 31, 0, 22.5, 1]
     assert ("left out", "row") in noted(found)
-    with pytest.raises(ConfigurationError, match=r"^X: .*'bmi'.*'low'.*row 3\b"):
+    with pytest.raises(ConfigurationError, match=r"^X: .*'bmi'.*'low'.*index 2\b"):
         user_tables.from_arrays(frame.assign(bmi=[1.5, 2.5, "low", 3.5] * 10), labels)
     with pytest.raises(ConfigurationError, match=r"^X: .*'bmi'.*49%"):  # of the rows with a label
         user_tables.from_arrays(frame.assign(bmi=[None, 1.0] * 20), labels)

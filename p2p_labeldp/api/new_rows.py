@@ -1,0 +1,217 @@
+"""Converts the ``X`` of ``predict``, a data frame or an array, to the features of a model.
+
+Loaded models and the results of ``simulate``, ``open_round`` and ``federate`` all read their rows here. The values
+become the cells that a file would have, so that the model's ``TableReading`` treats them as the command ``predict``
+does. A frame is read by the names of its columns, and an array by their order.
+"""
+
+from __future__ import annotations
+
+import reprlib
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.data.user_tables import NewRows, TableReading, vector_advice
+from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.column_readings import (
+    MISSING_FOR_PANDAS,
+    CategoryColumn,
+    ColumnReading,
+    NumberColumn,
+    missing_texts,
+)
+from p2p_labeldp.data.user_tables.findings import FIELD, Finding
+from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
+from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.data.user_tables.table import cell_text, columns_of, index_of
+from p2p_labeldp.data.user_tables.table_layout import unique
+from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
+
+NEW_GAPS = "new gaps"
+"""Kind of the finding that a column has gaps, although the model has learned from none."""
+MISSING_VALUES = (NEW_GAPS, "empty column", "lost category", "recoded column")
+UNUSUAL_VALUES = ("outside", "fractions")
+_MANY_ROWS = 20  # fewer rows can all lack a value by chance
+
+
+def converted(X: Any, reading: TableReading, *, decimal: str | None = None, others: bool = False) -> NewRows:
+    """Returns the features of all rows of ``X``, with findings. The keywords are those of ``TableReading.apply``.
+
+    Raises:
+        ConfigurationError: A column is missing, or a row cannot be converted.
+    """
+    if is_read_by_name(X, reading):
+        if (features := _encoded_columns(X, reading)) is not None:
+            return _unchanged(features)
+        rows = _rows_of(_tidy_names(X, reading), list(columns_of(X)), index_of(X))
+    else:
+        array = _used_columns(array_of(X), reading)
+        if _needs_no_conversion(array, reading):
+            return _unchanged(array.astype(np.float64))
+        columns = list(map(_with_truth_values, array.T.tolist(), reading.columns))
+        rows = _rows_of([column.name for column in reading.columns], columns, index_of(X) or range(len(array)))
+    with renaming_field({FIELD: "X"}):
+        new_rows = reading.apply(rows, decimal=decimal, others=others)
+    lost = list(_lost_categories(rows, reading))
+    if new_rows.problems:
+        remedy = lost[0].text if lost else "correct or remove these rows"
+        raise ConfigurationError(f"{new_rows.problems[0]}; {remedy}", field="X")
+    gaps = _unexpected_gaps(rows, reading, new_rows.findings)
+    recoded = _recoded_columns(rows, reading, new_rows.findings)
+    return replace(new_rows, findings=(*new_rows.findings, *lost, *gaps, *recoded))
+
+
+def warn_of(new_rows: NewRows, kinds: Collection[str]) -> None:
+    """Warns the caller of the findings of these kinds."""
+    warn_caller([finding.text for finding in new_rows.findings if finding.kind in kinds], UserWarning)
+
+
+def is_read_by_name(X: Any, reading: TableReading) -> bool:
+    """Returns whether ``X`` is a frame whose names count.
+
+    They do not if the frame only numbers its columns, or if the model was trained on an array, whose columns it calls
+    x0, x1 and so on.
+    """
+    if not hasattr(X, "columns"):
+        return False
+    given = [str(name) for name in X.columns]
+    names = [column.name for column in reading.columns]
+    if not set(names).isdisjoint(given):
+        return True
+    is_of_array = names == [f"x{place}" for place in range(len(names))]
+    return not is_of_array and given != [str(place) for place in range(len(given))]
+
+
+def array_of(X: Any) -> npt.NDArray[Any]:
+    """Returns rows without names as an array. The cells of a list keep their types."""
+    if hasattr(X, "toarray"):
+        raise ConfigurationError(vector_advice.about_sparse(X), field="X")
+    return np.asarray(X, dtype=None if hasattr(X, "shape") else object)
+
+
+def columns_of_array(array: npt.NDArray[Any], reading: TableReading) -> list[str] | None:
+    """Returns the columns that an array of this width has: those of the model, or all of the training table."""
+    orders = ([column.name for column in reading.columns], list(reading.frame_names))
+    return next((names for names in orders if array.ndim == 2 and array.shape[1] == len(names)), None)
+
+
+def finite_numbers(values: Any) -> npt.NDArray[np.float64] | None:
+    """Returns the values as an array of floats; None if any is a text, missing or infinite."""
+    try:
+        numbers = np.asarray(values, dtype=np.float64)
+    except (TypeError, ValueError):
+        return None
+    return numbers if (np.abs(numbers) < MAX_NUMBER).all() else None
+
+
+def _unchanged(features: npt.NDArray[np.float64]) -> NewRows:
+    return NewRows(features=features, kept=np.arange(len(features)), problems=())
+
+
+def _encoded_columns(frame: Any, reading: TableReading) -> npt.NDArray[np.float64] | None:
+    """Returns the features if a frame has them all, among them some that only the encoding makes."""
+    columns = {str(name): name for name in frame.columns}
+    derived = set(reading.features) - {column.name for column in reading.columns}
+    if not derived or not columns.keys() >= set(reading.features):
+        return None
+    return finite_numbers(frame[[columns[name] for name in reading.features]])
+
+
+def _tidy_names(frame: Any, reading: TableReading) -> list[str]:
+    """Returns the names of a frame's columns, with those of the training file replaced by those of the model."""
+    given = [str(name) for name in frame.columns]
+    frame_names = reading.frame_names
+    if not {frame_names.get(column.name) for column in reading.columns} <= set(given):
+        return given
+    tidy = {written: name for name, written in frame_names.items()}
+    return [tidy.get(name, name) for name in given]
+
+
+def _used_columns(array: npt.NDArray[Any], reading: TableReading) -> npt.NDArray[Any]:
+    used = [column.name for column in reading.columns]
+    names = columns_of_array(array, reading)
+    if names is None:
+        raise ConfigurationError(
+            f"shape {array.shape} given; give a data frame with the columns {reprlib.repr(used)}, or an array of shape"
+            f" (rows, {len(used)})",
+            field="X",
+        )
+    places = {name: place for place, name in enumerate(names)}
+    return array if names == used else array[:, [places[name] for name in used]]
+
+
+def _needs_no_conversion(array: npt.NDArray[Any], reading: TableReading) -> bool:
+    """Returns whether an array already holds the features. This spares wide embeddings the slow way through texts."""
+    are_plain = all(isinstance(one, NumberColumn) and not (one.marked or one.texts) for one in reading.columns)
+    return are_plain and array.dtype.kind in "biuf" and finite_numbers(array) is not None
+
+
+def _with_truth_values(values: list[Any], column: ColumnReading) -> list[Any]:
+    """Restores a column of True and False, which an array of numbers holds as 1 and 0."""
+    if not isinstance(column, CategoryColumn) or not {"true", "false"} <= set(map(str.lower, column.categories)):
+        return values
+    return [bool(value) if isinstance(value, int | float) and value in (0, 1) else value for value in values]
+
+
+def _rows_of(names: list[str], columns: list[list[Any]], index: Sequence[object] | None) -> Rows:
+    return Rows(names=unique(names)[0], columns=list(map(_cells_of, columns)), separator=",", notes=[], index=index)
+
+
+def _cells_of(values: list[Any]) -> Cells:
+    """Marks the numbers as a workbook does, so that the decimal sign is detected only in strings such as "1,5"."""
+    cells = Cells.of(map(cell_text, values))
+    strings = {cell_text(value) for value in values if isinstance(value, str)}
+    return Cells(cells.texts, cells.codes, np.array([text not in strings for text in cells.texts], dtype=np.bool_))
+
+
+def _lost_categories(rows: Rows, reading: TableReading) -> Iterator[Finding]:
+    """Finds the columns in which pandas seems to have read a category, such as "None", as a missing value."""
+    for column in reading.columns:
+        if not isinstance(column, CategoryColumn):
+            continue
+        texts = rows.column(rows.find(column.name) or "").texts
+        lost = sorted(MISSING_FOR_PANDAS.intersection(column.categories).difference(texts))
+        if lost and "" in texts:
+            text = (
+                f"{column.name!r} has missing values, but not its category {lost[0]!r}, which pandas reads as missing;"
+                " read the file with keep_default_na=False"
+            )
+            yield Finding(text=text, column=column.name, kind="lost category")
+
+
+def _unexpected_gaps(rows: Rows, reading: TableReading, findings: Sequence[Finding]) -> Iterator[Finding]:
+    """Finds gaps in columns that had none in the training, and columns that have become empty."""
+    filled = {finding.column for finding in findings if finding.kind == "gaps"}
+    for column in reading.columns:
+        name = rows.find(column.name) or ""
+        cells = rows.column(name)
+        if isinstance(column, NumberColumn):
+            if name not in filled:
+                continue
+            gaps = np.isnan(column.values(cells))[cells.codes]
+            had_gaps = column.marked
+        else:
+            gaps = missing_texts(cells, {**{text: text for text in column.categories}, **column.texts})[cells.codes]
+            had_gaps = column.gaps
+        if gaps.any() and not had_gaps:
+            text = f"a value is missing in {name!r}, which had no gaps in the training; fill it in for a sound score"
+            yield Finding(text=f"{text}: {rows.places(gaps)}", column=name, kind=NEW_GAPS)
+        elif gaps.all() and len(rows) >= _MANY_ROWS:
+            text = f"{name!r} is missing in all {len(rows):,} rows, so the model scores them without it; fill it in"
+            yield Finding(text=text, column=name, kind="empty column")
+
+
+def _recoded_columns(rows: Rows, reading: TableReading, findings: Sequence[Finding]) -> Iterator[Finding]:
+    """Finds the columns in which most categories are unknown. A model of private updates expects only a few of them."""
+    with_others = {finding.column: finding for finding in findings if finding.kind == "other category"}
+    for column in reading.columns:
+        if isinstance(column, CategoryColumn) and column.name in with_others and len(rows) >= _MANY_ROWS:
+            cells = rows.column(rows.find(column.name) or "")
+            is_unknown = (column.places(cells) < 0) & ~missing_texts(cells)
+            if is_unknown[cells.codes].mean() > 0.5:
+                text = f"{with_others[column.name].text}; write them as {reprlib.repr(list(column.categories))}"
+                yield Finding(text=text, column=column.name, kind="recoded column")
