@@ -3,6 +3,9 @@
     python benchmarks/measuring.py sizes
     python benchmarks/measuring.py coverage [--seeds 100] [--steps 40000] [--cases 64:0.1 256:0.1 64:0.02]
     python benchmarks/measuring.py faults
+    python benchmarks/measuring.py peer-faults
+    python benchmarks/measuring.py peer-seeds [--seeds 100]
+    python benchmarks/measuring.py peer-costs [--engine virtual]
 
 Each argument checks one claim, and the exit status is 1 if the claim fails. s is the cluster size, and f the flip
 probability.
@@ -12,11 +15,16 @@ probability.
 - ``coverage``: the 90 % and 99 % intervals miss as seldom as they state (binomial test, level 0.001 each).
 - ``faults``: for each planted fault, the interval either lies above the stated epsilon or contains the true one. No
   interval lies above the true epsilon.
+- ``peer-faults``: an audit of real peers finds each fault that is planted in the malicious rule alone: with its
+  default of 4 trials, or else with 16.
+- ``peer-seeds``: correct real peers pass with every seed and get an interval, which misses as seldom as it states.
+- ``peer-costs``: the CPU time of rounds of real peers is within a factor of three of the estimate that a user gets.
 """
 
 from __future__ import annotations
 
 import argparse
+import os
 import resource
 import sys
 import time
@@ -27,7 +35,9 @@ import numpy as np
 from scipy import stats
 
 import p2p_labeldp
+from p2p_labeldp.api.measuring.peer_plan import FEW_PEERS, PeerPlan
 from p2p_labeldp.auditing.error_bars.umbrella import by_umbrella_sampling
+from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
 from p2p_labeldp.engines.population_source import PopulationSource
 
 FAULTS = Path(__file__).parents[1] / "tests" / "support" / "bugs" / "planted_faults.py"
@@ -100,13 +110,59 @@ def faults(given: argparse.Namespace) -> Iterator[bool]:
         yield low <= true and (low > found.epsilon or true <= high)
 
 
+def peer_faults(given: argparse.Namespace) -> Iterator[bool]:
+    sys.path.insert(0, str(FAULTS.parents[2]))
+    from support.bugs import faulty_peers
+
+    for name in faulty_peers.FAULTS:
+        with faulty_peers.planted(name):
+            found = p2p_labeldp.audit(engine="virtual")
+            print(f"{name:22} {found.verdict} {', '.join(found.failed)}", flush=True)
+            if found.verdict == "pass":
+                found = p2p_labeldp.audit(engine="virtual", trials=16)
+                print(f"{'  with 16 trials':22} {found.verdict} {', '.join(found.failed)}", flush=True)
+        yield found.verdict == "fail"
+
+
+def peer_seeds(given: argparse.Namespace) -> Iterator[bool]:
+    audits = [p2p_labeldp.audit(cluster_size=8, engine="virtual", peers=32, seed=seed) for seed in range(given.seeds)]
+    passed = sum(found.verdict == "pass" for found in audits)
+    estimated = [found for found in audits if found.epsilon_measured is not None]
+    held = sum(found.epsilon_measured_low <= found.epsilon <= found.epsilon_measured_high for found in estimated)
+    print(f"of {given.seeds} seeds, {passed} passed, {len(estimated)} had an interval, and {held} of those held")
+    yield passed == given.seeds
+    yield stats.binom.cdf(len(estimated), given.seeds, 0.998) > 0.001
+    yield stats.binom.cdf(held, len(estimated), 0.99) > 0.001
+
+
+def peer_costs(given: argparse.Namespace) -> Iterator[bool]:
+    cases = [("malicious", 8, FEW_PEERS, 96), ("malicious", 8, PEERS, 96), ("malicious", 128, 128, 3)]
+    cases += [("curious", 8, PEERS, 96), ("curious", 512, 512, 3)]
+    for rule, size, peers, trials in cases:
+        source = NetworkSource(
+            engine=given.engine, cluster_size=size, flip_probability=0.1, seed=0, peers=peers, adversary=rule
+        )
+        plan = PeerPlan(source=source, given_trials=trials, confidence=0.99)
+        start = sum(os.times()[:4])
+        source.draw_rounds(labels=np.zeros((plan.trials, size), np.uint8))
+        seconds = sum(os.times()[:4]) - start
+        print(
+            f"{rule:9} s {size:3}  {peers:3} peers a round  {1000 * seconds / plan.trials:6.0f} ms a trial"
+            f"  {seconds / plan.seconds:.1f} times the estimate",
+            flush=True,
+        )
+        yield 1 / 3 < seconds / plan.seconds < 3
+
+
 def main() -> int:
-    claims = {claim.__name__: claim for claim in (sizes, coverage, faults)}
+    functions = (sizes, coverage, faults, peer_faults, peer_seeds, peer_costs)
+    claims = {claim.__name__.replace("_", "-"): claim for claim in functions}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("claim", choices=claims)
     parser.add_argument("--seeds", type=int, default=100)
     parser.add_argument("--steps", type=int, default=40_000)
     parser.add_argument("--cases", nargs="+", default=["64:0.1", "256:0.1", "64:0.02"], metavar="S:F")
+    parser.add_argument("--engine", choices=("virtual", "processes"), default="virtual")
     given = parser.parse_args()
     failed = list(claims[given.claim](given)).count(False)
     print(f"{failed} claims failed" if failed else "all claims hold")

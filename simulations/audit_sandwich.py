@@ -6,20 +6,23 @@ engine. The test tells apart two neighbouring data sets, in which no member or o
 epsilon* is that of the accountant, over all data sets. The *local epsilon* is ln((1 - f)/f), the guarantee of
 randomized response alone. The audit does not use the accountant, so it is an independent check.
 
-Claim: lower <= exact <= local for cluster sizes 10 to 1,000 and flip probabilities 0.25, 0.1 and 0.01. Each pair of a
-size and a flip probability is called a cell.
+Those rounds are computed with arrays. So the script also runs real peers under the malicious rule, on the virtual
+engine, and applies the same test to their reports. This bound assumes only that the rounds are independent.
 
-Settings: the seed is 20, each data set gets 10^6 rounds, and each cell has confidence 0.99. With --quick there are
-20,000 rounds and the sizes 10, 50 and 200. The direction of the test and its event are chosen from the distributions,
-before the rounds. The script uses two deltas. The first is 1/s^2, the delta of the guarantee. In large clusters the
-lower bound must then stay far below the exact epsilon, because events as rare as delta hardly occur. The second is
-1/(10 s), at which a million rounds should reach half of the exact epsilon in every cell. The figure shows intervals,
-not ratios of estimates.
+Claim: lower <= exact <= local for cluster sizes 10 to 1,000 and flip probabilities 0.25, 0.1 and 0.01, and for 4, 8 and
+16 real peers at a flip probability of 0.1. Each pair of a size and a flip probability is called a cell.
 
-Expected: all cells are in this order, and all 21 pass the distribution tests. At least 20 cells reach half of the exact
-epsilon at delta 1/(10 s), and at least 16 do at 1/s^2. The distributions predict 21 such cells at the first delta, of
-which the lowest reaches a share of 0.50, and 18 at the second. Expected and measured bound differ by less than 0.1 in
-every cell. Three examples at 1/s^2:
+Settings: the seed is 20, each data set gets 10^6 rounds of arrays or 1,500 of real peers, and each cell has confidence
+0.99. With --quick there are 20,000 rounds of the sizes 10, 50 and 200, and 20 rounds of four real peers. The direction
+of the test and its event are chosen from the distributions, before the rounds. The script uses two deltas. The first is
+1/s^2, the delta of the guarantee. In large clusters the lower bound must then stay far below the exact epsilon, because
+events as rare as delta hardly occur. The second is 1/(10 s), at which a million rounds should reach half of the exact
+epsilon in every cell. The figure shows intervals, not ratios of estimates.
+
+Expected: all cells are in this order, and all pass the distribution tests. Every cell of real peers has a bound above
+0. Of the 21 cells of arrays, at least 20 reach half of the exact epsilon at delta 1/(10 s), and at least 16 do at
+1/s^2. The distributions predict 21 such cells at the first delta, of which the lowest reaches a share of 0.50, and 18
+at the second. In these cells, expected and measured bound differ by less than 0.1. Three examples at 1/s^2:
 
     s       f      exact epsilon   expected bound
     100     0.1    0.7299          0.58
@@ -32,7 +35,7 @@ the distribution tests with probability 10^-9.
     python simulations/audit_sandwich.py [--quick] [--out simulations/results]
 
 The script writes audit_sandwich.csv and .svg (with --quick audit_sandwich_quick.*) and exits with 1 if a cell is not in
-order. It takes about five minutes on one core, with --quick a few seconds.
+order. It takes up to half an hour on one core, a third of it for the real peers, and with --quick a few seconds.
 """
 
 from __future__ import annotations
@@ -41,17 +44,20 @@ import math
 import sys
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
+from typing import Final
 
 import numpy as np
 
 import p2p_labeldp
-from lib.frame import Simulation
+from lib.frame import Simulation, legend_below
 from p2p_labeldp.accounting import cluster
+from p2p_labeldp.api.measuring.peer_plan import FEW_PEERS
 from p2p_labeldp.auditing.audit import SHOWN_LABELS, nobody_or_everybody, tally
-from p2p_labeldp.auditing.conformance import conformance
+from p2p_labeldp.auditing.conformance import Conformance, conformance
 from p2p_labeldp.auditing.distinguisher import best_event
 from p2p_labeldp.auditing.lower_bound import lower_bound, union_bound_alpha
 from p2p_labeldp.auditing.observations import OnesSample
+from p2p_labeldp.engines.peer_source import NetworkSource
 from p2p_labeldp.engines.population_source import PopulationSource
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
@@ -59,6 +65,11 @@ SEED = 20
 CONFIDENCE = 0.99
 SIZES = (10, 20, 50, 100, 200, 500, 1000)
 FLIPS = (0.25, 0.1, 0.01)
+PEER_SIZES = (4, 8, 16)
+PEER_FLIP = 0.1
+ARRAYS = "population"
+PEERS = "virtual"
+RULE: Final = "malicious"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -81,6 +92,8 @@ class Cell:
     local_epsilon: float
     conformance_verdict: str
     least_p_value: float
+    engine: str
+    adversary: str
     seed: int = SEED
     version: str = p2p_labeldp.__version__
 
@@ -93,23 +106,36 @@ class Cell:
         return self.epsilon_lower >= self.exact_epsilon / 2
 
 
-def cells(size: int, flip: float, rounds: int) -> Iterator[Cell]:
-    """Yields the row of each delta. Both use the same rounds, but different events."""
+def cells_of_arrays(size: int, flip: float, rounds: int) -> Iterator[Cell]:
+    """Runs ``rounds`` rounds of each data set on the population engine, and yields their rows."""
     engine = PopulationSource(cluster_size=size, flip_probability=flip, seed=SEED, first_round=1)
-    events = {
-        (rule, delta): best_event(
-            cluster_size=size,
-            flip_probability=flip,
-            trials=rounds,
-            delta=delta,
-            alpha=union_bound_alpha(CONFIDENCE),
-        )
-        for rule, delta in (("1/s^2", 1 / size**2), ("1/(10 s)", 1 / (10 * size)))
-    }
     samples = [OnesSample(cluster_size=size, ones=k, counts=engine.draw_ones(ones=k, rounds=rounds)) for k in (0, 1)]
     shown = engine.draw_rounds(labels=nobody_or_everybody(min(rounds, SHOWN_LABELS // size), size))
-    found = conformance(*samples, shown, flip_probability=flip)
-    for (rule, delta), event in events.items():
+    return cells(samples, conformance(*samples, shown, flip_probability=flip), flip=flip, engine=ARRAYS)
+
+
+def cells_of_peers(size: int, flip: float, rounds: int) -> Iterator[Cell]:
+    """Does the same with real peers. Only their reports are counted."""
+    peers = NetworkSource(
+        engine=PEERS, cluster_size=size, flip_probability=flip, seed=SEED, peers=FEW_PEERS, adversary=RULE
+    )
+    labels = np.zeros((2 * rounds, size), dtype=np.uint8)
+    labels[1::2, 0] = 1
+    shown = peers.draw_rounds(labels=labels)
+    assert shown.reports is not None
+    assert (shown.reports >= 0).all()  # the network loses nothing
+    ones = shown.reports.sum(axis=1)
+    samples = [OnesSample(cluster_size=size, ones=k, counts=ones[k::2]) for k in (0, 1)]
+    return cells(samples, conformance(shown, flip_probability=flip), flip=flip, engine=PEERS)
+
+
+def cells(samples: list[OnesSample], found: Conformance, *, flip: float, engine: str) -> Iterator[Cell]:
+    """Yields the row of each delta. Both use the same rounds, but different events, which do not depend on them."""
+    size = samples[0].cluster_size
+    rounds = samples[0].counts.size
+    alpha = union_bound_alpha(CONFIDENCE)
+    for rule, delta in (("1/s^2", 1 / size**2), ("1/(10 s)", 1 / (10 * size))):
+        event = best_event(cluster_size=size, flip_probability=flip, trials=rounds, delta=delta, alpha=alpha)
         bound = lower_bound(tally(event, *samples), delta=delta, confidence=CONFIDENCE)
         yield Cell(
             cluster_size=size,
@@ -128,20 +154,22 @@ def cells(size: int, flip: float, rounds: int) -> Iterator[Cell]:
             local_epsilon=local_epsilon(flip),
             conformance_verdict=found.verdict.value,
             least_p_value=float(f"{min(found.p_values.values()):.3g}"),
+            engine=engine,
+            adversary=RULE if engine == PEERS else "",
         )
 
 
 def draw(table: list[Cell], simulation: Simulation) -> None:
-    """Draws one panel for each flip probability, with the intervals [lower, exact] for both deltas and the local
-    epsilon."""
-    flips = sorted({cell.flip_probability for cell in table}, reverse=True)
+    """Draws one panel for each engine and flip probability, with the intervals [lower, exact] for both deltas and the
+    local epsilon."""
+    panels = list(dict.fromkeys((cell.engine, cell.flip_probability) for cell in table))
     styles = {
         "1/s^2": ("tab:blue", 0.93, r"$\delta = 1/s^2$"),
         "1/(10 s)": ("tab:orange", 1.08, r"$\delta = 1/(10\,s)$"),
     }
-    with simulation.figure(1, len(flips), size=(11, 3.8)) as (figure, axes):
-        for axis, flip in zip(axes, flips, strict=True):
-            chosen = [cell for cell in table if cell.flip_probability == flip]
+    with simulation.figure(2, 2, size=(9, 7)) as (figure, axes):
+        for axis, (engine, flip) in zip(axes.ravel(), panels, strict=True):
+            chosen = [cell for cell in table if (cell.engine, cell.flip_probability) == (engine, flip)]
             axis.axhline(chosen[0].local_epsilon, color="0.4", linestyle="--", label=r"local, $\ln((1-f)/f)$")
             for rule, (colour, shift, name) in styles.items():
                 rows = [cell for cell in chosen if cell.delta_rule == rule]
@@ -150,40 +178,52 @@ def draw(table: list[Cell], simulation: Simulation) -> None:
                 exact = np.array([cell.exact_epsilon for cell in rows])
                 axis.vlines(x, low, exact, color=colour, alpha=0.45, linewidth=4)
                 axis.plot(x, exact, "v", color=colour, markersize=6, label=f"exact, {name}")
-                axis.plot(x, low, "^", color=colour, markersize=6, markerfacecolor="white", label=f"measured, {name}")
-            axis.set(xscale="log", title=f"f = {flip:g}", xlabel="cluster size s", ylim=(0, None))
+                axis.plot(x, low, "^", color=colour, markersize=6, markerfacecolor="white", label=f"at least, {name}")
+            what = f"real peers, {RULE} rule" if engine == PEERS else "arrays"
+            axis.set_title(f"{what}, f = {flip:g}, {chosen[0].rounds_each:,} rounds", fontsize=10)
+            axis.set(xscale="log", xlabel="cluster size s", ylabel=r"$\varepsilon$ of one label", ylim=(0, None))
+            sizes = sorted({cell.cluster_size for cell in chosen})
+            axis.set_xticks(sizes, [str(size) for size in sizes])
+            axis.set_xticks([], minor=True)
             axis.grid(alpha=0.25)
-        axes[0].set_ylabel(r"$\varepsilon$ of one cluster, learner's view")
-        axes[0].legend(fontsize=8, loc="upper right", bbox_to_anchor=(1.0, 0.93))
-        rounds = table[0].rounds_each
+        legend_below(figure, columns=5)
         figure.suptitle(
-            f"Measured lower bound ({CONFIDENCE:.0%} confidence, {rounds:,} rounds of each data set) "
-            "and exact guarantee",
+            f"Lower bounds from the reports alone ({CONFIDENCE:.0%} confidence, rounds of each data set) "
+            "and the exact guarantee",
             fontsize=11,
         )
 
 
-def main() -> int:
-    """Runs all cells, writes the table and the figure, and prints the result."""
-    simulation = Simulation.from_command_line(__file__, __doc__, quick="20,000 rounds, three sizes")
-    sizes, rounds = ((10, 50, 200), 20_000) if simulation.quick else (SIZES, 1_000_000)
-    table = []
+def all_cells(*, quick: bool) -> Iterator[Cell]:
+    """Yields the cells of arrays, and then those of real peers."""
+    sizes, rounds = ((10, 50, 200), 20_000) if quick else (SIZES, 1_000_000)
     for flip in FLIPS:
         for size in sizes:
-            for cell in cells(size, flip, rounds):
-                table.append(cell)
-                print(
-                    f"f {flip:<5g} s {size:<5d} delta {cell.delta_rule:<9}{cell.epsilon_lower:8.4f} <= "
-                    f"{cell.exact_epsilon:7.4f} <= {cell.local_epsilon:7.4f}  "
-                    f"expected {cell.expected_epsilon_lower:7.4f}  conformance {cell.conformance_verdict}",
-                    flush=True,
-                )
+            yield from cells_of_arrays(size, flip, rounds)
+    sizes, rounds = (PEER_SIZES[:1], 20) if quick else (PEER_SIZES, 1_500)
+    for size in sizes:
+        yield from cells_of_peers(size, PEER_FLIP, rounds)
+
+
+def main() -> int:
+    """Runs all cells, writes the table and the figure, and prints the result."""
+    simulation = Simulation.from_command_line(__file__, __doc__, quick="fewer rounds and sizes")
+    table = []
+    for cell in all_cells(quick=simulation.quick):
+        table.append(cell)
+        print(
+            f"{cell.engine:<11}f {cell.flip_probability:<5g} s {cell.cluster_size:<5d} delta {cell.delta_rule:<9}"
+            f"{cell.epsilon_lower:8.4f} <= {cell.exact_epsilon:7.4f} <= {cell.local_epsilon:7.4f}  "
+            f"expected {cell.expected_epsilon_lower:7.4f}  conformance {cell.conformance_verdict}",
+            flush=True,
+        )
     simulation.write_table(asdict(cell) for cell in table)
     draw(table, simulation)
+    of_arrays = [cell for cell in table if cell.engine == ARRAYS]
     for rule in sorted({cell.delta_rule for cell in table}):
-        half = [cell.reaches_half for cell in table if cell.delta_rule == rule]
-        print(f"delta {rule}: {sum(half)} of {len(half)} cells reach half of the exact epsilon")
-    gap = max(math.fabs(cell.epsilon_lower - cell.expected_epsilon_lower) for cell in table)
+        half = [cell.reaches_half for cell in of_arrays if cell.delta_rule == rule]
+        print(f"delta {rule}: {sum(half)} of {len(half)} cells of arrays reach half of the exact epsilon")
+    gap = max(math.fabs(cell.epsilon_lower - cell.expected_epsilon_lower) for cell in of_arrays)
     print(f"measured minus expected: {gap:.3f} at most")
     wrong = (cell for cell in table if not cell.ordered or cell.conformance_verdict != "pass")
     return simulation.verdict(

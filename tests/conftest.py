@@ -1,6 +1,7 @@
 """Settings and fixtures for all tests."""
 
 import asyncio
+import contextlib
 import gc
 import os
 import re
@@ -118,6 +119,7 @@ def round_of():
 def without_figure_files(monkeypatch):
     """Skips rendering, which takes a second, in tests that do not read the figure."""
     monkeypatch.setattr("p2p_labeldp.reports.plots.FORMATS", ())
+    monkeypatch.setattr("p2p_labeldp.reports.plots._laid_out_once", contextlib.nullcontext)
 
 
 @pytest.fixture

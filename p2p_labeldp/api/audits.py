@@ -1,21 +1,23 @@
-"""``audit``: epsilon as measured on rounds that really ran, and a check of the implementation."""
+"""``audit``: checks an implementation by experiment, with arrays or with real peers, and estimates its epsilon."""
 
 from __future__ import annotations
 
 import functools
 from collections.abc import Callable, Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from typing import Any, ParamSpec
 
 import numpy as np
 
 from p2p_labeldp import config, randomness
+from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.api import own_mechanism
 from p2p_labeldp.api.arguments import Default, check_audited_rounds, conditions_of, own_errors, warn_of_unused
 from p2p_labeldp.api.frames import Tabular
-from p2p_labeldp.api.measuring.cluster_audit import LEAST_TRIALS_OF_PEERS, RELEASES, ClusterAudit, silent
+from p2p_labeldp.api.measuring import peer_plan
+from p2p_labeldp.api.measuring.cluster_audit import RELEASES, ClusterAudit, silent
 from p2p_labeldp.auditing import audit as audits
-from p2p_labeldp.auditing import contract, pools
+from p2p_labeldp.auditing import contract, pools, ranges
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.mechanism import measured_epsilon
@@ -23,14 +25,14 @@ from p2p_labeldp.config import unused_keys
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.engines import peer_source, population_source, table
-from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
+from p2p_labeldp.engines.peer_source import NetworkSource
 from p2p_labeldp.errors import ConfigurationError, check_integer
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms import kinds, masked_counts, resampling
 from p2p_labeldp.mechanisms.randomized_response import check_classes, check_flip_probability
 from p2p_labeldp.remedies import Wording
-from p2p_labeldp.reports import measurements
+from p2p_labeldp.reports import failed_checks, measurements
 from p2p_labeldp.results import central_mechanisms
 
 P = ParamSpec("P")
@@ -38,6 +40,7 @@ _TRIALS = Default(100_000)
 _FLIP = 0.1
 
 
+@fills_added_fields
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class AuditResult(Tabular):
     """Result of ``audit``. ``frame()`` has a row for each statistical test.
@@ -62,6 +65,8 @@ class AuditResult(Tabular):
         attack: What was measured, in words.
         no_interval: The reason, if there is no estimate.
         claim: For a user's mechanism, words that say that ``epsilon`` is not proved.
+        engine: Engine of the rounds. ``population`` computes them with arrays, and runs no peer.
+        adversary: The rule that real peers ran, ``malicious`` or ``curious``; None without real peers.
 
     Example:
         >>> from p2p_labeldp import audit
@@ -88,16 +93,18 @@ class AuditResult(Tabular):
     no_interval: str | None = "an interval needs resampling with two classes and a flip probability"
     claim: str | None = None
     pool: int | None = None
+    engine: str = "population"
+    adversary: str | None = None
 
     def _rows(self) -> list[dict[str, Any]]:
         return [{"test": name, "p_value": p, "failed": name in self.failed} for name, p in self.conformance.items()]
 
     def __repr__(self) -> str:
-        failed = f": {', '.join(self.failed)}" if self.failed else ""
-        parts = measurements.audit_lines(asdict(self)) | {"verdict": self.verdict + failed}
-        layout = (("pool",), ("measured", "method"), ("exact", "at most", "stated", "proved"), ("verdict", "finding"))
-        lines = ["; ".join(f"{name} {parts[name]}" for name in names if name in parts) for names in layout]
-        return "\n".join(filter(None, lines))
+        lines = measurements.audit_lines(asdict(self))
+        figures = [f"{name} {text}" for name, text in lines.items()]
+        if self.verdict == "fail":
+            return "\n".join([f"verdict fail: {'; '.join(failed_checks.findings(self.failed))}", *figures])
+        return "\n".join([*figures, f"verdict {self.verdict}"])
 
 
 def _naming_unused(function: Callable[P, AuditResult]) -> Callable[P, AuditResult]:
@@ -155,14 +162,15 @@ def audit(
 
     Args:
         cluster_size: Number of members s, 1 to 20,000.
-        trials: Number of plain rounds, 2 to 10^8. With real peers the default is those of one round. A
+        trials: Number of plain rounds, 2 to 10^8. With real peers the default is enough for an interval. A
             mechanism with ``release`` runs as often on each data set, by default 20,000 times.
         flip_probability: Probability that a member flips its label. Default: 0.1, or that of ``mechanism``.
         delta: Delta of the lower bound. Default: 1/s^2.
         confidence: Confidence of the lower bound, and of the interval.
         seed: Seed of all random choices.
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
-        peers: Number of peers in each round of ``virtual`` or ``processes``. Default: 256.
+        peers: Number of peers in each round of ``virtual`` or ``processes``. Default: 256, and 32 for many
+            trials on ``virtual``.
         mechanism: In place of resampling: a key such as ``cluster_rr``, or your own class, object or ``FILE.py:NAME``.
             It needs ``release``, or ``classes`` and ``sample(labels, rng)``.
         on_rounds: Progress callback of the population engine. Gets the number of rounds since its last call.
@@ -174,8 +182,9 @@ def audit(
         conditions: Message loss, delay and regions among real peers, by their keys in ``[conditions]``.
         steps: Length of umbrella sampling; 0 turns it off.
         progress: Gets the state of the work as text, very often.
-        adversary: ``curious``, the default, or ``malicious``: the threat model of the peers of ``virtual`` or
-            ``processes``, as ``exchange.adversary``.
+        adversary: The rule that the peers of ``virtual`` or ``processes`` run, as ``exchange.adversary``. The default
+            is ``malicious``, as in a real round. It is ``curious`` above 256 members on ``virtual`` and above 128 on
+            ``processes``, to save time, and for a pool of at most half of the members.
         pool: Number of members that stay and form the pool. Default: all.
         num_classes: Number of classes, 2 to 256. More than two need built-in resampling on the engine ``population``,
             without ``pool``, and get a lower bound but no estimate.
@@ -208,7 +217,7 @@ def audit(
     cluster = ClusterAudit(
         size=cluster_size,
         pool=None if pool in (None, cluster_size) else pool,
-        trials=LEAST_TRIALS_OF_PEERS if trials is _TRIALS and has_peers else int(trials),
+        trials=int(trials),
         steps=steps,
         seed=randomness.check_seed(seed),
         confidence=confidence,
@@ -253,19 +262,22 @@ def audit(
         return _result(cluster.of_classes(flip, int(num_classes))[1])
     if not has_peers:
         return _result(cluster.of_resampling(None, flip)[1])
+    given_trials = None if trials is _TRIALS else int(trials)
     network = NetworkSource(
         engine=engine,
         cluster_size=cluster_size,
         flip_probability=flip,
         seed=seed,
-        peers=PEERS if peers is None else peers,
+        peers=peer_plan.default_peers(engine, given_trials) if peers is None else peers,
         playing=on_round,
         clock=clock,
         conditions=simulated,
-        adversary=adversary or "curious",
+        adversary=adversary or peer_plan.default_adversary(engine, cluster_size, cluster.pool),
         pool=cluster.pool,
     )
-    return _result(cluster.of_resampling(network, flip)[1])
+    plan = peer_plan.PeerPlan(source=network, given_trials=given_trials, confidence=ranges.confidence(confidence))
+    peer_plan.announce([plan])
+    return _result(replace(cluster, trials=plan.trials).of_resampling(network, flip)[1] | {"engine": engine})
 
 
 def _check_pool(pool: int, size: int, *, resampling_itself: bool) -> None:

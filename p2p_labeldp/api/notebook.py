@@ -23,7 +23,7 @@ from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import Default, check_keys, own_errors, warn_of_unused
 from p2p_labeldp.api.chosen_data import check_given, chosen_data, overrides_beside, with_settings
 from p2p_labeldp.api.comparing import Comparison
-from p2p_labeldp.api.measuring import MeasureSettings, printed_tables, result_files, saved_rows
+from p2p_labeldp.api.measuring import MeasureSettings, peer_plan, printed_tables, result_files, saved_rows
 from p2p_labeldp.api.notebook_results import AccountResult as AccountResult
 from p2p_labeldp.api.notebook_results import MeasureResult as MeasureResult
 from p2p_labeldp.api.planning import PlanResult as PlanResult
@@ -39,7 +39,6 @@ from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.engines import table as engine_table
-from p2p_labeldp.engines.peer_source import PEERS
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import own_table
@@ -172,12 +171,13 @@ def measure(
         sizes: Cluster sizes.
         flip_probability: Flip probability for all sizes. Cannot be combined with ``epsilon``.
         epsilon: Target that the flip probability of each size is planned for. Default: 1.
-        trials: Number of plain rounds for each lower bound. With real peers the default is those of one round.
+        trials: Number of plain rounds for each lower bound. With real peers the default is enough for an interval.
         confidence: Confidence of each interval and lower bound.
         seed: Seed of all random choices.
         steps: Length of umbrella sampling; 0 turns it off.
-        engine: ``population`` (arrays), or real peers: ``virtual`` (an in-memory network) or ``processes``.
-        peers: Number of real peers in each round. Default: 256.
+        engine: ``population`` (arrays), or real peers: ``virtual`` (an in-memory network) or ``processes``. They
+            run the rule in ``exchange.adversary``, with the default of ``audit``. The accuracy comes from arrays.
+        peers: Number of real peers in each round. Default: 256, and 32 for many trials on ``virtual``.
         mechanism: In place of resampling: a key such as ``cluster_rr``, or your own class, object or ``FILE.py:NAME``.
         settings: Values of the configuration by their keys: ``{"data.peers": 200}``. With ``conditions.leaving``,
             this fraction of each cluster is missing from its pool.
@@ -204,15 +204,16 @@ def measure(
     if flip_probability is not None or epsilon is not None:
         flips = msgspec.structs.replace(config.mechanism, flip_probability=flip_probability, target_epsilon=epsilon)
         config = msgspec.structs.replace(config, mechanism=flips)
+    given_trials = None if trials is _TRIALS and engine_table.named(engine).has_peers else int(trials)
     question = MeasureSettings(
         config=config,
         table=table,
-        trials=None if trials is _TRIALS and engine_table.named(engine).has_peers else int(trials),
+        trials=given_trials,
         seed=seed,
         confidence=confidence,
         steps=steps,
         engine=engine,
-        peers=PEERS if peers is None else peers,
+        peers=peer_plan.default_peers(engine, given_trials) if peers is None else peers,
         mechanism=mechanism,
     )
     arguments = {

@@ -12,6 +12,7 @@ many_classes       the attack and the audit with three or more classes
 observations       rounds as arrays, and the interface of engines for audits
 transcripts        rounds from the events of any engine
 conformance        all distribution tests by name, with one verdict and one threshold
+seeded_choices     compares the choices of real peers with the random words that they were given
 hypothesis_tests   the individual distribution tests
 shared_randomness  tests for random choices that peers, clusters, rounds or purposes share
 p_values           p-values that hold for any number of observations

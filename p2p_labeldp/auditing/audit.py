@@ -20,6 +20,9 @@ from p2p_labeldp.errors import ConfigurationError, check_integer
 SHOWN_LABELS = 500_000
 """Number of labels in the rounds that are inspected, for example 5,000 rounds of 100 members. These detect a flip
 probability that is 5 % too small at f = 0.1."""
+EVEN_ROWS = 129
+"""Number of rows of real peers in which each of the three data sets has a third. See ``labels_of_peers``."""
+_LATER_CYCLE = 11  # later rows have five pairs of neighbouring data sets, and then one row of only ones
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -189,6 +192,20 @@ def audit_of_rounds(
     )
 
 
+def audit_of_peers(rounds: Rounds, *, flip_probability: float, delta: float, confidence: float) -> Audit:
+    """Like ``audit_of_rounds``, but if a data set has no complete round, the bound is 0 and the tests still run.
+
+    That is to be expected on a bad network, and the reports that did arrive can still show a fault.
+    """
+    assert rounds.labels is not None
+    assert rounds.reports is not None
+    is_complete = (rounds.reports >= 0).all(axis=1)
+    if {0, 1} <= set(rounds.labels[is_complete].sum(axis=1).tolist()):
+        return audit_of_rounds(rounds, flip_probability=flip_probability, delta=delta, confidence=confidence)
+    bound = LowerBound(epsilon_lower=0.0, confidence=confidence, delta=delta, direction=Direction.ADD.value, tally=None)
+    return Audit(bound=bound, events=(), conformance=conformance(rounds, flip_probability=flip_probability), trials=0)
+
+
 def none_one_or_all(rows: int, cluster_size: int) -> Array:
     """Returns true labels, shape (rows, cluster_size). Rows cycle through: all 0, only the first label 1, all 1.
 
@@ -197,6 +214,21 @@ def none_one_or_all(rows: int, cluster_size: int) -> Array:
     labels = np.zeros((rows, cluster_size), dtype=np.uint8)
     labels[1::3, 0] = 1
     labels[2::3] = 1
+    return labels
+
+
+def labels_of_peers(rows: int, cluster_size: int) -> Array:
+    """Like ``none_one_or_all``, but after ``EVEN_ROWS`` rows, only one row in eleven has all labels 1.
+
+    Such rows show whether a label 1 is flipped correctly, which a few of them do. The lower bound cannot use them, and
+    it is the reason for running many rows.
+    """
+    labels = none_one_or_all(rows, cluster_size)
+    later = labels[EVEN_ROWS:]
+    place = np.arange(len(later)) % _LATER_CYCLE
+    later[:] = 0
+    later[place % 2 == 1, 0] = 1
+    later[place == _LATER_CYCLE - 1] = 1
     return labels
 
 

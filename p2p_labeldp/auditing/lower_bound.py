@@ -84,14 +84,14 @@ class LowerBound:
         confidence: Probability that the statement holds, before the data are known.
         delta: Delta of the bound.
         direction: Direction of the event that gave the bound.
-        tally: The counts behind the bound.
+        tally: The counts behind the bound; None if no round could be counted, so that the bound is 0.
     """
 
     epsilon_lower: float
     confidence: float
     delta: float
     direction: str
-    tally: Tally
+    tally: Tally | None
 
     def __str__(self) -> str:
         rounded_down = float(Context(prec=4, rounding=ROUND_FLOOR).create_decimal(str(self.epsilon_lower)))

@@ -24,10 +24,13 @@ reaches, with a confidence interval, the exact epsilon, and a lower bound from t
 for s members, unless you give it. The verdict is `fail` if the reports do not have the stated distribution, or if the
 measured epsilon is far above the exact one.
 
-By default the rounds are computed with arrays. The outcomes that determine epsilon are too rare to occur in plain
-rounds, so the estimate steers the random draws towards them and corrects for that (umbrella sampling). With --engine
-processes or virtual, real peers run the rounds, and the interval is computed from how often they flipped. Each round
-then has as many clusters as --peers allows, and in a third of the clusters all members have label 1.
+By default the rounds are computed with arrays, and no peer runs. The outcomes that determine epsilon are too rare to
+occur in plain rounds, so the estimate steers the random draws towards them and corrects for that (umbrella sampling).
+
+With --engine virtual or processes, real peers run the rounds, under the malicious rule as in a real round. Clusters
+above 256 members (128 on processes) run the curious rule, to save time. You can choose with --set exchange.adversary.
+Every flip and selection is checked against the peer's known random numbers. The estimate "by flip rate" is no attack:
+it is the formula at the rate at which the peers flipped. Only the lower bound rests on their reports alone.
 
 With --pool M, only M of the members stay, and a member sends no report if it has selected one of the others. The
 measured and the exact epsilon are then those of these M members. In rounds of real peers, the others really leave.
@@ -49,6 +52,7 @@ Examples:
     p2p-labeldp audit --cluster-size 10 --flip 0.1 --trials 100000
     p2p-labeldp audit --cluster-size 48 --pool 30
     p2p-labeldp audit --cluster-size 16 --classes 10 --flip 0.47
+    p2p-labeldp audit --cluster-size 8 --trials 1000 --engine virtual
     p2p-labeldp audit --cluster-size 16 --flip 0.1 --trials 16 --engine processes --peers 128
     p2p-labeldp audit --cluster-size 16 --epsilon 0.5 --mechanism mine.py:Mine
 """
@@ -85,9 +89,7 @@ def command(
         ),
     ] = None,
     steps: measuring.Steps = 300_000,
-    exit_status: Annotated[
-        bool, typer.Option("--exit-status", help="Exit with status 1 if the verdict is fail.")
-    ] = False,
+    exit_status: measuring.ExitStatus = False,
     pool: Annotated[int | None, typer.Option(metavar="M", help="Members that stay in the pool. Default: all.")] = None,
     classes: Annotated[int, typer.Option(metavar="K", help="Number of classes, 2 to 256.")] = 2,
     verbose: Verbose = False,
@@ -104,8 +106,9 @@ def command(
         check_audited_rounds(cluster_size, 2 if trials is None else trials)
 
     from p2p_labeldp.api.audits import audit
+    from p2p_labeldp.api.measuring import peer_plan
     from p2p_labeldp.cli.output import progress
-    from p2p_labeldp.reports.terminal import answers
+    from p2p_labeldp.reports.terminal import answers, layout
 
     trial_options: dict[str, Any] = {} if trials is None else {"trials": trials}
     with (
@@ -134,12 +137,16 @@ def command(
             **trial_options,
         )
     record = {name: value for name, value in asdict(outcome).items() if name not in ("threshold", "failed")}
+    record["failed"] = outcome.failed
     if outcome.contract is None:
         del record["contract"]
     if outcome.pool is None:
         del record["pool"]
     about = f"For one label in a cluster of {cluster_size:,}, against a learner that sees the reports:"
     sections = answers.audited(record, failed=outcome.failed, threshold=outcome.threshold, about=about, verbose=verbose)
+    if outcome.adversary == "curious" and adversary is None:
+        reason = peer_plan.why_curious(engine, cluster_size, outcome.pool)
+        sections.append(layout.TextSection("Rule", [f"The peers ran the curious rule, {reason}."]))
     answer(record, *sections, as_json=as_json)
     if exit_status and outcome.verdict == "fail":
         raise typer.Exit(1)

@@ -29,8 +29,8 @@ HELP = """\
 This draws how epsilon and accuracy fall as clusters grow, in less than a minute. The configuration cluster-sizes fixes
 the flip probability. Most others fix epsilon, and then show how the flip probability falls.
 
-The command runs many plain rounds, and attacks their reports to measure how much they reveal. A measured epsilon is a
-check on the exact one, and is not itself a guarantee.
+The command runs many rounds, checks their reports, and estimates how much they reveal. That is a check on the exact
+epsilon, and is not itself a guarantee. A failed check is printed first and marked in the figure.
 
 \b
 For each cluster size, the result has these figures, and --verbose prints all:
@@ -48,17 +48,21 @@ is computed from the true labels, so only measure data that you may see. With mo
 upper and a lower bound, but no estimate. With --set conditions.leaving=0.25, a quarter of each cluster leaves, and
 epsilon and accuracy are those of the members that remain.
 
-By default the rounds are computed with arrays. The outcomes that determine epsilon are too rare to occur in plain
-rounds, so the estimate steers the random draws towards them and corrects for that (umbrella sampling). With --engine
-processes or virtual, real peers run the rounds. Each round then has as many clusters as --peers allows, and the
-interval is computed from how often the peers flipped.
+By default the rounds are computed with arrays, and no peer runs. The outcomes that determine epsilon are too rare to
+occur in plain rounds, so the estimate steers the random draws towards them and corrects for that (umbrella sampling).
+
+With --engine virtual or processes, real peers run the rounds, under the malicious rule as in a real round. Clusters
+above 256 members (128 on processes) run the curious rule, to save time. You can choose with --set exchange.adversary.
+The estimate "by flip rate" is no attack: it is the formula at the rate at which the peers flipped. The accuracy always
+comes from arrays.
 
 --mechanism names another mechanism, such as cluster_rr, or your own class. Such a mechanism gets a lower bound from
 20,000 trials, and fails if that bound is above its stated epsilon. A class that has classes = 2, a flip_probability and
 sample(labels, rng) is measured like resampling.
 
-The command writes measure.jsonl, measure.csv and a figure (measure.png, .svg and .pdf) to the directory DIR. After an
-interruption, start the same command again: it skips the sizes that measure.jsonl already has for the same settings.
+The command writes measure.jsonl, measure.csv and a figure (measure.png, .svg and .pdf) to the directory DIR, and a
+simpler figure as measure-overview.png and .svg. After an interruption, start the same command again: it skips the sizes
+that measure.jsonl already has for the same settings.
 
 Examples:
 
@@ -90,7 +94,7 @@ def command(
         typer.Option(
             metavar="N",
             help="Rounds of a cluster for each lower bound. Default: 1,000,000; for cluster-sizes,"
-            f" {size_sweep.QUICK.trials:,}; with peers, those of one round.",
+            f" {size_sweep.QUICK.trials:,}; with peers, enough for an interval.",
         ),
     ] = None,
     engine: measuring.Engine = "population",
@@ -109,6 +113,7 @@ def command(
     ] = size_sweep.USUAL.steps,
     context: typer.Context = None,  # type: ignore[assignment]  # typer passes it; other callers need not
     verbose: answers.Verbose = False,
+    exit_status: measuring.ExitStatus = False,
     *,
     source: data_source.TableOptions,
 ) -> None:
@@ -121,15 +126,12 @@ def command(
     from p2p_labeldp.api.measuring import (
         MeasureSettings,
         check,
-        printed_tables,
+        peer_plan,
         result_files,
         saved_rows,
-        short_answer,
         sweep,
     )
-    from p2p_labeldp.api.measuring.row import plain
     from p2p_labeldp.cli.output import progress, table_notes
-    from p2p_labeldp.engines.peer_source import PEERS
 
     with answers.refusing("steps", **subject.options):
         table.check_peers(engine, peers)
@@ -143,7 +145,7 @@ def command(
             seed=seed,
             confidence=confidence,
             engine=engine,
-            peers=PEERS if peers is None else peers,
+            peers=peer_plan.default_peers(engine, trials) if peers is None else peers,
             mechanism=mechanism,
             steps=defaults.steps if _is_default(context, "steps") else steps,
         )
@@ -185,28 +187,51 @@ def command(
             )
             step.update("drawing the figure")
             result_files.write(measured_rows, directory)
-    saved = f"{directory / 'measure.png'} has the figure, and measure.csv its numbers."
     if as_json:
-        if not quiet:
-            layout.say(saved)
-        typer.echo(json.dumps({"rows": [plain(row) for row in measured_rows]}, allow_nan=False))
-        return
-    if verbose:
+        _print_json(measured_rows, directory, quiet=quiet)
+    else:
         runs = mechanism or (f"{engine} engine" if settings.kind is None else settings.kind.key)
         trials_text = _trials_text(settings, cluster_sizes)
         about = f"{subject.title}, {runs}, {trials_text}, confidence {confidence:g}, seed {seed}"
-        tables = printed_tables.sections(measured_rows, resamples=settings.resamples)
-        sections = [layout.TextSection("", [about]), *tables, short_answer.verdict(measured_rows)]
-        saved += " The figure is also there as SVG and PDF."
+        _print_answer(measured_rows, settings, directory, about=about, verbose=verbose)
+    if exit_status and any(row.verdict == "fail" for row in measured_rows):
+        raise typer.Exit(1)
+
+
+def _saved(directory: Path) -> str:
+    return f"{directory / 'measure.png'} has the figure, and measure.csv its numbers."
+
+
+def _print_json(rows: Sequence[Row], directory: Path, *, quiet: bool) -> None:
+    from p2p_labeldp.api.measuring import captions
+    from p2p_labeldp.api.measuring.row import plain
+
+    for failure in captions.failures(rows):
+        layout.say(f"warning: the measurement failed {failure}")
+    if not quiet:
+        layout.say(_saved(directory))
+    typer.echo(json.dumps({"rows": [plain(row) for row in rows]}, allow_nan=False))
+
+
+def _print_answer(
+    rows: Sequence[Row], settings: MeasureSettings, directory: Path, *, about: str, verbose: bool
+) -> None:
+    from p2p_labeldp.api.measuring import printed_tables, short_answer
+
+    saved = _saved(directory)
+    if verbose:
+        tables = printed_tables.sections(rows, resamples=settings.resamples)
+        sections = short_answer.with_verdict(rows, [layout.TextSection("", [about]), *tables])
+        saved += " The figure is also there as SVG and PDF, and a simpler one as measure-overview.png."
     else:
-        sections = short_answer.sections(measured_rows, resamples=settings.resamples)
-    layout.show([*sections, layout.TextSection("Saved", [saved]), _next(measured_rows, settings, verbose=verbose)])
+        sections = short_answer.sections(rows, resamples=settings.resamples)
+    layout.show([*sections, layout.TextSection("Saved", [saved]), _next(rows, settings, verbose=verbose)])
 
 
 def _next(rows: Sequence[Row], settings: MeasureSettings, *, verbose: bool) -> layout.TextSection:
     """Suggests planning a real round for the middle one of the measured sizes."""
     more = [] if verbose else ["The same command with --verbose prints all figures at once."]
-    if not settings.resamples or settings.code is not None:
+    if not settings.resamples or settings.code is not None or any(row.verdict == "fail" for row in rows):
         return next_commands.section([], *more)
     middle = rows[(len(rows) - 1) // 2]
     words = ["plan", "--cluster-size", str(middle.cluster_size), "--epsilon", "1", "--adversary", "malicious"]

@@ -11,6 +11,8 @@ METHODS = {
     UMBRELLA_SAMPLING: "epsilon of the best attack found, by umbrella sampling; not a guarantee",
     FLIP_RATE: "this method measures a parameter, the peers' flip rate, and computes epsilon; not a guarantee",
 }
+BY_FLIP_RATE = "by flip rate"
+"""Name of an estimate that is the formula at the flip rate of real peers. It is no attack, so it is not "measured"."""
 POOL = "epsilon is that of this pool; a roster's guarantee covers all pools that it allows"
 
 
@@ -35,7 +37,11 @@ def measured(record: Mapping[str, Any]) -> str:
 def audit_lines(record: Mapping[str, Any]) -> dict[str, str]:
     """Returns the epsilons of an audit, each as a name and a line of text."""
     lines = {"pool": f"{record['pool']:,} of the members; {POOL}"} if record.get("pool") else {}
-    lines["measured"] = measured(record)
+    if record.get("adversary"):
+        lines["rounds"] = f"real peers, {record['adversary']} rule, {record['engine']} engine"
+    elif record.get("engine") and record["conformance"] and not record.get("claim"):
+        lines["rounds"] = "arrays in place of peers, population engine"
+    lines[BY_FLIP_RATE if record.get("adversary") or record["method"] == FLIP_RATE else "measured"] = measured(record)
     if record["method"]:
         lines["method"] = METHODS[record["method"]]
     if record["epsilon"] is not None:

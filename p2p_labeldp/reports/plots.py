@@ -5,7 +5,8 @@ Only this module imports Matplotlib, when it is needed, because that takes a sec
 
 import io
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -31,7 +32,8 @@ BAND = "tab:blue"
 SHUFFLE = "tab:orange"
 LOCAL = "0.35"
 MODEL = "tab:green"
-_PAPER = "tab:red"
+_PAPER = "tab:brown"
+_FAILED = "tab:red"
 _NOTE: Any = {"loc": "right", "color": LOCAL, "fontsize": 8, "pad": 3}
 _RING: Any = {"marker": "o", "linestyle": "none", "color": "black", "markersize": 10, "markerfacecolor": "none"}
 _POINTS: Any = {"fmt": "o", "color": "black", "markersize": 2.5, "capsize": 3, "elinewidth": 1}
@@ -57,6 +59,7 @@ class Band:
         paper: The order of magnitude of epsilon that arXiv 2110.02159 gives; infinite or None where it gives none.
         accuracy_cluster_size: Median size of the merged clusters behind the accuracy. Default: ``cluster_size``.
         has_single_cluster_runs: Whether merging left only one cluster in a run behind the accuracy.
+        has_failed: Whether the rounds failed a check, so that ``exact`` may not hold for them.
     """
 
     cluster_size: int
@@ -74,16 +77,20 @@ class Band:
     paper: float | None = None
     accuracy_cluster_size: float | None = None
     has_single_cluster_runs: bool = False
+    has_failed: bool = False
 
 
-def bands_against_size(bands: Sequence[Band], *, title: str, stated: str = "resampling, exact") -> Any:
+def bands_against_size(
+    bands: Sequence[Band], *, title: str, stated: str = "resampling, exact", measured: str = "resampling, measured"
+) -> Any:
     """Returns a Matplotlib figure of epsilon by cluster size, with accuracy and AUC next to it if there are any.
 
     Exact epsilons are lines, measured ones points with error bars, and lower bounds triangles. A strip below enlarges
     the error bars. If the flip probability depends on the size, it gets a panel too. Accuracy and AUC are drawn at the
     size that the clusters really had.
 
-    ``bands`` are ordered by size; infinite epsilons are left out. ``stated`` names the line of exact epsilons.
+    ``bands`` are ordered by size; infinite epsilons are left out. ``stated`` names the line of exact epsilons, and
+    ``measured`` the points. Sizes that failed a check are marked in red, and so is the title.
     """
     import matplotlib
     from matplotlib.figure import Figure
@@ -100,11 +107,12 @@ def bands_against_size(bands: Sequence[Band], *, title: str, stated: str = "resa
         figure = Figure(figsize=(2.4 + 2.8 * len(panels), 4.6), layout="constrained")
         vars(figure)["_repr_png_"] = partial(_png, figure)  # otherwise a notebook shows it only after importing pyplot
         axes = figure.subplot_mosaic(mosaic, height_ratios=(2, 1, 1), sharex=True)
-        _draw_epsilons(axes["epsilon"], finite, stated)
+        _draw_epsilons(axes["epsilon"], finite, stated, measured)
+        _mark_failures(axes["epsilon"], bands)
         if estimated:
             axes["ratio"].axhline(1, color=BAND)
             _draw_estimates(axes["ratio"], estimated, [band.exact for band in estimated])
-            axes["ratio"].set(ylabel="measured\n/ exact")
+            axes["ratio"].set(ylabel="estimate\n/ exact")
         if "flip" in axes:
             flips: Any = [band.flip_probability for band in bands]
             axes["flip"].plot([band.cluster_size for band in bands], flips, "o-", color="tab:purple", markersize=4)
@@ -119,12 +127,72 @@ def bands_against_size(bands: Sequence[Band], *, title: str, stated: str = "resa
                 xscale="log", xlabel="median cluster size after merging" if is_merged else "cluster size $s$"
             )
             _sizes_as_ticks(axes[name], [band.cluster_size for band in bands])
-        figure.suptitle(title, fontsize=9)
+        _add_title(figure, title, bands)
         # below the axes, because curves can be anywhere inside
         handles = [handle for name in panels for handle in axes[name].get_legend_handles_labels()[0]]
         if handles:
             _add_legend(figure, handles)
     return figure
+
+
+def overview_against_size(bands: Sequence[Band], *, title: str, stated: str, measured: str) -> Any:
+    """Returns a simpler figure than ``bands_against_size``: epsilon with its estimate, and the accuracy beside it.
+
+    A size without an estimate shows its lower bound instead.
+    """
+    import matplotlib
+    from matplotlib.figure import Figure
+
+    modelled = sorted((band for band in bands if band.accuracy is not None), key=_real_size)
+    sizes = [band.cluster_size for band in bands]
+    with matplotlib.rc_context(_STYLE | {"font.size": 10, "legend.fontsize": 10}):
+        figure = Figure(figsize=(8, 3.2 + 0.15 * title.count("\n")), layout="constrained")
+        panels = figure.subplots(1, 2 if modelled else 1, sharex=True, squeeze=False)[0]
+        _draw_main_epsilons(panels[0], bands, stated, measured)
+        if modelled:
+            _draw_main_accuracy(panels[1], modelled)
+        for axis in panels:
+            axis.set(xscale="log")
+            _sizes_as_ticks(axis, sizes)
+            axis.legend(loc="best")
+        _add_title(figure, title, bands)
+    return figure
+
+
+def _draw_main_epsilons(axis: Any, bands: Sequence[Band], stated: str, measured: str) -> None:
+    sizes = [band.cluster_size for band in bands]
+    exact = [band.exact if math.isfinite(band.exact) else math.nan for band in bands]
+    axis.plot(sizes, exact, "-" if len(sizes) > 1 else "_", color=BAND, linewidth=2, markersize=14, label=stated)
+    if estimated := [band for band in bands if band.estimate]:
+        _draw_estimates(axis, estimated, [1] * len(estimated)).set_label(measured)
+    if bounded := [(band.cluster_size, band.measured) for band in bands if band.measured and not band.estimate]:
+        axis.plot(*zip(*bounded, strict=True), "^", color="black", markerfacecolor="white", label="at least")
+    _mark_failures(axis, bands)
+    axis.set(title=r"Privacy: a smaller $\varepsilon$ is better", xlabel="cluster size", ylabel=r"$\varepsilon$")
+    axis.set_ylim(0, 1.05 * axis.get_ylim()[1])
+
+
+def _draw_main_accuracy(axis: Any, bands: Sequence[Band]) -> None:
+    sizes = [_real_size(band) for band in bands]
+    axis.plot(sizes, [band.accuracy_non_private for band in bands], ":", color=LOCAL, label="without privacy")
+    axis.plot(sizes, [band.accuracy for band in bands], "o-", color=MODEL, linewidth=2, label="private")
+    axis.set(title="Accuracy of the model", xlabel="median cluster size after merging")
+
+
+def _mark_failures(axis: Any, bands: Sequence[Band]) -> None:
+    """Draws a red stripe at each size that failed a check, and crosses out its exact epsilon."""
+    failed = [band for band in bands if band.has_failed]
+    for band in failed:
+        axis.axvline(band.cluster_size, color=_FAILED, alpha=0.2, linewidth=16, zorder=0)
+    if failed:
+        exact = [band.exact if math.isfinite(band.exact) else math.nan for band in failed]
+        axis.plot([band.cluster_size for band in failed], exact, "X", color=_FAILED, markersize=9, label="check failed")
+
+
+def _add_title(figure: Any, title: str, bands: Sequence[Band]) -> None:
+    has_failed = any(band.has_failed for band in bands)
+    is_too_long = max(map(len, title.splitlines()), default=0) > 16 * figure.get_figwidth()  # wrapping is slow
+    figure.suptitle(title, fontsize=9, color=_FAILED if has_failed else "black", wrap=is_too_long)
 
 
 def _png(figure: Any) -> bytes:
@@ -158,13 +226,16 @@ def privacy_profiles(epsilons: Sequence[float], deltas: Mapping[str, Sequence[fl
     return axes
 
 
-def save(figure: Any, path: Path) -> list[Path]:
-    """Writes the figure to ``path`` in each of ``FORMATS``, completely or not at all, and returns the paths."""
+def save(figure: Any, path: Path, *, without: str | None = None) -> list[Path]:
+    """Writes the figure to ``path`` in each of ``FORMATS`` but ``without``, and returns the paths.
+
+    Each file is written completely or not at all.
+    """
     import matplotlib
 
     written = []
-    with matplotlib.rc_context(_STYLE):
-        for kind in FORMATS:
+    with matplotlib.rc_context(_STYLE), _laid_out_once(figure):
+        for kind in (kind for kind in FORMATS if kind != without):
             target = path.with_suffix(f".{kind}")
             partial = target.with_name(f".{target.name}.partial")
             figure.savefig(partial, format=kind, dpi=200, metadata=_WITHOUT_DATE[kind])
@@ -173,7 +244,20 @@ def save(figure: Any, path: Path) -> list[Path]:
     return written
 
 
-def _draw_epsilons(axis: Any, bands: Sequence[Band], stated: str) -> None:
+@contextmanager
+def _laid_out_once(figure: Any) -> Iterator[None]:
+    """Arranges the panels now, and not again for each format, because that takes longer than drawing them."""
+    engine = figure.get_layout_engine()
+    if engine is not None:
+        engine.execute(figure)
+    figure.set_layout_engine(None)
+    try:
+        yield
+    finally:
+        figure.set_layout_engine(engine)
+
+
+def _draw_epsilons(axis: Any, bands: Sequence[Band], stated: str, measured: str) -> None:
     if not bands:
         axis.text(0.5, 0.5, r"no flips: $\varepsilon$ is infinite", transform=axis.transAxes, ha="center")
         return
@@ -191,7 +275,7 @@ def _draw_epsilons(axis: Any, bands: Sequence[Band], stated: str) -> None:
     lower = [band.measured or math.nan for band in bands]
     (triangles,) = axis.plot(sizes, lower, "^", color=BAND, markersize=4.5, markerfacecolor="white")
     if estimated := [band for band in bands if band.estimate]:
-        _draw_estimates(axis, estimated, [1] * len(estimated)).set_label("resampling, measured")
+        _draw_estimates(axis, estimated, [1] * len(estimated)).set_label(measured)
     axis.set(ylabel=r"$\varepsilon$ of one label")
     if math.isnan(bands[0].shuffle):
         axis.set_ylim(0, None)

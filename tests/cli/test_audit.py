@@ -29,6 +29,7 @@ def test_json_object_has_the_documented_keys_in_order(capsys):
     assert list(found) == [
         *("epsilon_lower", "confidence", "delta", "verdict", "conformance", "epsilon", "epsilon_measured"),
         *("epsilon_measured_low", "epsilon_measured_high", "method", "steps", "attack", "no_interval", "claim"),
+        *("engine", "adversary", "failed"),
     ]
     assert (found["confidence"], found["delta"], found["verdict"]) == (0.99, 0.01, "pass")
     assert {"flip_rate", "mate_uniformity", "self_picks", "joint", "one_flip_for_all"} <= set(found["conformance"])

@@ -13,7 +13,8 @@ QUICK = [
     "breast-cancer", "--set", "data.peers=100", "--set", "mechanism.flip_probability=0.1",
     "--sizes", "8,16", "--trials", "400", "--seed", "5", "--steps", "0",
 ]  # fmt: skip
-FILES = ["measure.csv", "measure.jsonl", "measure.pdf", "measure.png", "measure.svg"]
+FILES = ["measure-overview.png", "measure-overview.svg"]
+FILES += ["measure.csv", "measure.jsonl", "measure.pdf", "measure.png", "measure.svg"]
 
 
 def told(capsys, path, *arguments):

@@ -130,7 +130,7 @@ def test_the_commands_take_the_virtual_engine(capsys, tmp_path, monkeypatch):
     assert json.loads(capsys.readouterr().out)["verdict"] == "pass"
     assert [text for text in shown if text.startswith("round ")] == [f"round {number} of 3" for number in (1, 2, 3)]
     command = ["measure", "--set", "mechanism.flip_probability=0.1", "--set", "data.peers=6", *asked]
-    command += ["--sizes", "8,16", "--out", str(tmp_path)]
+    command += ["--sizes", "8,16", "--trials", "3", "--out", str(tmp_path)]
     assert main(command) == 0
     rows = json.loads(capsys.readouterr().out)["rows"]
     assert [(row["engine"], row["peers"], row["trials"], row["counted"]) for row in rows] == [

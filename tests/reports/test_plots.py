@@ -109,7 +109,9 @@ def made(path):
 
 
 def test_existing_files_are_kept_if_writing_a_format_fails(tmp_path):
-    class FullDisk:
+    from matplotlib.figure import Figure
+
+    class FullDisk(Figure):
         def savefig(self, path, **_options):
             path.write_bytes(b"half")
             raise OSError("full")

@@ -1,11 +1,13 @@
 """Computes the guarantee, the measured epsilon and the accuracy for each cluster size.
 
 - ``row``: the results for one cluster size
+- ``peer_plan``: the rule, the number and the time of the rounds of real peers
 - ``cluster_audit``: runs the rounds of one cluster and measures its epsilon
 - ``model_quality``: trains and tests the models of one cluster size
 - ``one_size``: the settings of a measurement; measures one cluster size
 - ``saved_rows``: the file from which an interrupted sweep continues
-- ``result_files``: the table and the figure of a sweep
+- ``result_files``: the table and the figures of a sweep
+- ``captions``: what ran and what failed, in the words that the terminal and the figures share
 - ``short_answer``, ``printed_tables``: the answer that the command prints, and all tables with their notes
 - ``sweep``: measures many sizes in parallel
 """

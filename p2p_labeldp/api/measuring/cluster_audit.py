@@ -15,7 +15,7 @@ from __future__ import annotations
 import itertools
 import math
 from collections.abc import Callable
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from typing import Any
 
 import numpy as np
@@ -24,8 +24,9 @@ import numpy.typing as npt
 from p2p_labeldp.accounting import cluster, one_pool
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import views
+from p2p_labeldp.api.measuring import peer_plan
 from p2p_labeldp.auditing import audit as audits
-from p2p_labeldp.auditing import many_classes, pools
+from p2p_labeldp.auditing import many_classes, pools, seeded_choices
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.error_bars.estimate import Estimate, NoInterval
 from p2p_labeldp.auditing.error_bars.flip_rate import by_flip_rate
@@ -34,6 +35,7 @@ from p2p_labeldp.auditing.lower_bound import lower_bound
 from p2p_labeldp.auditing.mechanism import CHUNK, Mechanism, Sampler, Source, measured_epsilon
 from p2p_labeldp.auditing.noisy_counts import audit_count
 from p2p_labeldp.auditing.observations import Array, Rounds
+from p2p_labeldp.auditing.p_values import IMPOSSIBLE
 from p2p_labeldp.engines import population_source
 from p2p_labeldp.engines.peer_source import NetworkSource
 from p2p_labeldp.engines.population_source import PoolSource
@@ -42,8 +44,7 @@ from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.randomness import ShareWords
 
-LEAST_TRIALS_OF_PEERS = 3
-"""Smallest number of audited clusters of real peers: one each in which no member, one member and all have label 1."""
+LEAST_TRIALS_OF_PEERS = peer_plan.LEAST_TRIALS
 RELEASES = 20_000
 """Default number of releases on each data set. One takes 0.07 to 0.4 ms, and two classes have eight data sets."""
 _ROUND_NUMBERS = 1 << 10
@@ -91,8 +92,8 @@ class ClusterAudit:
             code = tested
             audit, rounds = self._of_pool(tested, self.pool, flip, delta)
         elif isinstance(code, NetworkSource):
-            rounds = code.draw_rounds(labels=audits.none_one_or_all(code.whole_rounds(self.trials), size))
-            audit = audits.audit_of_rounds(rounds, flip_probability=flip, **at)
+            rounds = code.draw_rounds(labels=audits.labels_of_peers(code.whole_rounds(self.trials), size))
+            audit = audits.audit_of_peers(rounds, flip_probability=flip, **at)
         else:
             if code is None:
                 code = engine = self._engine(flip, drawn=self._counting(self.trials))
@@ -122,10 +123,24 @@ class ClusterAudit:
             estimate = Estimate(no_interval=str(reason))
         if self.pool is None:
             exact = cluster.epsilon(cluster_size=size, flip_probability=flip, delta=delta)
-        record = {**audit.record(), **estimate.record(), "epsilon": exact, "steps": steps, "pool": self.pool}
+        record = {**estimate.record(), "epsilon": exact, "steps": steps, "pool": self.pool}
+        if isinstance(code, NetworkSource):
+            # after the estimate, which then still shows how much a wrong flip probability reveals
+            audit = self._with_checks_of_peers(audit, rounds, code)
+            record["adversary"] = code.adversary
+        record |= audit.record()
         if estimate.certain > exact:
             record |= {"verdict": "fail", "failed": [*record["failed"], "epsilon"]}
         return audit, record
+
+    def _with_checks_of_peers(self, audit: audits.Audit, rounds: Rounds, peers: NetworkSource) -> audits.Audit:
+        """Adds the checks that only real peers have: of their seeded choices, and that all of them report."""
+        assert rounds.reports is not None
+        words = peers.words(rounds.shape[0])
+        added = seeded_choices.p_values(rounds, words, flip_probability=peers.flip_probability, pool=self.pool)
+        if peers.loses_nothing and self.pool is None:  # whether a peer is silent could reveal its label
+            added["who_reports"] = 1.0 if (rounds.reports >= 0).all() else IMPOSSIBLE
+        return replace(audit, conformance=replace(audit.conformance, p_values=audit.conformance.p_values | added))
 
     def _of_pool(
         self, code: NetworkSource | PoolSource, pool: int, flip: float, delta: float
@@ -156,6 +171,7 @@ class ClusterAudit:
         )
         audit = many_classes.audit_classes(counts, rounds, confidence=self.confidence, **at)
         record: dict[str, Any] = audit.record() | {"epsilon": stated, "attack": many_classes.ATTACK}
+        assert audit.bound.tally is not None
         # The attack can reach the stated epsilon, so at the user's confidence correct code would fail now and then.
         if lower_bound(audit.bound.tally, delta=delta, confidence=1 - SIGNIFICANCE).epsilon_lower > stated:
             record |= {"verdict": "fail", "failed": [*record["failed"], "epsilon"]}

@@ -25,8 +25,8 @@ from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import PERMUTE, roster_views, views
 from p2p_labeldp.api import own_mechanism
-from p2p_labeldp.api.measuring import model_quality
-from p2p_labeldp.api.measuring.cluster_audit import LEAST_TRIALS_OF_PEERS, RELEASES, ClusterAudit, silent
+from p2p_labeldp.api.measuring import model_quality, peer_plan
+from p2p_labeldp.api.measuring.cluster_audit import RELEASES, ClusterAudit, silent
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.own_mechanism import Code
 from p2p_labeldp.auditing import pools
@@ -51,6 +51,7 @@ from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.engines.peer_source import MAX_PEERS, PEERS, NetworkSource, unwatched
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
+from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import config_checks
 from p2p_labeldp.mechanisms import kinds, resampling
 from p2p_labeldp.mechanisms.kinds import Kind
@@ -71,7 +72,8 @@ class MeasureSettings:
         config: Configuration with the data, the model, and the flip probability or target epsilon. Its cluster settings
             are ignored. With ``conditions.leaving``, this fraction of each cluster is missing from its pool.
         trials: Number of audited rounds of a cluster. Default: ``TRIALS``; with the engines ``virtual`` and
-            ``processes``, as many clusters as fit into one round; for other mechanisms than resampling, 20,000.
+            ``processes``, as many clusters as an interval needs, in whole rounds; for other mechanisms than resampling,
+            20,000.
         seed: Seed of all random choices.
         confidence: Confidence of each lower bound and interval.
         accuracy: Whether to measure the accuracy too.
@@ -140,7 +142,7 @@ class MeasureSettings:
                 )
             object.__setattr__(self, "resamples", own_mechanism.flips(own))
         elif self.has_peers:
-            self.network(2, 0.25)
+            NetworkSource(engine=self.engine, cluster_size=2, flip_probability=0.25, seed=0, peers=self.peers)
         randomness.check_seed(self.seed)
         check_number(self.confidence, "confidence", above=0, below=1)
 
@@ -191,6 +193,7 @@ class MeasureSettings:
 
     def network(self, size: int, flip: float) -> NetworkSource:
         """Returns an object that runs rounds for an audit on the engine ``virtual`` or ``processes``."""
+        pool = self.pool_at(size)
         return NetworkSource(
             engine=self.engine,
             cluster_size=size,
@@ -198,14 +201,24 @@ class MeasureSettings:
             seed=self.seed,
             peers=self.peers,
             clock=self.config.network.clock,
-            adversary=self.config.exchange.adversary or "curious",
+            adversary=self.config.exchange.adversary or peer_plan.default_adversary(self.engine, size, pool),
+            pool=pool,
         )
+
+    def adversary_at(self, size: int) -> Adversary | None:
+        """Returns the rule that real peers run in clusters of this size; None without real peers."""
+        return self.network(size, 0.25).adversary if self.has_peers else None
+
+    def plan_at(self, size: int) -> peer_plan.PeerPlan:
+        """Returns the plan for the rounds of real peers in clusters of this size."""
+        source = self.network(size, planned_flip(self.config, size))
+        return peer_plan.PeerPlan(source=source, given_trials=self.trials, confidence=self.confidence)
 
     def trials_at(self, size: int) -> int:
         """Returns how many clusters of this size are audited. Engines with a network round up to fill each round."""
         if not self.has_peers:
             return self.trials or (TRIALS if self.resamples else RELEASES)
-        return self.network(size, 0.25).whole_rounds(max(self.trials or 0, LEAST_TRIALS_OF_PEERS))
+        return self.plan_at(size).trials
 
     @property
     def measured(self) -> tuple[str, int | None, str]:
@@ -237,7 +250,7 @@ class MeasureSettings:
             )
         if self.has_peers:
             with renaming_field({"pool": "conditions.leaving"}):
-                dataclasses.replace(self.network(size, 0.25), pool=self.pool_at(size))
+                self.network(size, 0.25)
         return size
 
 
@@ -282,7 +295,11 @@ def measure(
     record |= {"cluster_size": size, "trials": audit.trials, "engine": engine, "peers": peers}
     record |= {"config_hash": config_hash(question.config), "seed": question.seed, "version": __version__}
     record |= {"mechanism": mechanism, "claim": question.code and kinds.CLAIMED.format(question.code.name)}
-    record |= {"classes": question.classes, "table": question.table_digest}
+    record |= {
+        "classes": question.classes,
+        "table": question.table_digest,
+        "failed": " ".join(record["failed"]) or None,
+    }
     values: dict[str, Any] = {name: record.get(name) for name in Row.__struct_fields__}
     return Row(**values)
 
@@ -317,7 +334,7 @@ def _code_to_audit(
         return own_mechanism.load_flipping(settings.code, flip_probability=flip)
     if not settings.has_peers:
         return None
-    return dataclasses.replace(settings.network(size, flip), playing=playing, pool=settings.pool_at(size))
+    return dataclasses.replace(settings.network(size, flip), playing=playing)
 
 
 def _of_resampling(settings: MeasureSettings, audit: ClusterAudit, playing: Playing) -> dict[str, Any]:
@@ -329,7 +346,7 @@ def _of_resampling(settings: MeasureSettings, audit: ClusterAudit, playing: Play
     if pool is None:
         with_colluder = views(cluster_size=size, flip_probability=flip, num_classes=classes, rule=Rule.ALL_ANSWER)[1]
     else:
-        rule = Rule.of(settings.config.exchange.adversary or "curious")
+        rule = Rule.of(settings.adversary_at(size) or settings.config.exchange.adversary or "curious")
         plan = RosterPlan(size=size, delta=delta, holding_minimum=pool, flip_probability=flip)
         with_colluder = roster_views(plan=plan.under(rule))[1]
     if classes == 2:

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import asdict
 
+from p2p_labeldp.api.measuring import captions
 from p2p_labeldp.api.measuring.model_quality import ACCURACY_ROUNDS
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.learning import convergence
@@ -16,6 +17,7 @@ COLUMNS = {
     "flip": "flip_probability",
     "delta": "delta",
     "measured": "epsilon_measured",
+    measurements.BY_FLIP_RATE: "epsilon_measured",
     "interval": "interval",
     "exact": "epsilon",
     "at least": "epsilon_lower",
@@ -28,6 +30,7 @@ COLUMNS = {
     "local": "local_epsilon",
     "paper ~": "paper_epsilon",
     "trials": "trials",
+    "rule": "adversary",
     "stated": "epsilon",
     "verdict": "verdict",
     "pool": "pool",
@@ -48,8 +51,9 @@ _STATED = ("size", "delta", "stated", "at least", "verdict")
 
 
 def text(rows: Sequence[Row], *, resamples: bool) -> str:
-    """Returns the tables and notes. Only a mechanism that ``resamples`` has a measured and an exact epsilon."""
-    return layout.as_text(sections(rows, resamples=resamples))
+    """Returns any failure, the tables and the notes. Only a mechanism that ``resamples`` has an estimate."""
+    failures = [layout.TextSection("", [f"Failed {failure}."]) for failure in captions.failures(rows)]
+    return layout.as_text([*failures, *sections(rows, resamples=resamples)])
 
 
 def sections(rows: Sequence[Row], *, resamples: bool) -> list[layout.TextSection]:
@@ -70,6 +74,9 @@ def cells(rows: Sequence[Row], *, resamples: bool) -> list[list[list[str]]]:
     layouts: list[tuple[str, ...]] = [_PRIVACY + _ACCURACY, _COMPARED] if resamples else [_STATED + _ACCURACY]
     if rows[0].classes > 2:
         layouts = [_BOUNDED + _ACCURACY, tuple(head for head in _COMPARED if head not in ("shuffle", "paper ~"))]
+    layouts[0] = tuple(captions.heading(rows, head) for head in layouts[0])
+    if rows[0].adversary:
+        layouts[1] += ("rule",)
     if any(row.pool for row in rows):
         layouts[0] = ("size", "pool", *layouts[0][1:])
     if any(row.accuracy_low is not None for row in rows):
@@ -91,7 +98,11 @@ def _table(rows: Sequence[Row], columns: Sequence[str]) -> list[list[str]]:
 
 def notes(rows: Sequence[Row]) -> Iterator[str]:
     """Yields explanations and warnings."""
-    yield from (f"measured: {text}" for name, text in measurements.METHODS.items() if name in {r.method for r in rows})
+    estimate = captions.heading(rows, "measured")
+    yield from (
+        f"{estimate}: {text}" for name, text in measurements.METHODS.items() if name in {r.method for r in rows}
+    )
+    yield from captions.what_ran(rows)
     yield "at least: lower bound from plain rounds; it assumes only that rounds are independent"
     if rows[0].claim:
         yield f"the mechanism's epsilon is {rows[0].claim}; a lower bound can only refute it"
@@ -104,7 +115,7 @@ def notes(rows: Sequence[Row]) -> Iterator[str]:
     if any(row.pool for row in rows):
         yield f"pool: the members that stay; {measurements.POOL}"
     if any(row.accuracy_low is not None for row in rows):
-        yield f"accuracy: mean of {ACCURACY_ROUNDS} runs; their clusters have at least this size, and can be larger"
+        yield f"accuracy: mean of {ACCURACY_ROUNDS} runs with arrays, in clusters that have this size or a larger one"
     for row in rows:
         if row.single_cluster_runs:
             yield (

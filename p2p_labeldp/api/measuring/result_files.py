@@ -1,4 +1,4 @@
-"""The table and the figure of a sweep."""
+"""The table and the figures of a sweep."""
 
 import csv
 import math
@@ -6,46 +6,116 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+from p2p_labeldp.api.measuring import captions
 from p2p_labeldp.api.measuring.row import Row, plain
-from p2p_labeldp.auditing.error_bars.estimate import FLIP_RATE
+from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.reports import plots
 from p2p_labeldp.reports.measurements import percent
+from p2p_labeldp.wording import counted, printable
+
+TABLE = "measure.csv"
+FIGURE = "measure"
+OVERVIEW = "measure-overview"
+_SETTINGS = ("cluster_size", "flip_probability", "engine", "adversary", "claim", "config_hash", "seed", "trials")
+"""The columns that tell the rows of two measurements apart. ``claim`` names a user's mechanism, but not its code."""
 
 
 def write(rows: Sequence[Row], directory: Path) -> None:
-    """Writes ``measure.csv`` and the figure in each format. Each file is written completely or not at all."""
-    partial = directory / ".measure.csv.partial"
+    """Writes ``measure.csv`` and the figures. Each file is written completely or not at all.
+
+    It warns if this replaces the results of another measurement.
+    """
+    records = [plain(row) for row in rows]
+    replaced = _replaced_records(directory / TABLE, records)
+    partial = directory / f".{TABLE}.partial"
     with partial.open("w", encoding="utf-8", newline="") as file:
-        writer = csv.DictWriter(file, list(plain(rows[0])), lineterminator="\n")
+        writer = csv.DictWriter(file, list(records[0]), lineterminator="\n")
         writer.writeheader()
-        writer.writerows(plain(row) for row in rows)
-    partial.replace(directory / "measure.csv")
-    plots.save(figure(rows), directory / "measure")
+        writer.writerows(records)
+    partial.replace(directory / TABLE)
+    plots.save(figure(rows), directory / FIGURE)
+    plots.save(overview(rows), directory / OVERVIEW, without="pdf")  # papers need the full figure, and PDF is slow
+    if replaced:
+        warn_caller([_about_replacing(replaced, records)], UserWarning)
+
+
+def _replaced_records(table: Path, records: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Returns the rows of an existing table that the new one will not have."""
+    try:
+        with table.open(encoding="utf-8-sig", errors="replace", newline="") as file:
+            earlier = list(csv.DictReader(file))
+    except (OSError, csv.Error):
+        return []
+    kept = {_settings_of(record) for record in records}
+    return [record for record in earlier if _settings_of(record) not in kept]
+
+
+def _settings_of(record: dict[str, Any]) -> tuple[str, ...]:
+    return tuple("" if record.get(name) is None else str(record[name]) for name in _SETTINGS)
+
+
+def _about_replacing(replaced: Sequence[dict[str, Any]], records: Sequence[dict[str, Any]]) -> str:
+    other_flips = {record.get("flip_probability") or "" for record in replaced}
+    other_flips -= {"", *(str(record["flip_probability"]) for record in records)}
+    flip = f" with the flip probability {printable(other_flips.pop())[:12]}" if len(other_flips) == 1 else ""
+    return (
+        f"{TABLE} and the figures no longer show {counted(len(replaced), 'row')} of an earlier measurement{flip}."
+        " Repeat that measurement to draw it again, and give each one a directory of its own to keep both"
+    )
 
 
 def figure(rows: Sequence[Row]) -> Any:
-    """Returns a Matplotlib figure of epsilon and accuracy by cluster size."""
-    computed = ", computed from the flip rate," if any(row.method == FLIP_RATE for row in rows) else ""
-    title = (
-        rf"$\varepsilon$ at $\delta = 1/s^2$ against the learner: exact, and measured{computed}"
-        f" with {percent(rows[0].confidence)} intervals"
-    )
-    ordered = sorted(rows, key=lambda row: row.cluster_size)
+    """Returns a Matplotlib figure of epsilon and accuracy by cluster size, with all values for comparison."""
     first = rows[0]
-    bands = [band(row) for row in ordered]
+    confidence = percent(first.confidence)
+    estimate = captions.heading(rows, "measured")
+    title = rf"$\varepsilon$ at $\delta = 1/s^2$ against the learner: exact, and {estimate} with {confidence} intervals"
     if first.flip_probability is None:
-        title = rf"$\varepsilon$ at $\delta = {first.delta:g}$: stated, and {percent(first.confidence)} lower bounds"
+        title = rf"$\varepsilon$ at $\delta = {first.delta:g}$: stated, and {confidence} lower bounds"
+    elif first.claim:
+        title = title.replace("exact", "stated")
     stated = first.claim or (first.mechanism and f"{first.mechanism}, stated") or "resampling, exact"
     if first.classes > 2:
-        title = rf"$\varepsilon$ at $\delta = 1/s^2$: upper bounds, and {percent(first.confidence)} lower bounds"
+        title = rf"$\varepsilon$ at $\delta = 1/s^2$: upper bounds, and {confidence} lower bounds"
         stated = "resampling, upper bound"
     flips = {row.flip_probability for row in rows}
     if len(rows) > 1 and len(flips) == 1 and first.flip_probability is not None:
-        title += "\n" if computed else "; "  # the longest title leaves no room
-        title += f"flip probability $f = {first.flip_probability:g}$"
+        title += f"; flip probability $f = {first.flip_probability:g}$"
+    title = "\n".join([*_failures(rows), title, *_what_ran(rows)])
+    return plots.bands_against_size(_bands(rows), title=title, stated=stated, measured=f"resampling, {estimate}")
+
+
+def overview(rows: Sequence[Row]) -> Any:
+    """Returns a Matplotlib figure with only the calculated and the measured epsilon, and the accuracy."""
+    first = rows[0]
+    resamples = first.flip_probability is not None
+    is_proved = resamples and not first.claim
+    return plots.overview_against_size(
+        _bands(rows),
+        title="\n".join([*_failures(rows), *_what_ran(rows)]),
+        stated=("calculated" if is_proved else "stated") + (r", at $\delta$ = 1/size$^2$" if resamples else ""),
+        measured=f"{captions.heading(rows, 'measured')}, {percent(first.confidence)} interval",
+    )
+
+
+def _bands(rows: Sequence[Row]) -> list[plots.Band]:
+    return [band(row) for row in sorted(rows, key=lambda row: row.cluster_size)]
+
+
+def _failures(rows: Sequence[Row]) -> list[str]:
+    return [f"FAILED {failure}" for failure in captions.failures(rows)]
+
+
+def _what_ran(rows: Sequence[Row]) -> list[str]:
+    """Returns the lines of a title that name the engine, the rule and the pools."""
+    parts = list(captions.what_ran(rows, with_reasons=False))
+    if rows[0].adversary and any(row.accuracy is not None for row in rows):
+        parts.append("accuracy comes from arrays")
+    lines = [" ".join(map(captions.sentence, parts))] if parts else []
     if any(row.pool for row in rows):
-        title += "\nin the pool: " + ", ".join(str(row.pool or row.cluster_size) for row in ordered) + " members"
-    return plots.bands_against_size(bands, title=title, stated=stated)
+        pools = sorted((row.cluster_size, row.pool or row.cluster_size) for row in rows)
+        lines.append(f"in the pool: {', '.join(str(pool) for _, pool in pools)} members")
+    return lines
 
 
 def band(row: Row) -> plots.Band:
@@ -66,6 +136,7 @@ def band(row: Row) -> plots.Band:
         paper=row.paper_epsilon,
         accuracy_cluster_size=row.accuracy_cluster_size,
         has_single_cluster_runs=bool(row.single_cluster_runs),
+        has_failed=row.verdict == "fail",
     )
 
 

@@ -50,8 +50,8 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """Direction of the test, chosen before the data: ``add`` or ``remove``."""
     trials: int
     """Number of audited rounds of a cluster. In half of them one member has label 1, in the others none. With real
-    peers these are a third each, and in the last third all members have label 1. With more than two classes, the
-    other members have label 2."""
+    peers, all members have label 1 in some of them: in a third of the first 129, and then in one of eleven. With more
+    than two classes, the other members have label 2."""
     counted: int
     """Number of trials that ``epsilon_lower`` uses: at most one member had label 1, and all reported."""
     engine: str
@@ -61,12 +61,12 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     mechanism: str
     """Name and digest of the user's mechanism that was measured in place of an engine; a key; or empty."""
     verdict: str
-    """``fail`` if a conformance test failed, or the estimate is far above ``epsilon``; otherwise ``pass``."""
+    """``fail`` if a check failed, or the estimate is far above ``epsilon``; otherwise ``pass``."""
     least_p_value: float | None
     """Smallest p-value of the conformance tests."""
     accuracy: float | None
     """Mean accuracy on held-out rows, with flip probability f and clusters of at least s members; null if the data has
-    fewer than s rows."""
+    fewer than s rows. Its rounds are computed with arrays, whatever ``engine`` is."""
     accuracy_non_private: float | None
     """Accuracy of a model trained on the true labels."""
     accuracy_cluster_size: float | None
@@ -120,6 +120,11 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     single_cluster_runs: int | None = None
     """Number of the runs behind ``accuracy`` in which merging left one cluster. Their reported labels are independent
     of the features, so their models can only guess."""
+    adversary: str | None = None
+    """The rule that real peers ran, ``malicious`` or ``curious``; null for the population engine, which runs no peer,
+    and in rows of versions before 0.9.0."""
+    failed: str | None = None
+    """Names of the checks that failed, separated by spaces; null if none did."""
 
 
 def plain(row: Row) -> dict[str, Any]:

@@ -1,8 +1,8 @@
 """Appends each finished row to a file of JSON lines, so that an interrupted sweep measures nothing twice.
 
 The file is locked, so only one process uses it at a time. A line that was cut off by a crash is dropped when
-the file is opened again. Rows of other configurations, tables, seeds, numbers of trials or steps, and versions stay in
-the file and are ignored.
+the file is opened again. Rows of other configurations, tables, rules, seeds, numbers of trials or steps, and versions
+stay in the file and are ignored.
 """
 
 import os
@@ -13,14 +13,16 @@ from pathlib import Path
 from p2p_labeldp import durable_files
 from p2p_labeldp._version import __version__
 from p2p_labeldp.api.measuring.one_size import MeasureSettings
+from p2p_labeldp.api.measuring.result_files import FIGURE, OVERVIEW, TABLE
 from p2p_labeldp.api.measuring.row import Row, from_line, to_line
 from p2p_labeldp.config import config_hash
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.reports import plots
 
 NAME = "measure.jsonl"
-RESULTS = ("measure.csv", *(f"measure.{ending}" for ending in plots.FORMATS))
+RESULTS = (TABLE, *(f"{FIGURE}.{ending}" for ending in plots.FORMATS))
 """The files that ``result_files`` writes beside it, again after each measurement."""
+_OVERVIEWS = tuple(f"{OVERVIEW}.{ending}" for ending in plots.FORMATS)  # likewise; older directories lack them
 
 
 class SavedRows:
@@ -53,6 +55,7 @@ class SavedRows:
             for row in self._rows
             if (row.engine, row.peers, row.mechanism, row.config_hash, row.seed, row.confidence, row.version) == wanted
             and row.table == question.table_digest
+            and row.adversary == question.adversary_at(row.cluster_size)
             and row.trials == question.trials_at(row.cluster_size)
             and row.steps == (question.steps if row.peers is None else 0)
         }
@@ -65,11 +68,11 @@ def _foreign_files(directory: Path) -> list[str]:
     columns. A figure is ours if Matplotlib wrote it, and the table or the figures in all other formats are there too.
     """
     table, *figures = RESULTS
-    file_starts = {name: _start_of(directory / name) for name in RESULTS if (directory / name).exists()}
-    own = {name for name in figures if b"Matplotlib" in file_starts.get(name, b"")}
+    file_starts = {name: _start_of(directory / name) for name in RESULTS + _OVERVIEWS if (directory / name).exists()}
+    own = {name for name, start in file_starts.items() if name != table and b"Matplotlib" in start}
     if file_starts.get(table, b"").startswith(b"cluster_size,flip_probability,delta,"):
         own.add(table)
-    elif len(own) < len(figures):
+    elif not own.issuperset(figures):
         own.clear()
     return [name for name in file_starts if name not in own]
 

@@ -4,18 +4,19 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import asdict
 
-from p2p_labeldp.api.measuring import printed_tables
+from p2p_labeldp.api.measuring import captions, printed_tables
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.auditing.error_bars.estimate import FLIP_RATE, UMBRELLA_SAMPLING
 from p2p_labeldp.reports import measurements
-from p2p_labeldp.reports.rounding import places_up
+from p2p_labeldp.reports.rounding import places_down, places_up
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, Tone
 
 _METHODS = {
-    UMBRELLA_SAMPLING: "Measured is what the best attack found, in rounds that were computed with arrays.",
-    FLIP_RATE: "Measured is computed from how often real peers flipped.",
+    UMBRELLA_SAMPLING: "Measured is what the best attack found. It is no guarantee.",
+    FLIP_RATE: "By flip rate is the formula at their flip rate; it is neither an attack nor a guarantee.",
 }
+_NOT_VALID = "Do not rely on the epsilon below: it holds only for code that passes these checks."
 
 
 def sections(rows: Sequence[Row], *, resamples: bool) -> list[TextSection]:
@@ -24,24 +25,38 @@ def sections(rows: Sequence[Row], *, resamples: bool) -> list[TextSection]:
     figures: list[Part] = [_introduction(rows, has_flips="flip" in columns), printed_tables.table(rows, columns)]
     if comparison := " ".join(_comparison(rows)):
         figures.append(comparison)
-    return [TextSection("Privacy", figures), verdict(rows)]
+    return with_verdict(rows, [TextSection("Privacy", figures)])
+
+
+def with_verdict(rows: Sequence[Row], figures: Sequence[TextSection]) -> list[TextSection]:
+    """Adds the verdict to the sections with the figures. A failure comes first, because it makes them invalid."""
+    if any(row.verdict == "fail" for row in rows):
+        return [verdict(rows), *figures]
+    return [*figures, verdict(rows)]
 
 
 def verdict(rows: Sequence[Row]) -> TextSection:
     """Returns the section that says whether the measurement agrees with the calculated epsilon."""
-    methods = [text for name, text in _METHODS.items() if any(row.method == name for row in rows)]
-    meaning = (
-        " ".join([*methods, "It is no guarantee; the exact epsilon is."])
-        if methods
-        else "A lower bound is no guarantee."
-    )
-    parts: list[Part] = [_agreement(rows), meaning]
+    failures = [Marked(Tone.BAD, "Failed", f"{failure}.") for failure in captions.failures(rows)]
+    parts: list[Part] = [*failures, _NOT_VALID] if failures else [_agreement(rows)]
+    parts.append(" ".join(_basis(rows)))
     parts += (layout.warning(f"{text}.") for text in printed_tables.contradictions(rows))
     if missing := list(printed_tables.missing_figures(rows)):
         parts.append(layout.Bullets(missing))
     if warning := printed_tables.unconverged(rows):
         parts.append(layout.warning(warning))
     return TextSection("Verdict", parts)
+
+
+def _basis(rows: Sequence[Row]) -> Iterator[str]:
+    """Yields sentences that say what the figures rest on."""
+    yield from map(captions.sentence, captions.what_ran(rows))
+    methods = [text for name, text in _METHODS.items() if any(row.method == name for row in rows)]
+    yield from methods or ["A lower bound is no guarantee."]
+    best = max(rows, key=lambda row: row.epsilon_lower)
+    if methods and best.adversary and best.epsilon_lower > 0:
+        lower = places_down(best.epsilon_lower)
+        yield f"The reports alone show that epsilon is at least {lower} at size {best.cluster_size}."
 
 
 def _columns(rows: Sequence[Row], *, resamples: bool) -> list[str]:
@@ -56,7 +71,7 @@ def _columns(rows: Sequence[Row], *, resamples: bool) -> list[str]:
         epsilons = ["exact", "at least"]
     else:
         epsilons = ["exact", "measured", "interval"]
-    return [*columns, "delta", *epsilons, "accuracy"]
+    return [*columns, "delta", *(captions.heading(rows, head) for head in epsilons), "accuracy"]
 
 
 def _introduction(rows: Sequence[Row], *, has_flips: bool) -> str:
@@ -74,30 +89,27 @@ def _introduction(rows: Sequence[Row], *, has_flips: bool) -> str:
 
 
 def _comparison(rows: Sequence[Row]) -> Iterator[str]:
-    if rows[0].flip_probability is not None and not rows[0].claim:  # a claimed flip probability proves nothing
+    is_doubtful = rows[0].claim or any(row.verdict == "fail" for row in rows)  # so is the flip probability, then
+    if rows[0].flip_probability is not None and not is_doubtful:
         local = sorted(row.local_epsilon for row in rows)
         values = " to ".join(dict.fromkeys(map(places_up, (local[0], local[-1]))))
         yield f"If a malicious member helps the learner, only the local epsilon of {values} holds."
     if baselines := [row.accuracy_non_private for row in rows if row.accuracy_non_private is not None]:
-        yield f"Without privacy, the accuracy is {baselines[0]:.3f}."
+        yield f"Accuracy comes from arrays, and is {baselines[0]:.3f} without privacy."
     if rows[0].table:
         yield "The accuracy was computed from the true labels of your table, so it is not private."
 
 
 def _agreement(rows: Sequence[Row]) -> Marked:
-    if failed := [row for row in rows if row.verdict == "fail"]:
-        return Marked(Tone.BAD, "Failed:", f"the reports contradict the stated guarantee at {_sizes(failed)}.")
     if above := [row for row in rows if measurements.contradiction(asdict(row))]:
-        return Marked(Tone.WARNING, "Does not agree:", f"the measured epsilon is too large at {_sizes(above)}.")
+        return Marked(
+            Tone.WARNING, "Does not agree:", f"the estimate of epsilon is too large at {captions.sizes(above)}."
+        )
     estimated = [row for row in rows if row.epsilon_measured_high is not None]
     if not estimated:
         return Marked(Tone.GOOD, "Passed:", "no lower bound is above the stated epsilon, and no check failed.")
+    calculated = captions.heading(rows, "exact")
     if below := [row for row in estimated if (row.epsilon_measured_high or 0.0) < row.epsilon]:
-        return Marked(
-            Tone.GOOD, "Passed:", f"no check failed. At {_sizes(below)}, the interval is below the exact one."
-        )
-    return Marked(Tone.GOOD, "Agrees:", "every interval contains the exact epsilon, and no check failed.")
-
-
-def _sizes(rows: Sequence[Row]) -> str:
-    return f"size {', '.join(str(row.cluster_size) for row in rows)}"
+        where = f"At {captions.sizes(below)}, the interval is below the {calculated} one."
+        return Marked(Tone.GOOD, "Passed:", f"no check failed. {where}")
+    return Marked(Tone.GOOD, "Agrees:", f"every interval contains the {calculated} epsilon, and no check failed.")

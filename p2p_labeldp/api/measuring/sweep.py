@@ -5,6 +5,7 @@ from contextlib import closing
 from functools import partial
 
 from p2p_labeldp.accounting.ranges import check_count
+from p2p_labeldp.api.measuring import peer_plan
 from p2p_labeldp.api.measuring.cluster_audit import silent
 from p2p_labeldp.api.measuring.one_size import MeasureSettings, measure
 from p2p_labeldp.api.measuring.row import Row
@@ -60,6 +61,8 @@ def sweep(
     wanted = check(question, sizes=sizes, jobs=jobs, dask=dask)
     known = kept.answers(question)
     missing = [size for size in wanted if size not in known]  # the smallest is quickest, so a first row comes early
+    if question.has_peers:
+        peer_plan.announce([question.plan_at(size) for size in missing])
     here = dask is None and min(jobs, len(missing)) <= 1  # the callbacks cannot go to another process
     if not here:
         missing.reverse()  # the longest first, so that no worker is left alone with it at the end

@@ -9,13 +9,17 @@ Epsilon falls as the flip rate grows, because further flips only mix pairs of ne
 ends assumes that peers flip once, independently and at one rate, and that they select members uniformly.
 """
 
+import math
+
 import numpy as np
 
+from p2p_labeldp.auditing import seeded_choices
 from p2p_labeldp.auditing.distinguisher import expected_attack
 from p2p_labeldp.auditing.error_bars.estimate import FLIP_RATE, Estimate, NoInterval
 from p2p_labeldp.auditing.observations import Array, Rounds
 from p2p_labeldp.auditing.pools import expected_pool_attack
-from p2p_labeldp.randomness import FLIP_WORD, MATE_WORD
+
+_NO_FLIP_SEEN = 1e-3  # accepted probability that none of the planned members flips
 
 
 def by_flip_rate(rounds: Rounds, words: Array, *, delta: float, confidence: float, pool: int | None = None) -> Estimate:
@@ -32,18 +36,14 @@ def by_flip_rate(rounds: Rounds, words: Array, *, delta: float, confidence: floa
     if rounds.labels is None or rounds.mates is None or rounds.reports is None or not (rounds.reports >= 0).any():
         raise NoInterval("no report was observed together with its origin and true label")
     size = rounds.cluster_size
-    uniform = words / 2.0**64
-    row, peer = np.nonzero((rounds.mates >= 0) & (rounds.reports >= 0))
-    selected = rounds.mates[row, peer]
-    if wrong := np.count_nonzero(selected != (uniform[row, peer, MATE_WORD] * size).astype(int)):
-        raise NoInterval(f"{wrong} of {len(selected)} peers selected another member than their random word gives")
-    flipped = rounds.reports[row, peer] != rounds.labels[row, selected]
-    word = uniform[row, selected, FLIP_WORD]
+    if (wrong := seeded_choices.wrong_selections(rounds, words, pool)).any():
+        raise NoInterval(f"{wrong.sum()} of {len(wrong)} peers selected another member than their random word gives")
+    flipped, word = seeded_choices.revealed_flips(rounds, words)
     largest_flipped = float(word[flipped].max(initial=0))  # a in the module's docstring
     smallest_kept = float(word[~flipped].min(initial=1))  # b
     if largest_flipped >= smallest_kept:
         raise NoInterval("the flips do not depend on the member's own random word alone")
-    members = len(np.unique(row * size + selected))
+    members = len(np.unique(word))
     slack = 1 - ((1 - confidence) / 2) ** (1 / members)
     highest_rate = max(smallest_kept, largest_flipped + slack)
     middle_rate = (largest_flipped + smallest_kept) / 2
@@ -64,6 +64,18 @@ def by_flip_rate(rounds: Rounds, words: Array, *, delta: float, confidence: floa
             f"the best one at a flip rate of {lowest_rate:.4f} to {highest_rate:.4f}, measured on {members:,} members"
         ),
     )
+
+
+def members_needed(flip_probability: float, confidence: float) -> int:
+    """Returns how many observed members almost always give an interval, at a flip probability above 0.
+
+    The interval needs one observed flip, and e below the flip rate. The number of observed members is random, so this
+    plans for an e of two thirds of the rate.
+    """
+    rate = max(flip_probability, 2.0**-64)  # a peer cannot flip more seldom, and the quotients would overflow
+    for_one_flip = math.log(_NO_FLIP_SEEN) / math.log1p(-rate)
+    for_small_slack = math.log((1 - confidence) / 2) / math.log1p(-2 * rate / 3)
+    return math.ceil(max(for_one_flip, for_small_slack))
 
 
 def _epsilon(size: int, pool: int | None, flip: float, delta: float) -> float:

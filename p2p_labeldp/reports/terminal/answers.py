@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from decimal import ROUND_FLOOR, Decimal
 from typing import Any
 
-from p2p_labeldp.reports import measurements
+from p2p_labeldp.reports import failed_checks, measurements
 from p2p_labeldp.reports.privacy_answer import METHODS
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal import layout, privacy_section
@@ -122,7 +122,7 @@ def audited(
 ) -> list[TextSection]:
     """Returns the answer of ``audit``. ``failed`` names the failed checks, the smallest p-value first.
 
-    ``about`` says what was audited.
+    ``about`` says what was audited. A failure comes first.
     """
     figures = measurements.audit_lines(record)
     finding = figures.pop("finding", None)
@@ -134,20 +134,24 @@ def audited(
         checks.append(TextTable([(name, f"{p_value:.3g}") for name, p_value in p_values.items()], ("check", "p-value")))
     if clauses:
         checks.append(layout.listing((name, broken or "holds") for name, broken in clauses.items()))
-    return [
+    sections = [
         TextSection("Epsilon", [*([about] if about else []), layout.listing(figures.items())]),
         TextSection("Checks", checks),
-        TextSection("Verdict", [_audit_verdict(record, failed), *([layout.warning(f"{finding}.")] if finding else [])]),
     ]
-
-
-def _audit_verdict(record: Mapping[str, Any], failed: Sequence[str]) -> Marked:
+    verdict = [*_audit_verdict(record, failed), *([layout.warning(f"{finding}.")] if finding else [])]
     if record["verdict"] == "fail":
-        return Marked(Tone.BAD, "Failed:", f"{', '.join(failed)}.")
+        return [TextSection("Verdict", verdict), *sections]
+    return [*sections, TextSection("Verdict", verdict)]
+
+
+def _audit_verdict(record: Mapping[str, Any], failed: Sequence[str]) -> list[Part]:
+    if record["verdict"] == "fail":
+        main, *others = failed_checks.findings(failed)
+        return [Marked(Tone.BAD, "Failed:", f"{main}."), *([layout.Bullets(others)] if others else [])]
     count = len(record["conformance"]) + len(record.get("contract", ()))
     if not count:
-        return Marked(Tone.GOOD, "Passed:", "the attack did not refute the stated epsilon.")
-    return Marked(Tone.GOOD, "Passed:", f"{counted(count, 'check')} found no fault in the reports.")
+        return [Marked(Tone.GOOD, "Passed:", "the attack did not refute the stated epsilon.")]
+    return [Marked(Tone.GOOD, "Passed:", f"{counted(count, 'check')} found no fault in the reports.")]
 
 
 def stated(record: Mapping[str, Any], against: Mapping[str, str] | None = None) -> list[TextSection]:

@@ -153,7 +153,7 @@ def test_any_other_mechanism_is_checked_against_its_stated_guarantee(capsys, min
         "the mechanism states epsilon 0.5, but measured: epsilon is at least 0.9"
     )
     assert main(["audit", "--cluster-size", "4", "--trials", "2000", "--mechanism", mine("Overclaims")]) == 0
-    assert "Verdict  Failed: claim." in capsys.readouterr().out
+    assert capsys.readouterr().out.startswith("Verdict  Failed: the reports reveal more than the stated epsilon allows")
 
 
 def test_the_flip_is_passed_to_a_factory_and_compared_with_that_of_an_object(mine):

@@ -73,7 +73,7 @@ def test_saved_rows_are_not_measured_again(tmp_path, measured):
         {"trials": 30},
         {"steps": 20_000},
         {"confidence": 0.9},
-        {"engine": "virtual", "peers": 24},
+        {"engine": "virtual", "peers": 24, "trials": 40},
         {"config": config.from_mapping({"data": {"name": "digits"}, "mechanism": {"flip_probability": 0.1}})},
     ],
 )

@@ -1,0 +1,62 @@
+"""Says what ran in a measurement and what failed, in the words that the terminal and the figures share."""
+
+from collections.abc import Iterator, Sequence
+
+from p2p_labeldp.api.measuring import peer_plan
+from p2p_labeldp.api.measuring.row import Row
+from p2p_labeldp.reports import failed_checks, measurements
+
+
+def sizes(rows: Sequence[Row]) -> str:
+    """Names the sizes of some rows, as in ``size 8, 32``."""
+    return f"size {', '.join(str(row.cluster_size) for row in rows)}"
+
+
+def sentence(clause: str) -> str:
+    """Makes a sentence of a clause."""
+    return f"{clause[0].upper()}{clause[1:]}."
+
+
+def heading(rows: Sequence[Row], usual: str) -> str:
+    """Returns the name of a column for these rows.
+
+    The estimate of real peers comes from no attack, and the epsilon of a user's mechanism is only a claim.
+    """
+    if usual == "measured" and rows[0].peers is not None:
+        return measurements.BY_FLIP_RATE
+    if usual == "exact" and rows[0].claim:
+        return "stated"
+    return usual
+
+
+def failures(rows: Sequence[Row]) -> list[str]:
+    """Returns each finding of the failed checks, as in ``at size 8, 32: peers do not select a member uniformly``."""
+    by_finding: dict[str, list[Row]] = {}
+    for row in rows:
+        if row.verdict == "fail":
+            by_finding.setdefault(failed_checks.main_finding((row.failed or "").split()), []).append(row)
+    return [f"at {sizes(failed)}: {finding}" for finding, failed in by_finding.items()]
+
+
+def what_ran(rows: Sequence[Row], *, with_reasons: bool = True) -> Iterator[str]:
+    """Yields clauses that name the engine, and the rule of real peers at each size."""
+    first = rows[0]
+    if first.peers is None:
+        if not first.mechanism:
+            yield "arrays ran in place of peers (the population engine)"
+        return
+    if first.adversary is None:  # a result from before 0.9.0
+        yield f"real peers ran on the {first.engine} engine"
+        return
+    curious = [row for row in rows if row.adversary == "curious"]
+    main_rule = "curious" if len(curious) == len(rows) else "malicious"
+    yield f"real peers ran the {main_rule} rule on the {first.engine} engine"
+    by_reason: dict[str | None, list[Row]] = {}
+    for row in curious:
+        reason = peer_plan.why_curious(row.engine, row.cluster_size, row.pool) if with_reasons else None
+        by_reason.setdefault(reason, []).append(row)
+    for reason, chosen in by_reason.items():
+        if reason:
+            yield f"{sizes(chosen)} ran the curious rule, {reason}"
+        elif main_rule == "malicious":
+            yield f"{sizes(chosen)} ran the curious rule"
