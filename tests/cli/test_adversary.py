@@ -190,5 +190,6 @@ def test_audit_runs_the_chosen_rule(monkeypatch):
     rules, play = [], virtual.play
     monkeypatch.setattr(virtual, "play", lambda local: rules.append(local.terms.adversary) or play(local))
     command = ["audit", "--cluster-size=4", "--engine=virtual", "--peers=16", "--steps=0", "--exit-status"]
-    assert main([*command, f"--set={MALICIOUS}"]) == 0
-    assert rules == ["malicious"]
+    assert main([*command, "--trials=4", "--set=exchange.adversary=curious"]) == 0
+    assert main([*command, "--trials=4"]) == 0
+    assert rules == ["curious", "malicious"]
