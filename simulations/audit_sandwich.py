@@ -35,7 +35,7 @@ the distribution tests with probability 10^-9.
     python simulations/audit_sandwich.py [--quick] [--out simulations/results]
 
 The script writes audit_sandwich.csv and .svg (with --quick audit_sandwich_quick.*) and exits with 1 if a cell is not in
-order. It takes up to half an hour on one core, a third of it for the real peers, and with --quick a few seconds.
+order. It takes about half an hour on one core, most of it for the arrays, and with --quick a few seconds.
 """
 
 from __future__ import annotations

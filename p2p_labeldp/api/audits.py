@@ -100,11 +100,18 @@ class AuditResult(Tabular):
         return [{"test": name, "p_value": p, "failed": name in self.failed} for name, p in self.conformance.items()]
 
     def __repr__(self) -> str:
-        lines = measurements.audit_lines(asdict(self))
-        figures = [f"{name} {text}" for name, text in lines.items()]
+        parts = measurements.audit_lines(asdict(self)) | {"verdict": self.verdict}
+        figures: list[tuple[str, ...]] = [
+            ("rounds", "pool"),
+            ("measured", measurements.BY_FLIP_RATE, "method"),
+            ("exact", "at most", "stated", "proved"),
+        ]
+        layout = [*figures, ("verdict", "finding")]
         if self.verdict == "fail":
-            return "\n".join([f"verdict fail: {'; '.join(failed_checks.findings(self.failed))}", *figures])
-        return "\n".join([*figures, f"verdict {self.verdict}"])
+            parts["verdict"] += f": {'; '.join(failed_checks.findings(self.failed))}"
+            layout = [("verdict", "finding"), *figures]
+        lines = ["; ".join(f"{name} {parts[name]}" for name in names if name in parts) for names in layout]
+        return "\n".join(filter(None, lines))
 
 
 def _naming_unused(function: Callable[P, AuditResult]) -> Callable[P, AuditResult]:

@@ -286,7 +286,7 @@ def test_a_mechanism_that_spends_three_times_its_claim_fails(capsys, name, verdi
     for command in (AUDIT, MEASURE):
         words = [word for word in command if word != "--json"]
         shown = printed(capsys, *words, "--trials", "300", "--mechanism", f"mine.py:{name}")
-        assert f"Verdict  {verdict.title()}ed:" in shown
+        assert f"Verdict  {verdict.title()}ed" in shown
         assert "0.00e" not in shown  # delta is 0
         assert ("the stated epsilon 1.000 does not hold" in shown) == (verdict == "fail")
         assert kinds.CLAIMED.format(name) in shown

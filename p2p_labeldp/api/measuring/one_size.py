@@ -26,6 +26,7 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import PERMUTE, roster_views, views
 from p2p_labeldp.api import own_mechanism
 from p2p_labeldp.api.measuring import model_quality, peer_plan
+from p2p_labeldp.api.measuring.cluster_audit import LEAST_TRIALS_OF_PEERS as LEAST_TRIALS_OF_PEERS
 from p2p_labeldp.api.measuring.cluster_audit import RELEASES, ClusterAudit, silent
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.own_mechanism import Code

@@ -107,7 +107,7 @@ def _agreement(rows: Sequence[Row]) -> Marked:
         )
     estimated = [row for row in rows if row.epsilon_measured_high is not None]
     if not estimated:
-        return Marked(Tone.GOOD, "Passed:", "no lower bound is above the stated epsilon, and no check failed.")
+        return Marked(Tone.GOOD, "Passed:", "no check failed, and no bound is above the stated epsilon.")
     calculated = captions.heading(rows, "exact")
     if below := [row for row in estimated if (row.epsilon_measured_high or 0.0) < row.epsilon]:
         where = f"At {captions.sizes(below)}, the interval is below the {calculated} one."
