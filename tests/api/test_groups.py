@@ -8,6 +8,7 @@ from sklearn.cluster import AgglomerativeClustering, KMeans
 from sklearn.datasets import load_breast_cancer
 from sklearn.ensemble import GradientBoostingClassifier
 from sklearn.mixture import GaussianMixture
+from sklearn.preprocessing import scale
 
 from p2p_labeldp import ConfigurationError, load, release_labels, run, simulate
 from p2p_labeldp.api import array_warnings
@@ -121,6 +122,19 @@ def test_a_small_ward_of_rare_cases_gets_a_warning_beside_a_large_group():
 def test_pure_clusters_of_other_shapes_get_no_warning(clustering):
     features, labels = load_breast_cancer(return_X_y=True)
     assert not array_warnings.about_groups(clustering.fit_predict(features), features, labels)
+
+
+@pytest.mark.parametrize("count", [10, 14])
+def test_small_clusters_within_a_class_get_no_warning(count):
+    features, labels = load_breast_cancer(return_X_y=True)
+    clusters = AgglomerativeClustering(count).fit_predict(scale(features))
+    assert not array_warnings.about_groups(clusters, features, labels)
+
+
+def test_ranges_of_one_feature_get_no_warning():
+    features, labels = load_breast_cancer(return_X_y=True)
+    _, ranges = np.unique(pd.cut(features[:, 12], 4, labels=False), return_inverse=True)
+    assert not array_warnings.about_groups(ranges, features, labels)
 
 
 @pytest.mark.slow
