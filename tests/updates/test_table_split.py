@@ -14,8 +14,6 @@ from p2p_labeldp.updates import experiment, table_settings, table_split
 from p2p_labeldp.updates.public_rows import PublicRows
 
 TABLE = patient_table.rows()
-WITHOUT_DOSE = "data.leave_out=['dose']"
-"""For tests without a seed: 3 % of all secrets hold out so many gaps of this column that the table is refused."""
 
 
 @pytest.fixture(autouse=True)
@@ -49,7 +47,7 @@ def test_every_row_is_held_out_or_protected_with_its_own_label():
 
 def test_the_stored_secret_holds_out_the_same_rows_whatever_the_label_is(monkeypatch, tmp_path):
     def weights(**options):
-        return [row[1] for row in split_of(None, WITHOUT_DOSE, seed=None, **options).public.features]
+        return [row[1] for row in split_of(seed=None, **options).public.features]
 
     first = weights()
     assert weights() == weights(label="sex") == first
@@ -157,6 +155,6 @@ def test_a_given_setting_is_kept_even_if_it_is_the_default():
 def test_a_learner_without_the_table_plans_the_same_run():
     split_of()
     quick = [option.removeprefix("--set=") for option in patient_table.QUICK]
-    loaded = config.from_mapping({"data": {"csv": "t.csv", "label": "outcome"}}, [*quick, WITHOUT_DOSE])
+    loaded = config.from_mapping({"data": {"csv": "t.csv", "label": "outcome"}}, quick)
     prepared = experiment.prepare(loaded, engine="processes", seed=None)
     assert experiment.parameters_for(prepared.config, prepared.public, peers=160) == prepared.study.terms

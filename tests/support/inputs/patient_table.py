@@ -8,6 +8,10 @@ import numpy as np
 QUICK = ["--set=updates.rounds=3", "--set=updates.sampling_rate=1"]
 """Without sampling, the accountant needs no search."""
 NAMES = ["no.", "age", "weight", "sex", "ward", "dose", "outcome"]
+_DOSE = NAMES.index("dose")
+_MOST_GAPS = 12
+"""A table is refused if a column is empty in more than 30 % of the held-out rows, and without a seed a secret chooses
+these. So even all gaps together must not exceed that share of the 40 rows that are held out of 200."""
 
 
 def rows(count=200, *, strength=3.0):
@@ -15,7 +19,7 @@ def rows(count=200, *, strength=3.0):
     rng = np.random.default_rng(5)
     age = rng.normal(size=count)
     ill = strength * age + rng.logistic(size=count) > 0.5
-    return [
+    table = [
         [
             str(i + 1),
             str(round(55 + 12 * age[i])),
@@ -27,6 +31,10 @@ def rows(count=200, *, strength=3.0):
         ]
         for i in range(count)
     ]
+    gaps = [row for row in table if not row[_DOSE]]
+    for row in gaps[_MOST_GAPS:]:
+        row[_DOSE] = f"{rng.uniform(1, 5):.2f}"
+    return table
 
 
 def text(table, *, names=NAMES, separator=","):
