@@ -27,7 +27,7 @@ from p2p_labeldp.reports import updates_summary
 from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.terminal import layout, updates_table
 from p2p_labeldp.results import run_directory
-from p2p_labeldp.updates import given_rows, saved_run
+from p2p_labeldp.updates import advice, given_rows, saved_run
 from p2p_labeldp.updates.shared_result import Finished, SharedResult
 from p2p_labeldp.wording import counted
 
@@ -193,10 +193,10 @@ class FederatedModel(Tabular, ResultWithModel):
         ]
 
     def __repr__(self) -> str:
-        return layout.as_text(updates_table.of_shared(self.result, verbose=True))
+        return layout.as_text(updates_table.of_shared(self.result, verbose=True, reader=advice.in_python))
 
     def _repr_html_(self) -> str:
-        return html_of(updates_table.of_shared(self.result))
+        return html_of(updates_table.of_shared(self.result, reader=advice.in_python))
 
 
 def _values(texts: Sequence[str]) -> Sequence[Any]:

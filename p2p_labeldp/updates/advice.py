@@ -49,6 +49,7 @@ _EPSILONS = {
 _KEYS = (*_TRAINING, *_EPSILONS, "sigma")
 _DECIDE_THE_NOISE = ("central_epsilon", "sampling_rate", "rounds", "sigma")
 _AGAIN = "a further run spends privacy again"
+_COMMAND = "The command "
 
 
 def for_a_useful_model(public: PublicRows, parameters: FederationTerms, chosen: Updates) -> list[str]:
@@ -106,9 +107,17 @@ def _worse_than_expected(public: PublicRows) -> str:
     compare = "look TABLE --public-table FILE" if public.source == "public rows" else "look TABLE"
     return (
         "this run did worse than expected. The likely causes are bad luck with the noise, peers that were missing, or"
-        f" protected rows whose labels, categories or numbers are coded unlike the {public.source}. The command"
-        f" `{compare}` shows such rows to the table's owner, and spends no privacy"
+        f" protected rows whose labels, categories or numbers are coded unlike the {public.source}."
+        f" {_COMMAND}`{compare}` shows such rows to the table's owner, and spends no privacy"
     )
+
+
+def in_python(advice: str) -> str:
+    """Returns a sentence of advice for a Python caller. A result keeps only the words for the user of a command."""
+    causes, command, _ = advice.partition(_COMMAND)
+    if not command:
+        return advice
+    return f"{causes}The table's owner can compare the two with value_counts() of pandas, which spends no privacy"
 
 
 def _with_larger_epsilons(trial: _Trial, peers: int, chosen: Updates) -> str:

@@ -37,6 +37,7 @@ from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.randomness import Stream
+from p2p_labeldp.remedies import Wording
 from p2p_labeldp.updates.public_rows import PublicRows, Source
 
 PUBLIC_TABLE = table_pairs.PUBLIC_TABLE
@@ -78,7 +79,10 @@ class TableSplit:
         fixed = (
             f"The {len(self.labels):,} protected rows are not checked, so that no note can reveal a cell. An unreadable"
             " number counts as missing, an unknown category as none of the known ones, and an empty or unknown label as"
-            f" {commonest!r}. The command `{look}` shows such cells, and lines such as totals, to the table's owner."
+            f" {commonest!r}."
+        ) + Wording(
+            f" The command `{look}` shows such cells, and lines such as totals, to the table's owner.",
+            python=" The table's owner can find such cells with value_counts() of pandas.",
         )
         return [self.public.declaration, *self.remarks_with(findings), fixed]
 

@@ -34,6 +34,10 @@ def test_labels_that_are_coded_otherwise_are_named_as_a_likely_cause():
     assert "worse than expected" in said
     assert "coded" in said
     assert not offers_more(said)
+    assert "`look TABLE --public-table FILE`" in said
+    for shown in (repr(model), model._repr_html_(), model.notes[-1]):
+        assert "value_counts()" in shown
+        assert "look" not in shown
 
 
 def test_a_budget_without_any_report_is_named():

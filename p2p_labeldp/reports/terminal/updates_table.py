@@ -3,6 +3,7 @@
 import math
 from collections.abc import Iterator
 
+from p2p_labeldp.remedies import Reader
 from p2p_labeldp.reports import epsilon_scale, updates_summary
 from p2p_labeldp.reports.terminal import layout, privacy_section, result_table
 from p2p_labeldp.reports.terminal.layout import Bullets, Part, TextSection
@@ -16,8 +17,8 @@ _HEADING = "features and label are protected against"
 _ABOUT_LOCAL = f"The last row is the local epsilon, against {LOCAL_ADVERSARY}."
 
 
-def of_shared(result: SharedResult, *, verbose: bool = False) -> list[TextSection]:
-    """Returns the answer for a user's table or a real run."""
+def of_shared(result: SharedResult, *, verbose: bool = False, reader: Reader = str) -> list[TextSection]:
+    """Returns the answer for a user's table or a real run. The ``reader`` chooses the words of its advice."""
     local = result.local
     rows = _rows(result.central, local.epsilon)
     conditions = [
@@ -33,7 +34,7 @@ def of_shared(result: SharedResult, *, verbose: bool = False) -> list[TextSectio
     where = "" if result.engine is Engine.DEPLOYMENT else f", in a simulation on the {result.engine.value} engine"
     return [
         TextSection("Rounds", [f"{result.peers:,} peers sent updates in {counted(result.rounds, 'round')}{where}."]),
-        TextSection("Model", list(_shared_model(result, verbose=verbose))),
+        TextSection("Model", list(_shared_model(result, reader, verbose=verbose))),
         TextSection(privacy_section.TITLE, privacy),
     ]
 
@@ -66,7 +67,7 @@ def of_plan(central: Central, local_epsilon: float) -> list[Part]:
     return [privacy_section.table(rows, f"as planned, {_HEADING}"), conditions]
 
 
-def _shared_model(result: SharedResult, *, verbose: bool) -> Iterator[Part]:
+def _shared_model(result: SharedResult, reader: Reader, *, verbose: bool) -> Iterator[Part]:
     verdict = result.verdict
     if verdict is None:
         yield updates_summary.usefulness(result)
@@ -76,7 +77,7 @@ def _shared_model(result: SharedResult, *, verbose: bool) -> Iterator[Part]:
     else:
         yield result_table.rated(verdict, f"The accuracy is {result.accuracy:.3f}.")
     if verdict is not None and verdict.advice:
-        yield from ("What would help:", Bullets(verdict.advice))
+        yield from ("What would help:", Bullets(list(map(reader, verdict.advice))))
     if verbose:
         yield _about_model(result.model, result.dimension, result.parameters_digest)
 
