@@ -40,16 +40,19 @@ def is_encoded(array: Floats, reading: TableReading) -> bool | None:
 
 
 def _misfits_of_features(array: Floats, reading: TableReading) -> float:
-    """Counts the numbers with values far outside their range. Infinite if the encoding cannot give such rows."""
+    """Counts the numbers with values far outside their range. Infinite if no mean of encoded rows is like these.
+
+    Means count, because an explainer takes one as its background row.
+    """
     ends = np.cumsum([len(column.features) for column in reading.columns])
     misfits = 0
     for column, features in zip(reading.columns, np.split(array, ends[:-1], axis=1), strict=True):
         if isinstance(column, NumberColumn):
             values, flags = features[:, 0], features[:, 1:]
-            is_possible = _are_flags(flags) and np.allclose(values[flags.any(axis=1)], column.median)
+            is_possible = _are_shares(flags) and np.allclose(values[(flags == 1).any(axis=1)], column.median)
             misfits += bool(column.outside(values).any())
         else:
-            is_possible = _are_flags(features) and bool((features.sum(axis=1) <= 1).all())
+            is_possible = _are_shares(features) and bool((features.sum(axis=1).round(9) <= 1).all())
         if not is_possible:
             return math.inf
     return misfits
@@ -62,5 +65,5 @@ def _left_out_flags(array: Floats, reading: TableReading) -> int:
     return sum(name not in used and len(values) > 2 and set(values.tolist()) == {0, 1} for name, values in columns)
 
 
-def _are_flags(values: npt.NDArray[Any]) -> bool:
-    return bool(((values == 0) | (values == 1)).all())
+def _are_shares(values: npt.NDArray[Any]) -> bool:
+    return bool(((values >= 0) & (values <= 1)).all())

@@ -56,6 +56,15 @@ def test_an_array_that_can_be_read_in_both_ways_gets_a_warning():
         assert done.predict_proba([[50.0, 1.0]]) == pytest.approx(done.model.predict_proba(np.array([[50.0, 1.0]])))
 
 
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:the model does not use", "ignore:.*read as encoded features")
+@pytest.mark.parametrize("columns", ["age marker id", "id age marker", "age smoker"])
+def test_the_mean_of_encoded_rows_is_still_read_as_encoded(columns):
+    done = simulate(X=TABLE[columns.split()], y=Y, seed=0)
+    mean = done.noisy.features.mean(axis=0, keepdims=True)
+    assert done.predict_proba(mean) == pytest.approx(done.model.predict_proba(mean))
+
+
 def test_private_updates_read_an_array_like_their_frame():
     assert np.array_equal(model_of("federate").predict_proba(X.to_numpy()), model_of("federate").predict_proba(X))
 
