@@ -5,12 +5,14 @@ that you can read it alone. Most parts get an ``Outbox`` for timers, messages an
 the deadlines (``timeouts``). Those that may change the peer's state also get its ``phase``, or a function that ends the
 round. Only ``resampling`` uses the label.
 
-    joining.py           connects the next five parts, which lead to a roster
-    own_record.py        signs the record by which others know the peer
-    join_phase.py        finds the members, and requests the roster
-    roster_check.py      decides whether the peer accepts it, with ``policy`` and ``label_ledger``
-    early_phases.py      takes an early roster, and earlier deadlines (a timetable)
-    roster_watch.py      asks for a roster that the peer may have missed
-    resampling.py        applies randomized response to the label, and selects a member
-    pool_rule.py         leads from the roster to the outcome, with ``calls``, ``polls`` and ``report_delivery``
+    joining.py                 connects the next five parts, which lead to a roster
+    own_record.py              signs the record by which others know the peer
+    join_phase.py              finds the members, and requests the roster
+    roster_check.py            decides whether the peer accepts it, with ``policy`` and ``label_ledger``
+    early_phases.py            takes an early roster, and earlier deadlines (a timetable)
+    roster_watch.py            asks for a roster that the peer may have missed
+    resampling.py              applies randomized response to the label, and selects a member
+    malicious_learner_rule.py  leads from the roster to the outcome against a malicious learner, as in a real round
+    curious_learner_rule.py    does so against an honest-but-curious learner, as in a simulation by default
+    pool_rule.py               has what both rules share, with ``calls``, ``polls`` and ``report_delivery``
 """

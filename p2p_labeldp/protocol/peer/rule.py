@@ -1,4 +1,4 @@
-"""What the rest of a peer can ask of the rule that its roster names. Today's rule is in ``pool_rule``."""
+"""What the rest of a peer can ask of the rule that its roster names. Today's rules extend ``PoolRule``."""
 
 from typing import Protocol
 

@@ -7,7 +7,9 @@ import pytest
 
 from p2p_labeldp.protocol.peer import (
     calls,
+    curious_learner_rule,
     early_phases,
+    malicious_learner_rule,
     own_record,
     polls,
     pool_rule,
@@ -29,7 +31,19 @@ def test_an_assignment_to_another_object_is_found():
 
 
 @pytest.mark.parametrize(
-    "part", [calls, early_phases, own_record, polls, pool_rule, report_delivery, roster_check, roster_watch]
+    "part",
+    [
+        calls,
+        curious_learner_rule,
+        early_phases,
+        malicious_learner_rule,
+        own_record,
+        polls,
+        pool_rule,
+        report_delivery,
+        roster_check,
+        roster_watch,
+    ],
 )
 def test_a_part_assigns_only_its_own_attributes(part):
     assert foreign_assignments(inspect.getsource(part)) == []

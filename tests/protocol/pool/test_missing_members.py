@@ -15,8 +15,8 @@ from p2p_labeldp.protocol.learner import cluster_pool
 from p2p_labeldp.protocol.learner.pool_choice import Choice, best_pool
 from p2p_labeldp.protocol.learner.rule_choice import RuleChoice
 from p2p_labeldp.protocol.messages import Call, CallReply, GetManifest, GetPool, Refusal, Report
+from p2p_labeldp.protocol.peer.malicious_learner_rule import MaliciousLearnerRule
 from p2p_labeldp.protocol.peer.policy import Policy
-from p2p_labeldp.protocol.peer.pool_rule import PoolRule
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.stored_events import TookPool
 
@@ -149,13 +149,13 @@ def test_a_member_that_answered_everyone_and_then_left_still_supplies_its_label(
 
 def round_with_false_reach(monkeypatch, reach):
     """Runs a round in which the last member claims this reach, and endorses nothing."""
-    make_poll = PoolRule._make_poll
+    make_poll = MaliciousLearnerRule._make_poll
 
     def poll(self):
         honest = make_poll(self)
         return GetPool(honest.roster, bytes([reach])) if self._context.keys.peer_id == IDS[LAST] else honest
 
-    monkeypatch.setattr(PoolRule, "_make_poll", poll)
+    monkeypatch.setattr(MaliciousLearnerRule, "_make_poll", poll)
     return Cluster(selections=SELF).play()
 
 

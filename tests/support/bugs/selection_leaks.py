@@ -2,7 +2,7 @@
 
 from p2p_labeldp.protocol.peer import public_events
 from p2p_labeldp.protocol.peer.calls import Calls
-from p2p_labeldp.protocol.peer.pool_rule import PoolRule
+from p2p_labeldp.protocol.peer.malicious_learner_rule import MaliciousLearnerRule
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.state import Participant
 
@@ -55,7 +55,7 @@ def seal_nothing_for_dummy_calls(patch):
 
 
 def endorse_only_a_pool_with_the_selected_member(patch):
-    adopt_pool = PoolRule._adopt_pool
+    adopt_pool = MaliciousLearnerRule._adopt_pool
 
     def adopt_and_withhold_endorsement(rule, accepted):
         adopt_pool(rule, accepted)
@@ -64,4 +64,4 @@ def endorse_only_a_pool_with_the_selected_member(patch):
         if not pool_bits & selected_bit:
             rule._endorsement = b""
 
-    patch.setattr(PoolRule, "_adopt_pool", adopt_and_withhold_endorsement)
+    patch.setattr(MaliciousLearnerRule, "_adopt_pool", adopt_and_withhold_endorsement)
