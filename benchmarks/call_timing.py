@@ -70,7 +70,7 @@ from p2p_labeldp.protocol import letters, pool, stored_events, wire
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
-from p2p_labeldp.protocol.messages import CallReply, Done, GetRoster, Mail, Post, Push, RosterReply
+from p2p_labeldp.protocol.messages import CallReply, Done, GetRoster, Mail, PoolReply, Post, Push, RosterReply
 from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.randomness import secure
@@ -302,15 +302,17 @@ def start_step(setup: PeerSetup, opened: manifests.OpenedManifest, store: Store)
 def pool_steps(peer: Any, store: Store) -> dict[str, Step]:
     """Only ``CALLER`` has answered the peer by now."""
     rule, everyone = peer.rule, pool.bitmap(pool.everyone(SIZE), SIZE)
+    proposal = PoolReply(0.0, everyone)
 
     def before_pool(has_answered: bool) -> None:
         store.forget()
         select(peer, (THIRD, CALLER)[has_answered].peer_id)
         assert rule.calls.holding == has_answered
         peer.state = PeerState.EXCHANGING
+        rule._accepted_pool = None
 
     def take_pool(_: None) -> None:
-        rule._take_pool(everyone, 5.0)
+        rule._take_first_pool(proposal, 5.0)
         settled(peer, store)
 
     def before_report(is_own: bool) -> stored_events.TookPool:

@@ -6,7 +6,7 @@ import pytest
 from msgspec import structs
 
 from p2p_labeldp.fault_search import search, storms
-from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool
+from p2p_labeldp.protocol.learner.certified_pool import CertifiedPool
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.peer.early_phases import EarlyPhases
@@ -62,7 +62,7 @@ def test_members_whose_answers_are_blocked_do_not_keep_each_other_calling(monkey
 
 
 def learner_gives_up(patch):
-    patch.setattr(ClusterPool, "is_hopeless", lambda self: not self.agreed)
+    patch.setattr(CertifiedPool, "is_hopeless", lambda self: not self.agreed)
 
 
 def peer_gives_up_its_roster(patch):

@@ -3,7 +3,9 @@
     collector.py        leads the learner through the round, and connects the parts below
     state.py            the states, and the messages that each one answers
     roster_signer.py    lets peers join, and signs the roster of each cluster
-    pools.py            has one ``cluster_pool`` for each cluster, which fixes its pool and collects the votes
+    pools.py            has one of the next two for each cluster; ``cluster_pool`` has what they share
+    certified_pool.py   fixes the pool and collects the votes, if the peers guard against a malicious learner
+    ready_pool.py       fixes the pool of the ready members, if they trust the learner to be honest but curious
     report_intake.py    checks and stores the reports, and signs their receipts
     stragglers.py       limits the wait for the members of clusters that form no pool
     leavers.py          knows the peers that have said that they leave

@@ -1,20 +1,18 @@
 """The learner's side of the agreement on one cluster's pool. ``protocol.pool`` explains why the members need it.
 
 Members poll the learner again and again. At first each poll says whom the member has reached, and the learner collects
-these reachable sets, or *reaches*. At some point it fixes the pool (``pool_choice``), stores it, and puts it into every
-reply. The following polls carry the members' signed votes (*endorsements*). When more than half of the members have
-voted for the pool, the learner adds this quorum certificate to its replies, and the members can report. An
-honest-but-curious learner needs no votes.
+these reachable sets, or *reaches*. At some point it fixes the pool, stores it, and puts it into every reply. This
+module has what both threat models share. What a reach means, and when the pool is final, is in ``certified_pool`` for a
+malicious learner and in ``ready_pool`` for an honest-but-curious one.
 
-The difficult part is when to fix the pool. That is easy if nothing better can come: when all members have reached each
-other or, for a curious learner, when all have said whether they are ready. But suppose that 19 of 20 members have
-reached each other, and the last one is silent. It may have crashed, or it may only be slow. Peers stop calling when
-they get the pool, so a pool that is fixed too early costs reports, while waiting for a crashed member delays everyone.
-The learner therefore asks for less as time goes on:
+The difficult part is when to fix the pool. That is easy if nothing better can come, for example when all members have
+reached each other. But suppose that 19 of 20 members have reached each other, and the last one is silent. It may have
+crashed, or it may only be slow. Peers stop calling when they get the pool, so a pool that is fixed too early costs
+reports, while waiting for a crashed member delays everyone. The learner therefore asks for less as time goes on:
 
-* From one exchange phase after it signed the roster, it accepts a pool with which more than half of the members may
-  report. It needs a majority here, so that one fast or Byzantine member cannot stop the calls of all others.
-* From the closing deadline, it accepts a pool with which any member may report. A curious learner always waits so long.
+* From a first deadline, it accepts a pool with which more than half of the members may report. It needs a majority
+  here, so that one fast or Byzantine member cannot stop the calls of all others.
+* From a second deadline, it accepts a pool with which any member may report.
 
 In both cases it goes on waiting while reachable sets still grow, because the peers are then only slow, but not beyond
 the closing deadline of the manifest.
@@ -22,24 +20,24 @@ the closing deadline of the manifest.
 In a round with a grace period (``runtime.waiting``), the minimum pool size decides instead of these deadlines. The
 learner goes on without the missing members if they are no more than the tolerated loss, and if nothing has happened for
 a while. If more are missing, it waits for them: for a pool, and later for their reports. Only when they seem to be gone
-does it take a pool with fewer reports, and only if enough members are there to certify it. It gives up early if so many
-members have left, or were not ready, that there can be no pool.
+does it take a pool with fewer reports, and only if enough members are there to agree on it. It gives up early if so
+many members have left, or were not ready, that there can be no pool.
 
 These timeouts affect only liveness, that is, the number of reports. The guarantee holds for every pool.
 """
 
 import math
+from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.errors import AuthenticationFailed, ProtocolError, cause
+from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Pooled, Settled
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner.calling_pauses import CallingPauses
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
-from p2p_labeldp.protocol.learner.pool_choice import Choice, best_pool
+from p2p_labeldp.protocol.learner.pool_choice import Choice
 from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, Refusal
 from p2p_labeldp.protocol.stored_events import Certified, GaveUp
 from p2p_labeldp.runtime import waiting
@@ -71,20 +69,18 @@ class Waiting:
     patience: float
 
 
-class ClusterPool:
-    """Collects the reachable sets of a cluster's members, fixes their pool, and collects its quorum certificate.
+class ClusterPool(ABC):
+    """Collects the reachable sets of a cluster's members, fixes their pool, and waits for their reports.
 
     A member's *place* is its index in the roster. A set of members is an integer with one bit for each place.
     """
 
-    def __init__(self, roster: ClusterRoster, waiting: Waiting, *, machine: Outbox, keys: KeyRing) -> None:
+    def __init__(self, roster: ClusterRoster, waiting: Waiting, *, machine: Outbox) -> None:
         self.waiting = waiting
         self._roster = roster
         self._out = machine
-        self._keys = keys
         self._size = len(roster.members)
         self._minimum = roster.plan.holding_minimum
-        self._is_malicious = roster.adversary == "malicious"
         self._places = {member: place for place, member in enumerate(roster.members)}
 
         # The reachable sets, and the pool that they would give
@@ -97,8 +93,7 @@ class ClusterPool:
         # The agreement
         self._pool = b""
         self._pooled_at = -math.inf
-        self._endorsements: dict[bytes, bytes] = {}
-        self._certificate: tuple[bytes, ...] = ()
+        self._certificate: tuple[bytes, ...] = ()  # the votes that prove the agreement, if the members need any
         self._agreed_at: float | None = None
         self._is_given_up = False
 
@@ -111,8 +106,31 @@ class ClusterPool:
         # Signs of progress
         self._news_at = 0.0
         self._returns: Counter[bytes] = Counter()
-        self._polled_at: dict[int, float] = {}
         self.calling_pauses = CallingPauses(self._size)
+
+    # -- what the threat model decides -----------------------------------------------------------------------------
+
+    @abstractmethod
+    def is_hopeless(self) -> bool:
+        """Whether the cluster cannot agree on a pool, even if all members come back that have not left."""
+
+    @abstractmethod
+    def _is_final(self, reach: int) -> bool:
+        """Whether no later poll of a member can improve on this reachable set."""
+
+    @abstractmethod
+    def _best_choice(self, minimum: int) -> Choice | None:
+        """Returns the best pool of at least ``minimum`` members that the reachable sets allow."""
+
+    @abstractmethod
+    def _can_agree(self, since: float) -> bool:
+        """Whether a pool could become final, judging by the members that have polled after ``since``."""
+
+    @abstractmethod
+    def _done_before_agreement(self) -> int:
+        """Returns the members that have sent what the cluster needs next on its way to a final pool."""
+
+    # -- what both threat models share -----------------------------------------------------------------------------
 
     @property
     def has_pool(self) -> bool:
@@ -136,18 +154,6 @@ class ClusterPool:
         return 0 if self.done else self._size - self._finished.bit_count()
 
     @property
-    def calls(self) -> int:
-        """Number of calls that the learner can follow. Against a curious learner it sees none, as they are secret."""
-        return self._size * (self._size - 1) if self._is_malicious else 0
-
-    def estimate_finished_calls(self, now: float) -> int:
-        """Returns how many ``calls`` are answered or no longer needed. All call all, so this shows no selection."""
-        if self._pool or self.done or not self._is_malicious:
-            return self.calls
-        reported = sum((reach & ~(1 << place)).bit_count() for place, reach in self._ever_reached.items())
-        return min(reported + self.calling_pauses.estimate_unreported_answers(now), self.calls)
-
-    @property
     def news_at(self) -> float:
         """Time of the last progress. It is later while members poll slowly at the learner's request."""
         return max(self._news_at, self.calling_pauses.excused_until, self.waiting.signed_at, self._agreed_at or 0.0)
@@ -161,23 +167,8 @@ class ClusterPool:
         """The members for which the cluster waits. Whether a member is among them does not depend on its selection."""
         if self.done:
             return []
-        return self._members_outside(self._done_with_current_step() | self._leavers)
-
-    def _done_with_current_step(self) -> int:
-        """Returns the members that have sent what the cluster needs now: a reachable set, a vote or a report."""
-        if self.agreed:
-            return self._finished | ~self._awaited
-        if self._pool:
-            return self._endorsers()
-        with_reach = _to_bitset(self._reaches)
-        if self._is_malicious:
-            with_reach &= ~self._unreached_members()
-        if with_reach == pool.everyone(self._size):
-            return _to_bitset(self._final)
-        return with_reach
-
-    def _endorsers(self) -> int:
-        return _to_bitset(self._places[member] for member in self._endorsements)
+        done_members = self._finished | ~self._awaited if self.agreed else self._done_before_agreement()
+        return self._members_outside(done_members | self._leavers)
 
     @property
     def unfinished_members(self) -> list[bytes]:
@@ -231,40 +222,37 @@ class ClusterPool:
         """Applies a stored event, now or after a restart."""
         if isinstance(event, GaveUp):
             self._is_given_up = True
-            return
-        if isinstance(event, Pooled):
+        elif isinstance(event, Pooled):
             self._pool = event.pool
             self._pooled_at = event.at
             self._awaited |= pool.decode_bitmap(event.pool, self._size)
-        else:
-            self._certificate = event.endorsements
-        if self._certificate or not self._is_malicious:
-            self._agreed_at = event.at
 
     def _store(self, event: Pooled | Certified | GaveUp) -> None:
         self._out.persist(event)  # before any member gets it, so that a restarted learner fixes no second pool
         self.recall(event)
 
     def reply(self, poll: GetPool, member: bytes, now: float, *, pause: float) -> Message:
-        """Takes the reachable set or the vote of a member, and returns as much of the agreement as there is."""
+        """Takes the poll of a member, and returns as much of the agreement as there is."""
         if self._is_given_up and not self.agreed:
             return Refusal("no_pool")
-        checked_field = "reach"
+        refusal = self._take_poll(poll, member, now)
+        if refusal is not None:
+            return refusal
+        if self._pool and not self.done:
+            self._awaited |= 1 << self._places[member]  # a member outside the pool also needs replies until it can end
+        return PoolReply(pause, self._pool, self._certificate)
+
+    def _take_poll(self, poll: GetPool, member: bytes, now: float) -> Refusal | None:
+        """Takes a member's reachable set, unless the pool is fixed. Returns a refusal if the poll is malformed."""
         try:
             reach = pool.decode_bitmap(poll.reach, self._size)
-            place = self._places[member]
-            self._present |= 1 << place
-            self._polled_at[place] = now
-            if not self._pool:
-                self._take_reach(place, reach, now)
-            elif poll.endorsement and not self.agreed:
-                checked_field = "endorsement"
-                self._take_endorsement(poll.endorsement, member, now)
         except ProtocolError as exc:
-            return self._out.refusal_with("malformed", f"GetPool.{checked_field}: {cause(exc)}")
-        if self._pool and not self.done:
-            self._awaited |= 1 << place  # a member outside the pool also needs replies until it can end
-        return PoolReply(pause, self._pool, self._certificate)
+            return self._out.refusal_with("malformed", f"GetPool.reach: {cause(exc)}")
+        place = self._places[member]
+        self._present |= 1 << place
+        if not self._pool:
+            self._take_reach(place, reach, now)
+        return None
 
     def _take_reach(self, place: int, reach: int, now: float) -> None:
         self._keep_reach(place, reach, now)
@@ -274,8 +262,6 @@ class ClusterPool:
                 self._fix_pool(choice, now)
 
     def _keep_reach(self, place: int, reach: int, now: float) -> None:
-        if not self._is_malicious:  # a member that was ready has answered all calls, even if it has restarted since
-            reach |= self._reaches.get(place, 0)
         is_news = place not in self._reaches or reach & ~self._ever_reached[place]
         if is_news:
             self._ever_reached[place] = self._ever_reached.get(place, 0) | reach
@@ -283,36 +269,16 @@ class ClusterPool:
         if self._reaches.get(place) != reach:
             self._reaches[place] = reach
             self._choice_is_current = False
-        if reach == pool.everyone(self._size) or not self._is_malicious:
+        if self._is_final(reach):
             self._final.add(place)
         else:
             self._final.discard(place)
-
-    def _take_endorsement(self, envelope: bytes, member: bytes, now: float) -> None:
-        if member in self._endorsements:
-            return
-        signer = pool.verify_endorsement(envelope, self._roster.digest, self._pool, verify=self._keys.verify)
-        if signer != member:
-            raise AuthenticationFailed("its signer is not the sender")
-        self._endorsements[member] = envelope
-        if len(self._endorsements) == pool.majority(self._size):
-            endorsements = tuple(self._endorsements.values())
-            cluster = self._roster.cluster
-            self._store(Certified(peer=self._out.name, at=now, cluster=cluster, endorsements=endorsements))
 
     def _current_choice(self) -> Choice | None:
         if not self._choice_is_current:
             self._choice = self._best_choice(self._minimum)
             self._choice_is_current = True
         return self._choice
-
-    def _best_choice(self, minimum: int) -> Choice | None:
-        if self._is_malicious:
-            return best_pool(self._reaches, size=self._size, minimum=minimum)
-        ready = _to_bitset(place for place, reach in self._reaches.items() if reach)
-        if ready.bit_count() < minimum:
-            return None
-        return Choice(ready, ready.bit_count())
 
     def _fix_pool(self, choice: Choice, now: float) -> None:
         bitmap = pool.bitmap(choice.members, self._size)
@@ -369,33 +335,15 @@ class ClusterPool:
             return
         expected_reporters = min(self._minimum, self._size - self._leavers.bit_count())
         polled_since = now - waiting.SLOW_SECONDS - pause
-        if choice.reporters >= expected_reporters or (is_overdue and self._can_certify(polled_since)):
+        if choice.reporters >= expected_reporters or (is_overdue and self._can_agree(polled_since)):
             self._fix_pool(choice, now)
-
-    def _can_certify(self, since: float) -> bool:
-        """Whether enough members have polled recently. Otherwise a poor pool would only stop the calls for nothing."""
-        if not self._is_malicious:
-            return True
-        recent_pollers = sum(polled_at >= since for polled_at in self._polled_at.values())
-        return recent_pollers >= pool.majority(self._size)
 
     def _give_up(self, now: float) -> None:
         self._store(GaveUp(peer=self._out.name, at=now, cluster=self._roster.cluster))
 
-    def is_hopeless(self) -> bool:
-        """Whether the cluster cannot agree on a pool, even if all members come back that have not left."""
-        majority = pool.majority(self._size)
-        if self._pool:
-            never_endorsing = self._leavers & ~self._endorsers()
-            return not self.agreed and self._size - never_endorsing.bit_count() < majority
-
-        lost = self._leavers
-        if not self._is_malicious:
-            lost |= _to_bitset(place for place, reach in self._reaches.items() if not reach)  # they were not ready
-        remaining = self._size - lost.bit_count()
-        if self._is_malicious and remaining < majority:
-            return True
-        return remaining < self._minimum and self._current_choice() is None
+    def _has_no_pool_without(self, lost: int) -> bool:
+        """Whether too few members remain for a pool, and the reachable sets so far give none either."""
+        return self._size - lost.bit_count() < self._minimum and self._current_choice() is None
 
     def summarize(self, now: float) -> Settled:
         """Returns what the learner knows about the cluster at the end of the round."""
@@ -407,32 +355,16 @@ class ClusterPool:
             finished=pool.bitmap(self._finished, self._size),
             agreed=self.agreed,
             best_pool=self._size_of_best_pool(),
-            unreached=pool.bitmap(self._unreached_members(), self._size) if self._is_malicious else b"",
         )
 
     def _size_of_best_pool(self) -> int:
         """Returns the size of the fixed pool, or else of the one that the cluster would have had without a minimum."""
-        lacks_certificate = self._is_malicious and not self.agreed
-        if lacks_certificate and (self._pool or len(self._reaches) < pool.majority(self._size)):
-            return 0  # no minimum helps if too few members vote
         if self._pool:
             return pool.decode_bitmap(self._pool, self._size).bit_count()
         choice = self._best_choice(minimum=1)
         return 0 if choice is None else choice.members.bit_count()
 
-    def _unreached_members(self) -> int:
-        """Returns the members that have polled, but that no other member has reached.
 
-        Against a malicious learner every peer calls every member, so this shows no selection.
-        """
-        polled = 0
-        reached = 0
-        for place, reach in self._ever_reached.items():
-            polled |= 1 << place
-            reached |= reach & ~(1 << place)
-        return polled & ~reached if polled.bit_count() > 1 else 0
-
-
-def _to_bitset(places: Iterable[int]) -> int:
+def to_bitset(places: Iterable[int]) -> int:
     """Returns the set of the members at these places, which must all differ."""
     return sum(1 << place for place in places)

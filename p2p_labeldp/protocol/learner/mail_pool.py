@@ -1,7 +1,7 @@
 """The agreement on a pool in a round with relaying (``mail``), whose members can be offline for hours.
 
 Such a member may connect only briefly, for a *visit*, and is expected back within ``mail`` seconds. This is the
-agreement of ``cluster_pool``, with four changes:
+agreement of ``certified_pool``, with four changes:
 
 * The polls carry relayed messages (*letters*), which go into the cluster's ``mailbox``.
 * The learner persists reachable sets and signed votes. A member that only visits cannot repeat them after the learner's
@@ -38,7 +38,8 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Pooled
 from p2p_labeldp.protocol import pool
-from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool, Waiting
+from p2p_labeldp.protocol.learner.certified_pool import CertifiedPool
+from p2p_labeldp.protocol.learner.cluster_pool import Waiting
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.mailbox import Mailbox
 from p2p_labeldp.protocol.learner.outages import Outages
@@ -54,7 +55,7 @@ VISITS_FOR_LAST_REPORTS = 12  # a night if the visits are hourly, and 24 minutes
 MAX_LATE_RETURNS = 4  # per member that restart the timer; one that is always late must not hold up its cluster
 
 
-class MailPool(ClusterPool):
+class MailPool(CertifiedPool):
     """Relays the messages of a cluster, and leads its members to a pool although they are rarely online."""
 
     def __init__(
@@ -89,7 +90,7 @@ class MailPool(ClusterPool):
 
     def screen_latecomer(self) -> Refusal | None:
         possible_endorsers = (self._present & ~self._leavers).bit_count()
-        lacks_endorsers = possible_endorsers < pool.majority(self._size)
+        lacks_endorsers = possible_endorsers < self._majority
         is_needed = not self._pool or lacks_endorsers or self._endorsements_are_overdue
         if is_needed or self.agreed or self.done:
             return super().screen_latecomer()
@@ -181,8 +182,8 @@ class MailPool(ClusterPool):
                 self._endorsements_are_overdue = True
             self._tick_patiently(now, news_at=now - quiet_seconds, pause=0.0)
 
-    def _can_certify(self, since: float) -> bool:
-        return super()._can_certify(max(since - self._visit_interval, self.news_at + waiting.QUIET_SECONDS))
+    def _can_agree(self, since: float) -> bool:
+        return super()._can_agree(max(since - self._visit_interval, self.news_at + waiting.QUIET_SECONDS))
 
     def tick(self, now: float, *, started: float, pause: float) -> None:
         self._running_since = started

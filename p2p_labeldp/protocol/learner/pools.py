@@ -1,13 +1,14 @@
 """The pools of all clusters of a round: their deadlines, their timer, and the rate of the polls."""
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.events import Pooled, Settled
+from p2p_labeldp.protocol.learner.certified_pool import CertifiedPool
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool, Waiting
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.mail_pool import MailPool
+from p2p_labeldp.protocol.learner.ready_pool import ReadyPool
 from p2p_labeldp.protocol.learner.state import PhaseProgress
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines, Manifest
 from p2p_labeldp.protocol.messages import GetPool, Message, Post, Refusal
@@ -29,7 +30,6 @@ class Pools:
         self._keys = keys
 
         self.by_cluster: dict[int, ClusterPool] = {}
-        self._curious: list[ClusterPool] = []
         self._expected: list[ClusterPool] = []  # without the clusters that are too small for their members
         # Members of those clusters that have not fetched their roster. Only it tells them why they cannot take part.
         self.uninformed: set[bytes] = set()
@@ -40,29 +40,29 @@ class Pools:
 
     def add(self, roster: ClusterRoster, signed_at: float) -> None:
         """Begins the agreement for a roster that was signed at ``signed_at``."""
-        times = self._waiting_times(roster, signed_at)
-        agreement: ClusterPool
-        if self._manifest.mail:
-            agreement = MailPool(roster, times, machine=self._out, keys=self._keys, manifest=self._manifest)
-        else:
-            agreement = ClusterPool(roster, times, machine=self._out, keys=self._keys)
-
+        agreement = self._make_agreement(roster, signed_at)
         self.by_cluster[roster.cluster] = agreement
-        if roster.adversary == "curious":
-            self._curious.append(agreement)
         if len(roster.members) >= self._manifest.minimum_size:
             self._expected.append(agreement)
         else:
             self.uninformed.update(roster.members)
 
-    def _waiting_times(self, roster: ClusterRoster, signed_at: float) -> Waiting:
+    def _make_agreement(self, roster: ClusterRoster, signed_at: float) -> ClusterPool:
         deadlines = self._manifest.deadlines
-        if roster.adversary == "malicious":  # calls begin with the roster, so its phases count from then
-            for_all = min(signed_at + deadlines.exchange - deadlines.join, deadlines.closing)
-            for_most = min(signed_at + deadlines.closing - deadlines.join, deadlines.closing)
-        else:
-            for_all = deadlines.closing
-            for_most = deadlines.closing
+        if roster.adversary == "curious":
+            # The members call and poll at fixed times, so the learner always waits until the closing deadline.
+            times = self._waiting_times(signed_at, for_all=deadlines.closing, for_most=deadlines.closing)
+            return ReadyPool(roster, times, machine=self._out)
+        # The calls begin with the roster, so the phases count from then.
+        for_all = min(signed_at + deadlines.exchange - deadlines.join, deadlines.closing)
+        for_most = min(signed_at + deadlines.closing - deadlines.join, deadlines.closing)
+        times = self._waiting_times(signed_at, for_all=for_all, for_most=for_most)
+        if self._manifest.mail:
+            return MailPool(roster, times, machine=self._out, keys=self._keys, manifest=self._manifest)
+        return CertifiedPool(roster, times, machine=self._out, keys=self._keys)
+
+    def _waiting_times(self, signed_at: float, *, for_all: float, for_most: float) -> Waiting:
+        deadlines = self._manifest.deadlines
         report_seconds = deadlines.report - deadlines.closing
         return Waiting(
             for_all=for_all,
@@ -108,8 +108,9 @@ class Pools:
 
     def follow(self, timetable: Deadlines) -> None:
         """Applies the earlier deadlines of a timetable. Only the rosters against a curious learner have one."""
-        for agreement in self._curious:
-            agreement.waiting = replace(agreement.waiting, for_all=timetable.closing, for_most=timetable.closing)
+        for agreement in self.by_cluster.values():
+            if isinstance(agreement, ReadyPool):
+                agreement.follow(timetable)
         self._out.hasten_alarm(ALARM, timetable.closing)
 
     def start(self, now: float) -> None:
@@ -154,9 +155,10 @@ class Pools:
         return [member for agreement in self.by_cluster.values() for member in agreement.unfinished_members]
 
     def find_progress(self, now: float) -> PhaseProgress | None:
-        """Returns how far the calls are, if there are any to follow."""
-        finished = sum(agreement.estimate_finished_calls(now) for agreement in self._expected)
-        calls = sum(agreement.calls for agreement in self._expected)
+        """Returns how far the calls are, if there are any to follow. Against a curious learner they are secret."""
+        followed = [agreement for agreement in self._expected if isinstance(agreement, CertifiedPool)]
+        finished = sum(agreement.estimate_finished_calls(now) for agreement in followed)
+        calls = sum(agreement.calls for agreement in followed)
         return PhaseProgress("calls", finished, calls) if finished < calls else None
 
     def find_blocking_members(self, now: float) -> dict[int, list[bytes]]:

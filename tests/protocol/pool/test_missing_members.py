@@ -11,7 +11,7 @@ from support.rounds.rules import ADVERSARIES, RULE_OF_0_2_0
 
 from p2p_labeldp.events import Accepted, Outcome, Pooled, Reason, Rejected, Settled, Signed
 from p2p_labeldp.protocol import pool, roster, wire
-from p2p_labeldp.protocol.learner import cluster_pool
+from p2p_labeldp.protocol.learner import certified_pool
 from p2p_labeldp.protocol.learner.pool_choice import Choice, best_pool
 from p2p_labeldp.protocol.learner.rule_choice import RuleChoice
 from p2p_labeldp.protocol.messages import Call, CallReply, GetManifest, GetPool, Refusal, Report
@@ -171,7 +171,7 @@ def test_it_would_cost_all_reports_if_the_pool_were_what_all_members_reach(monke
             members &= reach
         return Choice(members, members.bit_count()) if members.bit_count() >= minimum else None
 
-    monkeypatch.setattr(cluster_pool, "best_pool", intersect_reaches)
+    monkeypatch.setattr(certified_pool, "best_pool", intersect_reaches)
     assert not round_with_false_reach(monkeypatch, 0x80).reports
 
 

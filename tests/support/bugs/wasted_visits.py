@@ -2,7 +2,7 @@
 
 from p2p_labeldp.config.sections import Exchange
 from p2p_labeldp.protocol.learner.attendance import Attendance
-from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool
+from p2p_labeldp.protocol.learner.certified_pool import CertifiedPool
 from p2p_labeldp.protocol.learner.mail_pool import MailPool
 
 
@@ -16,7 +16,7 @@ def count_all_silence(monkeypatch):
 
     monkeypatch.setattr(MailPool, "tick", tick)
     monkeypatch.setattr(
-        MailPool, "_can_certify", lambda self, at: ClusterPool._can_certify(self, at - self._visit_interval)
+        MailPool, "_can_agree", lambda self, at: CertifiedPool._can_agree(self, at - self._visit_interval)
     )
 
 
