@@ -13,6 +13,9 @@ requests, and no figure that was computed from the peers' true labels.
 True labels reach only the peers and the two baselines of accuracy. Clustering, topology and planning see features and
 sizes only.
 
+Every round ends in ``conclusion``, which builds the ``Result``, so a new figure of the result goes there. A local run
+gets there from ``run_experiment``, and a real round or a study from ``deployed_result``.
+
 ``config_checks`` refuses impossible settings, ``suggested_clusters`` chooses the default number of clusters, and
 ``training`` chooses how the model is trained. ``deployed_learner`` takes the same steps for the learner of a real
 round, and ``low_turnout`` tells it what absent peers would cost. ``organiser`` shows who has joined such a round,

@@ -1,31 +1,32 @@
-"""Trains on the reports that a deployed learner has collected, and states their guarantee.
+"""Brings what a deployed learner or a study has collected to ``conclusion``, and returns the run to save.
 
-The result has *views*, which are the guarantees against each adversary. Its *reading* is the schema by which table
-rows become features, its *question* is the name of the label, and its *basis* has the inputs of the signed statement.
+A run's *reading* is the schema by which table rows become features, and its *basis* has the inputs of the signed
+statement. The *views* of its result are the guarantees against each adversary.
 """
 
 from __future__ import annotations
 
 import time
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import msgspec
 
-from p2p_labeldp.config import Config, config_hash
+from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.events import Event, Listed, Settled, Signed, Traffic
-from p2p_labeldp.experiment import run_round, single_cluster, training
-from p2p_labeldp.experiment.guarantees import guarantees_of
+from p2p_labeldp.experiment import run_round
+from p2p_labeldp.experiment.conclusion import Origin, TrainingPlan, conclude
+from p2p_labeldp.experiment.guarantees import Guarantees, guarantees_of
 from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
 from p2p_labeldp.experiment.public_round import reading_of
-from p2p_labeldp.experiment.run_experiment import Run, versions
-from p2p_labeldp.learning import convergence
+from p2p_labeldp.experiment.run_experiment import Run
+from p2p_labeldp.experiment.run_round import RoundResult
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.round_outcome import Collected
-from p2p_labeldp.results import adversaries, gossip_spread, round_guarantees, turnout
-from p2p_labeldp.results.result import Accuracy, Result
+from p2p_labeldp.results import adversaries, round_guarantees, turnout
+from p2p_labeldp.results.result import NoisyReports
 from p2p_labeldp.results.statement import Engine, StatementInputs
 
 if TYPE_CHECKING:
@@ -34,49 +35,33 @@ if TYPE_CHECKING:
 
 def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event], keys: Keys, began: float) -> Run:
     """Returns the run of a round that began at the monotonic time ``began``, with its model and guarantees."""
-    all_members = turnout.of_events(events, complete=collected.complete, minimum_size=minimum_size(prepared.config))
-    collected, events = _without_refused_rosters(collected, events, minimum_size(prepared.config))
-    noisy = run_round.noisy_of(prepared, collected)
-    with convergence.watched() as fits:
-        model = training.fit(prepared, noisy)
-        verdict = None
-    name = prepared.config.learner.model
-    if training.is_judged_by_auc(prepared):
-        verdict = training.held_out_verdict(prepared, model, noisy, noisy.flips or {}, is_deployed=True)
-    round_parameters = prepared.study.terms
-    open_to_all = admission.is_open_to_all(round_parameters.enrolment_key, learner=keys.peer_id)
+    config = prepared.config
+    all_members = turnout.of_events(events, complete=collected.complete, minimum_size=minimum_size(config))
+    collected, events = _without_refused_rosters(collected, events, minimum_size(config))
+    open_to_all = admission.is_open_to_all(prepared.study.terms.enrolment_key, learner=keys.peer_id)
     traffic = [event for event in events if isinstance(event, Traffic)]
-    gossip = gossip_spread.of_events(events, fan_out=round_parameters.fan_out)
-    if round_parameters.mail and gossip is not None and not gossip.knew_cluster:
-        gossip = None  # outbound-only peers do not gossip, so nothing has failed
-    classes = prepared.split.label_space.classes
-    shares = (
-        single_cluster.estimate_shares(collected.rosters, noisy, events, classes) if prepared.config.resamples else []
-    )
-    result = _build_result(
-        prepared.config,
-        collected,
-        events,
-        **guarantees_of(prepared, collected.rosters, collected.counted, open_to_all=open_to_all),
-        open_to_all=open_to_all,
-        accuracy=training.accuracy_of(prepared, model),
-        seconds={"total": time.monotonic() - began},
-        messages=sum(event.messages for event in traffic),
-        bytes=sum(event.bytes for event in traffic),
+    sent = sum(event.messages for event in traffic), sum(event.bytes for event in traffic)
+    played = _as_played(config, collected, events, run_round.noisy_of(prepared, collected), sent)
+    guarantees = guarantees_of(prepared, collected.rosters, collected.counted, open_to_all=open_to_all)
+    origin = Origin(
+        peers=sum(roster.size for roster in collected.rosters),
+        seed=None,
+        clock=None,
+        notes=[],
+        plain_notes=None,
         complete=collected.complete,
-        unverified=not prepared.split.verified,
-        verdict=verdict,
-        learner=training.describe_training(model, name, noisy, prepared.mechanism, converged=fits.converged),
-        gossip=gossip,
-        shares=shares,
+        turnout=all_members,
+        open_to_all=open_to_all,
         question=_label_name(reading_of(prepared)),
     )
+    plan = TrainingPlan(config, prepared.split.label_space, prepared, is_deployed=True)
+    result, model = conclude(plan, played, guarantees, origin, lambda: {"total": time.monotonic() - began})
     return Run(
-        result=msgspec.structs.replace(result, turnout=all_members),
+        result=result,
         facts=list(dict.fromkeys(events)),  # a restarted learner can publish the events of its rosters twice
-        noisy=noisy,
-        config=prepared.config,
-        basis=_statement_inputs(collected, keys, len(prepared.split.label_space)),
+        noisy=played.noisy,
+        config=config,
+        basis=_statement_inputs(collected, keys, len(plan.label_space)),
         model=model,
         reading=reading_of(prepared),
         mechanism=prepared.mechanism,
@@ -118,53 +103,44 @@ def learn_from_sites(
     classes = reading.label_space
     clusters = round_guarantees.of_clusters(collected.rosters, settings, len(classes))
     views = round_guarantees.of_views(collected.rosters, clusters, settings, len(classes))
-    name = settings.learner.model
-    method = training.method_for_table(settings.learner, len(classes))  # the value of `learner.method`
-    with convergence.watched() as fits:
-        model = training.fit_reports(
-            noisy, name, label_space=classes, risks=method == "risk", means=method == "means", with_many_classes=True
-        )
-    result = _build_result(
-        settings,
-        collected,
-        events,
-        clusters=clusters,
-        views=adversaries.among_sites(views, relay=relay),
-        rule=adversaries.stated_rule(clusters, settings),
-        accuracy=Accuracy(private=None, non_private=None, majority=None),
-        seconds={"total": max(event.at for event in events)},
-        messages=sent.messages_sent,
-        bytes=sent.bytes_sent,
+    views = adversaries.among_sites(views, relay=relay)
+    rule = adversaries.stated_rule(clusters, settings)
+    guarantees = Guarantees(clusters=clusters, views=views, groups=[], sums=[], rule=rule)
+    played = _as_played(settings, collected, events, noisy, (sent.messages_sent, sent.bytes_sent))
+    origin = Origin(
+        peers=sum(roster.size for roster in collected.rosters),
+        seed=None,
+        clock=None,
         notes=notes,
         plain_notes={},
-        shares=single_cluster.estimate_shares(collected.rosters, noisy, events, classes.classes),
+        complete=True,
+        turnout=turnout.of_events(events, complete=collected.complete, minimum_size=minimum_size(settings)),
+        open_to_all=None,
         question=_label_name(reading),
-        learner=training.describe_training(model, name, noisy, converged=fits.converged),
     )
+    plan = TrainingPlan(settings, classes, prepared=None, is_deployed=True)
+    result, model = conclude(plan, played, guarantees, origin, lambda: {"total": max(event.at for event in events)})
     basis = _statement_inputs(collected, keys, len(classes))
     return Run(result=result, facts=events, noisy=noisy, config=settings, basis=basis, model=model, reading=reading)
+
+
+def _as_played(
+    config: Config, collected: Collected, events: Sequence[Event], noisy: NoisyReports, sent: tuple[int, int]
+) -> RoundResult:
+    """Returns the round as the learner's own events show it. ``sent`` has its numbers of messages and of bytes."""
+    outcomes = turnout.of_events(events, complete=collected.complete, minimum_size=minimum_size(config)).outcomes
+    rosters = list(collected.rosters)
+    if all(roster.adversary is None for roster in rosters):  # no cluster had a pool
+        outcomes = turnout.with_earlier_key(outcomes)
+    messages, size = sent
+    return RoundResult(
+        facts=events, outcomes=outcomes, rosters=rosters, noisy=noisy, seconds={}, messages=messages, bytes=size
+    )
 
 
 def _label_name(reading: TableReading) -> str:
     """Returns the name of the label, unless it is the placeholder for a missing name."""
     return "" if reading.label == "label" else reading.label
-
-
-def _build_result(config: Config, collected: Collected, events: Sequence[Event], **fields: Any) -> Result:
-    """Returns a result with these further fields. Its outcomes are those that the learner's own events show."""
-    participation = turnout.of_events(events, complete=collected.complete, minimum_size=minimum_size(config))
-    members = sum(roster.size for roster in collected.rosters)
-    has_pool = any(roster.adversary is not None for roster in collected.rosters)
-    return Result(
-        peers=members,
-        outcomes=participation.outcomes if has_pool else turnout.with_earlier_key(participation.outcomes),
-        turnout=participation,
-        mechanism=adversaries.mechanism_code(config.mechanism.kind, config.exchange.kind),
-        config_hash=config_hash(config),
-        seed=None,
-        versions=versions(),
-        **fields,
-    )
 
 
 def _statement_inputs(collected: Collected, keys: Keys, classes: int) -> StatementInputs:

@@ -87,6 +87,13 @@ def fit(prepared: PreparedRun, noisy: NoisyReports) -> Any:
     return model
 
 
+def fit_study(learner: Learner, label_space: LabelSpace, noisy: NoisyReports) -> Any:
+    """Like ``fit``, for a study. Its sites have tables, but its learner has prepared no run."""
+    method = method_for_table(learner, len(label_space))
+    risks, means = method == "risk", method == "means"
+    return fit_reports(noisy, learner.model, label_space=label_space, risks=risks, means=means, with_many_classes=True)
+
+
 def identify_method(model: Any) -> str:
     """Returns the method with which ``fit_reports`` has trained a model: ``plain``, ``means`` or ``risk``."""
     if cluster_means.is_fitted_to_means(model):

@@ -1,0 +1,104 @@
+"""Concludes a local run, a real round or a study: trains and tests the model, and builds the ``Result``.
+
+**A new figure of the result goes here.** Add its field to ``Result``, and compute it in ``conclude``. If only the
+source of a round can know it, add it to ``Origin`` instead. The type checker then names each source that must give it.
+"""
+
+from collections.abc import Callable
+from typing import Any, NamedTuple, TypedDict
+
+import msgspec
+
+from p2p_labeldp.config import Config, config_hash
+from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.experiment import training
+from p2p_labeldp.experiment.guarantees import Guarantees
+from p2p_labeldp.experiment.preparation import PreparedRun
+from p2p_labeldp.experiment.run_round import RoundResult
+from p2p_labeldp.experiment.single_cluster import estimate_shares
+from p2p_labeldp.learning import convergence
+from p2p_labeldp.results import adversaries, gossip_spread
+from p2p_labeldp.results.result import Accuracy, NoisyReports, Result
+from p2p_labeldp.results.turnout import Turnout
+from p2p_labeldp.results.verdict import Verdict
+from p2p_labeldp.results.versions import versions
+
+_Stopwatch = Callable[[], dict[str, float]]
+_UNTESTED = Accuracy(private=None, non_private=None, majority=None)
+
+
+class TrainingPlan(NamedTuple):
+    """What the learner knew before the round. A study has nothing ``prepared``, so no held-out rows and no gossip."""
+
+    config: Config
+    label_space: LabelSpace
+    prepared: PreparedRun | None
+    is_deployed: bool
+
+
+class Origin(TypedDict):
+    """The fields of ``Result`` that only the source of a round knows."""
+
+    peers: int
+    seed: int | None
+    clock: str | None
+    notes: list[str]
+    plain_notes: dict[str, str] | None
+    complete: bool
+    turnout: Turnout | None
+    open_to_all: bool | None
+    question: str
+
+
+def conclude(
+    plan: TrainingPlan, played: RoundResult, guarantees: Guarantees, origin: Origin, seconds: _Stopwatch
+) -> tuple[Result, Any]:
+    """Returns the result of a round, and its model. It asks for the ``seconds`` as soon as the model is tested."""
+    config, label_space, prepared, is_deployed = plan
+    noisy = played.noisy
+    with convergence.watched() as fits:
+        model = training.fit(prepared, noisy) if prepared else training.fit_study(config.learner, label_space, noisy)
+    with convergence.watched() as baseline_fits:
+        accuracy = training.accuracy_of(prepared, model) if prepared else _UNTESTED
+    mechanism = prepared.mechanism if prepared else None
+    learner = training.describe_training(model, config.learner.model, noisy, mechanism, converged=fits.converged)
+    if learner is not None and accuracy.non_private is not None:  # only a seeded run has used the true labels
+        learner = msgspec.structs.replace(learner, baseline_converged=baseline_fits.converged)
+    result = Result(
+        **origin,
+        **guarantees,
+        seconds=seconds(),
+        outcomes=played.outcomes,
+        messages=played.messages,
+        bytes=played.bytes,
+        conditions=played.conditions,
+        reports=noisy.reports() if config.output.reports and not is_deployed else None,
+        accuracy=accuracy,
+        learner=learner,
+        verdict=_verdict(prepared, model, noisy, guarantees, is_deployed=is_deployed) if prepared else None,
+        shares=estimate_shares(played.rosters, noisy, played.facts, label_space.classes) if config.resamples else [],
+        gossip=_gossip(prepared, played, is_deployed=is_deployed) if prepared else None,
+        unverified=prepared is not None and not prepared.split.verified,
+        mechanism=adversaries.mechanism_code(config.mechanism.kind, config.exchange.kind),
+        config_hash=config_hash(config),
+        versions=versions(),
+    )
+    return result, model
+
+
+def _verdict(
+    prepared: PreparedRun, model: Any, noisy: NoisyReports, guarantees: Guarantees, *, is_deployed: bool
+) -> Verdict | None:
+    """Judges the model on the held-out rows. A deployed learner does so only where the AUC decides."""
+    if is_deployed and not training.is_judged_by_auc(prepared):
+        return None
+    stated_flips = {cluster.id: cluster.flip_probability or 0.0 for cluster in guarantees["clusters"]}
+    flips = (noisy.flips or {}) if is_deployed else stated_flips
+    return training.held_out_verdict(prepared, model, noisy, flips, is_deployed=is_deployed)
+
+
+def _gossip(prepared: PreparedRun, played: RoundResult, *, is_deployed: bool) -> gossip_spread.GossipResult | None:
+    gossip = gossip_spread.of_events(played.facts, fan_out=prepared.study.terms.fan_out)
+    if is_deployed and prepared.study.terms.mail and gossip is not None and not gossip.knew_cluster:
+        return None  # outbound-only peers do not gossip, so nothing has failed
+    return gossip
