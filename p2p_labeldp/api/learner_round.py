@@ -13,15 +13,16 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequenc
 from contextlib import AsyncExitStack, asynccontextmanager, closing
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, TypeAlias, cast
+from typing import Any, TypeAlias
 
 import numpy as np
 
 from p2p_labeldp import config as configs
-from p2p_labeldp.api import array_warnings, public_table
+from p2p_labeldp.api import array_warnings, parties, public_table
 from p2p_labeldp.api.arguments import check_keys, overrides_of
 from p2p_labeldp.api.federated_model import FederatedModel
 from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, place_of, running, secret_in
+from p2p_labeldp.api.public_table import PublicTable
 from p2p_labeldp.api.simulation import Simulated, account_of
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.public_features import asks_for_updates, given_updates
@@ -30,17 +31,17 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Event
-from p2p_labeldp.experiment import deployed_learner, public_round, training
+from p2p_labeldp.experiment import deployed_learner, learner_start, public_round, training
 from p2p_labeldp.experiment.organiser import Organiser
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.network import key_state, options
-from p2p_labeldp.network.learner import Farewell, LearnerSetup, pending_manifest_envelope, stored_round
+from p2p_labeldp.network.learner import Farewell, LearnerSetup, pending_manifest_envelope, signed_manifest
 from p2p_labeldp.plain_values import plain_arguments
+from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.remedies import for_python
-from p2p_labeldp.reports import early_warnings
-from p2p_labeldp.results import run_directory
+from p2p_labeldp.reports.early_warnings import of_real_round
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.updates import deployed_learner as update_learner
@@ -51,12 +52,6 @@ from p2p_labeldp.updates.public_run import PublicRun
 _log = logging.getLogger("p2p_labeldp.api.take_part")  # the name under which programs have configured it
 
 _Lead: TypeAlias = Coroutine[Any, Any, Simulated | FederatedModel]
-_ARGUMENTS = {
-    "clusters.count": "clusters",
-    "exchange.adversary": "adversary",
-    **dict.fromkeys(("mechanism.target_epsilon", "updates.central_epsilon"), "epsilon"),
-    **dict.fromkeys(("exchange.quorum", "data.peers"), "peers"),
-}
 _DATA = {"data": {"name": "public features"}}
 _LINGER_SECONDS = 1.0  # for peers that lost their receipt; shorter than for the command, because a caller waits
 
@@ -187,41 +182,7 @@ async def open_round(
         >>> asyncio.run(main()).result.outcomes
         {'reported': 20}
     """
-
-    suggest = clusters is None and "clusters.count" not in (settings or {})
-
-    def public_side(table: public_table.PublicTable, count: int | None) -> PublicRound | PublicRun:
-        values_by_key: dict[str, Any] = {"clusters.count": count, "exchange.adversary": adversary}
-        updates = asks_for_updates(configs.from_mapping(_DATA), overrides_of(settings))
-        if updates:
-            values_by_key |= {"updates.central_epsilon": epsilon, "data.peers": peers}
-        else:
-            values_by_key |= {"mechanism.target_epsilon": epsilon, "exchange.quorum": peers}
-        values = {name: np.asarray(value).tolist() for name, value in values_by_key.items() if value is not None}
-        overrides = overrides_of(values | dict(settings or {}))
-        config = configs.from_mapping(_DATA, overrides, deployed=True)
-        arguments = {key: (_ARGUMENTS[key], value) for key, value in values.items()}
-        use = Use("learner", "updates" if updates else "labels", source="features")
-        check_keys(config, use, Given.of(config, None, overrides_of(settings), earlier=arguments))
-        if not updates:
-            return public_round.of_features(config, table.rows, table.reading, suggest=suggest and count is None)
-        public = PublicRows.of(table.reading, table.rows, (), "public rows")
-        return public_run.of_public_rows(config, public, given=given_updates(overrides))
-
-    def read_table() -> public_table.PublicTable:
-        return public_table.read(features, label_space_of(classes))
-
-    def earlier_table(planned: PublicRound | PublicRun, envelope: bytes, keys: Keys) -> public_table.PublicTable | None:
-        from p2p_labeldp.legacy import signed_columns  # legacy: earlier versions chose other columns of a small table
-
-        warning = signed_columns.warning_if_earlier(
-            planned, envelope, keys, lambda: public_side(read_table(), clusters)
-        )
-        if warning is None:
-            return None
-        with signed_columns.earlier_rules():
-            return replace(read_table(), privacy_warnings=[warning])
-
+    source = _ArraySource(features, classes, epsilon, peers, clusters, adversary, settings)
     if resumable and key is None:
         raise ConfigurationError("given without key; a round is kept in the key's state file", field="resumable")
     stopped = asyncio.Event()
@@ -232,17 +193,17 @@ async def open_round(
         with naming_arguments():
             host, port = place_of(listen)
             tls = options.tls_of(tls_certificate, tls_key, tls_authority)
-            table = await asyncio.to_thread(read_table)
+            table = await asyncio.to_thread(source.table)
             array_warnings.warn(table.privacy_warnings)
             array_warnings.warn(table.warnings, UserWarning)
-            public = await asyncio.to_thread(public_side, table, clusters)
-            prepared = await asyncio.to_thread(public.prepared) if isinstance(public, PublicRound) else None
+            public = await asyncio.to_thread(source.plan, table=table)
+            if isinstance(public, PublicRound):
+                await asyncio.to_thread(public.prepared)  # refuses wrong settings before a key is created
             keys = Keys((secure() if key is None else Secret(secret_in(Path(key)))).identity())
             with key_state.override_lost_state_remedy():
                 kept = None if key is None else key_state.open_beside(Path(key), peer_id=keys.peer_id.hex())
             store = None if kept is None else files.enter_context(closing(kept))
-            resumed = None if store is None else stored_round(store)
-            directory = None if out is None else files.enter_context(run_directory.claimed(out, resumed_round=resumed))
+            directory = files.enter_context(learner_start.claim_directory(out, store))
             setup = LearnerSetup(
                 keys=keys,
                 host=host,
@@ -256,30 +217,17 @@ async def open_round(
                 sink=None if on_event is None else tell,
             )
             envelope = pending_manifest_envelope(setup)
-            if envelope is not None and (earlier := await asyncio.to_thread(earlier_table, public, envelope, keys)):
-                table = earlier
-                array_warnings.warn(table.privacy_warnings)
-                public = await asyncio.to_thread(public_side, table, clusters)
-                prepared = await asyncio.to_thread(public.prepared) if isinstance(public, PublicRound) else None
-            if isinstance(public, PublicRun):
-                lead: _Lead = _lead_updates(public, setup, stopped, out=directory, classes=classes)
+            prepared = await asyncio.to_thread(_as_signed, source, public, envelope, signed_manifest(setup), keys)
+            if isinstance(prepared, PublicRun):
+                lead: _Lead = _lead_updates(prepared, setup, stopped, out=directory, classes=classes)
             else:
-                if suggest and (count := deployed_learner.signed_cluster_count(public, setup)):
-                    public = cast("PublicRound", await asyncio.to_thread(public_side, table, count))
-                    prepared = await asyncio.to_thread(public.prepared)
-                assert prepared is not None
-                is_given = gives_tolerated_loss(None, overrides_of(settings))
-                prepared = deployed_learner.restore_original_defaults(
-                    prepared, public, setup, _log.warning, loss_is_given=is_given
-                )
                 if envelope is None:  # the settings of a round that has begun can no longer change
-                    due = await asyncio.to_thread(early_warnings.of_real_round, prepared, has_fixed_count=not suggest)
+                    due = await asyncio.to_thread(of_real_round, prepared, has_fixed_count=source.has_fixed_count())
                     array_warnings.warn(map(for_python, due), UserWarning)
                 if warning := deployed_learner.open_round_warning(prepared, keys):
                     array_warnings.warn([warning], UserWarning)
-                lead = _lead_labels(
-                    prepared, replace(setup, watcher=organiser), stopped, out=directory, classes=classes
-                )
+                setup = replace(setup, watcher=organiser)
+                lead = _lead_labels(prepared, setup, stopped, out=directory, classes=classes)
         async with running(lead, stopped, resumable=resumable) as task:
             either: list[asyncio.Future[Any]] = [address, task]
             await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
@@ -292,6 +240,61 @@ async def open_round(
             finally:
                 answering.cancel()
                 await asyncio.wait([answering])
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class _ArraySource:
+    """The arguments of ``open_round`` that describe its round, as a ``learner_start.RoundSource``."""
+
+    features: Any
+    classes: Sequence[Any]
+    epsilon: float
+    peers: int | None
+    clusters: int | None
+    adversary: Adversary | None
+    settings: Mapping[str, Any] | None
+
+    def table(self) -> PublicTable:
+        return public_table.read(self.features, label_space_of(self.classes))
+
+    def plan(self, clusters: int | None = None, *, table: PublicTable | None = None) -> PublicRound | PublicRun:
+        table = table or self.table()
+        given = overrides_of(self.settings)
+        by_key: dict[str, Any] = {"clusters.count": clusters or self.clusters, "exchange.adversary": self.adversary}
+        updates = asks_for_updates(configs.from_mapping(_DATA), given)
+        if updates:
+            by_key |= {"updates.central_epsilon": self.epsilon, "data.peers": self.peers}
+        else:
+            by_key |= {"mechanism.target_epsilon": self.epsilon, "exchange.quorum": self.peers}
+        values = {name: np.asarray(value).tolist() for name, value in by_key.items() if value is not None}
+        overrides = overrides_of(values | dict(self.settings or {}))
+        config = configs.from_mapping(_DATA, overrides, deployed=True)
+        arguments = {key: (parties.ARGUMENTS[key], value) for key, value in values.items()}
+        use = Use("learner", "updates" if updates else "labels", source="features")
+        check_keys(config, use, Given.of(config, None, given, earlier=arguments))
+        if not updates:
+            suggest = clusters is None and not self.has_fixed_count()
+            return public_round.of_features(config, table.rows, table.reading, suggest=suggest)
+        public = PublicRows.of(table.reading, table.rows, (), "public rows")
+        return public_run.of_public_rows(config, public, given=given_updates(overrides))
+
+    def plan_with_warning(self, warning: str) -> PublicRound | PublicRun:
+        array_warnings.warn([warning])
+        return self.plan()
+
+    def has_fixed_count(self) -> bool:
+        return self.clusters is not None or "clusters.count" in (self.settings or {})
+
+    def gives_tolerated_loss(self) -> bool:
+        return gives_tolerated_loss(None, overrides_of(self.settings))
+
+
+def _as_signed(
+    source: _ArraySource, planned: PublicRound | PublicRun, envelope: bytes | None, signed: Manifest | None, keys: Keys
+) -> PreparedRun | PublicRun:
+    """Takes both steps of ``learner_start``. They share a thread, because the first decides how tables are read."""
+    with learner_start.with_signed_columns(source, planned, envelope, keys) as plan:
+        return plan if isinstance(plan, PublicRun) else learner_start.plan_or_resume(source, plan, signed, _log.warning)
 
 
 async def _answer_missing(missing: asyncio.Queue[Farewell], port: int, stopped: asyncio.Event) -> None:

@@ -27,7 +27,7 @@ from p2p_labeldp.runtime.sockets.stop_signals import first_of
 from p2p_labeldp.wording import as_typed
 
 _T = TypeVar("_T")
-_ARGUMENTS = {
+ARGUMENTS = {
     "X": "features",
     "contact": "contacts",
     "label space": "classes",
@@ -104,7 +104,7 @@ def naming_arguments() -> Iterator[None]:
         yield
     except ConfigurationError as exc:
         field = (exc.field or "").removeprefix("--").replace("-", "_")
-        raise type(exc)(for_python(exc.wording), field=_ARGUMENTS.get(field, field) or None) from exc
+        raise type(exc)(for_python(exc.wording), field=ARGUMENTS.get(field, field) or None) from exc
 
 
 def label_space_of(classes: Sequence[Any]) -> LabelSpace:

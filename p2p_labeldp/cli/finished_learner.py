@@ -18,12 +18,12 @@ import typer
 
 from p2p_labeldp.cli import update_learner
 from p2p_labeldp.cli.options import exit_status as statuses
+from p2p_labeldp.cli.options.round_source import CommandSource, Plan
 from p2p_labeldp.config import Config, canonical_json
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
-from p2p_labeldp.experiment import preparation, public_round, tolerated_colluders
-from p2p_labeldp.experiment.public_round import PublicRound
+from p2p_labeldp.experiment import learner_start, preparation, public_round, tolerated_colluders
 from p2p_labeldp.network.learner import Farewell, LearnerSetup
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster
@@ -57,35 +57,27 @@ class _Result(msgspec.Struct):
 
 
 def end_if_over(
-    out: str,
-    chosen: Config | PublicRound | PublicRun,
-    setup: LearnerSetup,
-    stopping: Stopping,
-    *,
-    say: Callable[[str], None],
-    exit_status: bool,
-    with_signed_count: Callable[[Config | PublicRound, manifests.Manifest], Config | PublicRound],
+    out: str, source: CommandSource, chosen: Plan, setup: LearnerSetup, stopping: Stopping, *, exit_status: bool
 ) -> None:
     """Ends the command if ``out`` holds the result of this learner's round, after it has told returning peers.
 
-    The status is that of the result with ``exit_status``, and otherwise 0. ``with_signed_count`` gives the
-    ``chosen`` round the number of clusters in a manifest, because an earlier version can have suggested another one.
+    The status is that of the result with ``exit_status``, and otherwise 0.
 
     Raises:
         ConfigurationError: The result has other settings, so it is not what this command asks for.
     """
-    if setup.store is None or (manifest := manifest_in(out, is_hex=isinstance(chosen, PublicRun))) is None:
-        return
-    if setup.proposal is not None and setup.proposal.envelope != manifest:
-        return
-    try:
-        saved = json.loads(Path(out, "config.json").read_bytes())
-        if not isinstance(chosen, PublicRun):
-            signed = manifests.open_manifest(manifest, keys=setup.keys, learner=setup.keys.peer_id).manifest
-            chosen = with_signed_count(chosen, signed)
-        asked, reading, differing = _asked_for(chosen, manifest, setup.keys)
-    except (OSError, ValueError, ProtocolError):  # it is not this learner's result, so ``--out`` will be refused
-        return
+    manifest = _manifest_in(out, is_hex=isinstance(chosen, PublicRun))
+    with learner_start.with_signed_columns(source, chosen, manifest, setup.keys) as planned:
+        if setup.store is None or manifest is None or (setup.proposal and setup.proposal.envelope != manifest):
+            return
+        try:
+            saved = json.loads(Path(out, "config.json").read_bytes())
+            if not isinstance(planned, PublicRun):
+                signed = manifests.open_manifest(manifest, keys=setup.keys, learner=setup.keys.peer_id).manifest
+                planned = learner_start.with_signed_count(source, planned, signed)
+            asked, reading, differing = _asked_for(planned, manifest, setup.keys)
+        except (OSError, ValueError, ProtocolError):  # it is not this learner's result, so ``--out`` will be refused
+            return
     if _label_in(out) not in (None, reading.label):
         differing.append("--label")
     if Path(out, "result.json").exists() and (differing := _differing_keys(saved, asked) or differing):
@@ -94,7 +86,7 @@ def end_if_over(
             " directory",
             field="--out",
         )
-    store = setup.store
+    store, say = setup.store, source.say
     setup = replace(setup, columns=reading.columns)
     tell = partial(_tell_returning_peers, Path(out), manifest, chosen, setup, stopping, say=say, supervised=exit_status)
     end_if_saved = update_learner.end_if_saved if isinstance(chosen, PublicRun) else statuses.end_if_saved
@@ -104,9 +96,7 @@ def end_if_over(
         raise ending if exit_status else typer.Exit() from None
 
 
-def _asked_for(
-    chosen: Config | PublicRound | PublicRun, signed: bytes, keys: Keys
-) -> tuple[Config, TableReading, list[str]]:
+def _asked_for(chosen: Plan, signed: bytes, keys: Keys) -> tuple[Config, TableReading, list[str]]:
     """Returns the configuration that the command would save, its column encoders, and conflicts with a manifest."""
     if isinstance(chosen, PublicRun):
         run = open_federation(signed, keys=keys, learner=keys.peer_id).manifest
@@ -137,7 +127,7 @@ def _label_in(out: str) -> str | None:
     return None
 
 
-def manifest_in(out: str, *, is_hex: bool) -> bytes | None:
+def _manifest_in(out: str, *, is_hex: bool) -> bytes | None:
     """Returns the signed manifest of the result in ``out``, or None."""
     try:
         text = msgspec.json.decode((Path(out) / evidence_checks.NAME).read_bytes(), type=_Evidence).manifest
@@ -149,7 +139,7 @@ def manifest_in(out: str, *, is_hex: bool) -> bytes | None:
 def _tell_returning_peers(
     out: Path,
     manifest: bytes,
-    chosen: Config | PublicRound | PublicRun,
+    chosen: Plan,
     setup: LearnerSetup,
     stopping: Stopping,
     *,

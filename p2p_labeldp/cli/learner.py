@@ -24,6 +24,7 @@ from p2p_labeldp.errors import ConfigurationError
 if TYPE_CHECKING:
     from p2p_labeldp.experiment.preparation import PreparedRun
     from p2p_labeldp.network.learner import LearnerSetup
+    from p2p_labeldp.results.result import Result
     from p2p_labeldp.runtime.address import Address
 
 HELP = """\
@@ -116,33 +117,25 @@ def command(
         unused = {"manifest": manifest, "set": overrides or None, "operator": serving.operator, "dashboard": dashboard}
         unused |= {**asdict(table), "tls_authority": serving.tls_authority, "end_command": end_command}
         answers.refuse_given(unused, "given, but a study does not use it; leave it out")
-        source = None if context is None else context.get_parameter_source("listen")
-        at = None if source is not None and source.name == "DEFAULT" else listen
+        given = None if context is None else context.get_parameter_source("listen")
+        at = None if given is not None and given.name == "DEFAULT" else listen
         with statuses.locks_are_faults(exit_status):
             raise typer.Exit(study_learner.start(configuration, key, open_store, at, serving, out=out, as_json=as_json))
 
     say = serving.say
-    plan = partial(round_source.round_or_run, configuration, overrides, table)
-    chosen = plan(say)
+    source = round_source.CommandSource(configuration, overrides, table, say)
+    chosen = source.plan(notes=say)
 
     from p2p_labeldp.cli import finished_learner, update_learner
     from p2p_labeldp.cli.joining_console import JoiningConsole
     from p2p_labeldp.cli.manifest import proposal_in
     from p2p_labeldp.cli.typed_lines import typed_lines
     from p2p_labeldp.crypto.keys import Keys
-    from p2p_labeldp.experiment.deployed_learner import lead, prepared_for
+    from p2p_labeldp.experiment import learner_start
+    from p2p_labeldp.experiment.deployed_learner import lead
     from p2p_labeldp.experiment.organiser import Organiser
-    from p2p_labeldp.network.learner import (
-        Farewell,
-        LearnerSetup,
-        pending_manifest_envelope,
-        signed_manifest,
-        stored_round,
-    )
+    from p2p_labeldp.network.learner import Farewell, LearnerSetup, pending_manifest_envelope, signed_manifest
     from p2p_labeldp.randomness import secure
-    from p2p_labeldp.reports import summary
-    from p2p_labeldp.reports.terminal import layout, result_table
-    from p2p_labeldp.results import result, run_directory
     from p2p_labeldp.runtime.address import parse_place
     from p2p_labeldp.runtime.sockets import event_loop
     from p2p_labeldp.runtime.sockets.stop_signals import Stopping
@@ -174,22 +167,13 @@ def command(
             bind=bind_of(serving.bind),
             tls=serving.tls(),
         )
-        with_signed_count = partial(
-            round_source.with_signed_count, source=configuration, overrides=overrides, options=table
-        )
-        with_signed_columns = partial(round_source.with_signed_columns, chosen, keys=keys, plan=plan, say=say)
         if out is not None:
-            saved_envelope = finished_learner.manifest_in(out, is_hex=isinstance(chosen, PublicRun))
-            with with_signed_columns(saved_envelope) as saved:
-                finished_learner.end_if_over(
-                    out, saved, setup, stopping, say=say, exit_status=exit_status, with_signed_count=with_signed_count
-                )
-        chosen = stack.enter_context(with_signed_columns(pending_manifest_envelope(setup)))
-        resumed = None if store is None else stored_round(store)
-        directory = None if out is None else stack.enter_context(run_directory.claimed(out, resumed_round=resumed))
-        page = shown.enter_context(
-            dashboard_at(dashboard, title=configuration, kind="learner", say=say if log else say_aloud)
-        )
+            finished_learner.end_if_over(out, source, chosen, setup, stopping, exit_status=exit_status)
+        envelope = pending_manifest_envelope(setup)
+        chosen = stack.enter_context(learner_start.with_signed_columns(source, chosen, envelope, keys))
+        directory = stack.enter_context(learner_start.claim_directory(out, store))
+        answer = say if log else say_aloud
+        page = shown.enter_context(dashboard_at(dashboard, title=configuration, kind="learner", say=answer))
         what = "run" if isinstance(chosen, PublicRun) else "round"
         interruptible = exit_status and store is not None
         to_end = statuses.how_to_end(end_command, interruptible=interruptible)
@@ -208,44 +192,28 @@ def command(
                 has_owners=has_owners,
             )
             return
-        chosen = with_signed_count(chosen, signed_manifest(setup))
-        prepared = prepared_for(chosen, setup, say, loss_is_given=round_source.loss_is_given(configuration, overrides))
-        missing: list[Farewell] = []
-        setup = replace(setup, on_missing=missing.append)
-        is_signed = signed_manifest(setup) is not None  # its settings can then no longer change
-        warnings = [] if is_signed else round_source.early_warnings(prepared, configuration, overrides, table)
+        signed = signed_manifest(setup)
+        prepared = learner_start.plan_or_resume(source, chosen, signed, say)
+        warnings = source.early_warnings(prepared) if signed is None else []  # signed settings can no longer change
         # After a mere interruption, the same key would resume this round, and refuse other settings.
         if warnings and has_owners and store is not None:
             warnings[-1] += f". To change that, end this round before peers join ({to_end}), and use a new --out"
         notices = [*(f"warning: {warning}" for warning in warnings), notice]
-        setup = replace(setup, announce=partial(_announce, notices, prepared, setup, say, has_owners=has_owners))
+        announce = partial(_announce, notices, prepared, setup, say, has_owners=has_owners)
+        missing: list[Farewell] = []
+        lead_round = partial(lead, prepared, say=say, progress=page, out=directory, how_to_end=to_end)
         with typed_lines() as terminal:
             organiser = Organiser(page)
             can_start = bool(prepared.deployed_terms.mail)
-            console = JoiningConsole(organiser, terminal, page, can_start=can_start, answer=say if log else say_aloud)
-            work = partial(
-                lead,
-                prepared,
-                replace(setup, watcher=organiser),
-                say=say,
-                progress=page,
-                out=directory,
-                how_to_end=to_end,
-                joined_text=console.joined_text,
-            )
+            console = JoiningConsole(organiser, terminal, page, can_start=can_start, answer=answer)
+            setup = replace(setup, announce=announce, on_missing=missing.append, watcher=organiser)
+            work = partial(lead_round, setup, joined_text=console.joined_text)
             done = event_loop.run(stopping.around(partial(console.beside, work), cancel=interruptible))
         if done is None:
             statuses.end_stopped(say)
         if page is not None:
             page.finished(done.result)
-        if as_json:
-            for text in summary.unconverged(done.result):
-                typer.echo(text, err=True)
-            typer.echo(result.to_json(done.result))
-        else:
-            # A real round cannot be run again for its details, so they are always printed.
-            sections = result_table.sections(done.result, verbose=True, title=configuration)
-            layout.show(sections if out is None else [*sections, next_commands.of_saved_run(out)])
+        _show(done.result, title=configuration, out=out, as_json=as_json)
         if store is not None:
             store.forget()
         stopping.expect_another()
@@ -256,6 +224,20 @@ def command(
         shown.callback(stay_until_interrupted, page)  # after the state file is closed and Ctrl-C is no longer caught
     if exit_status:
         statuses.end_with(reports=len(done.noisy.labels), members=done.result.peers, say=say)
+
+
+def _show(found: Result, *, title: str, out: str | None, as_json: bool) -> None:
+    from p2p_labeldp.reports import summary
+    from p2p_labeldp.reports.terminal import layout, result_table
+    from p2p_labeldp.results import result
+
+    if as_json:
+        for text in summary.unconverged(found):
+            typer.echo(text, err=True)
+        typer.echo(result.to_json(found))
+    else:
+        sections = result_table.sections(found, verbose=True, title=title)  # no second run could show the details
+        layout.show(sections if out is None else [*sections, next_commands.of_saved_run(out)])
 
 
 def _announce(

@@ -115,7 +115,7 @@ def create(
     config_checks.check_deployable(prepared.config)
     for note in config_checks.majority_notes(prepared.config):
         layout.say(f"note: {note}")
-    for warning in round_source.early_warnings(prepared, configuration, overrides, table):
+    for warning in round_source.CommandSource(configuration, overrides, table, layout.say).early_warnings(prepared):
         layout.say(f"warning: {warning}")
     parameters = prepared.deployed_terms
     secret = os.urandom(ROUND_KEY_BYTES)

@@ -17,8 +17,8 @@ Every round ends in ``conclusion``, which builds the ``Result``, so a new figure
 gets there from ``run_experiment``, and a real round or a study from ``deployed_result``.
 
 ``config_checks`` refuses impossible settings, ``suggested_clusters`` chooses the default number of clusters, and
-``training`` chooses how the model is trained. ``deployed_learner`` takes the same steps for the learner of a real
-round, and ``low_turnout`` tells it what absent peers would cost. ``organiser`` shows who has joined such a round,
+``training`` chooses how the model is trained. ``learner_start`` prepares or resumes a real round, ``deployed_learner``
+runs it, and ``low_turnout`` tells what absent peers would cost. ``organiser`` shows who has joined such a round,
 and starts it early. ``single_cluster`` gives the class proportions where a model cannot use the features.
 """
 

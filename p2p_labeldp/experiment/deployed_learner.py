@@ -12,7 +12,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import own_row
 from p2p_labeldp.events import Event, Rejected, Signed, SumEnded
@@ -29,12 +28,10 @@ from p2p_labeldp.experiment import (
 from p2p_labeldp.experiment.kept_events import KeptEvents
 from p2p_labeldp.experiment.learner_status import LearnerStatus
 from p2p_labeldp.experiment.preparation import PreparedRun
-from p2p_labeldp.experiment.public_round import PublicRound, prepare_deployed
 from p2p_labeldp.experiment.result_so_far import ResultSoFar
 from p2p_labeldp.experiment.run_experiment import Run, save_run
 from p2p_labeldp.experiment.run_round import NoProgress, Progress
 from p2p_labeldp.protocol import admission
-from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.protocol.roster import plan_for
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
@@ -256,51 +253,3 @@ def _save_to_temporary_directory(done: Run) -> str | None:
         save_run(done, RunDirectory(Path(scratch)))
         return str(Path(scratch).rename(f"{scratch}-result"))
     return None
-
-
-def prepared_for(
-    config: Config | PublicRound, setup: LearnerSetup, say: Callable[[str], None], *, loss_is_given: bool = True
-) -> PreparedRun:
-    """Prepares the round. The labels of a configuration's data are used only to evaluate the model.
-
-    A round that an earlier version has signed keeps that version's defaults. The tolerated loss is one of them, unless
-    ``loss_is_given``.
-    """
-    return restore_original_defaults(prepare_deployed(config), config, setup, say, loss_is_given=loss_is_given)
-
-
-def signed_cluster_count(public: PublicRound, setup: LearnerSetup) -> int | None:
-    """Returns the number of clusters that the learner has already signed, if ``public`` has another; otherwise None.
-
-    An earlier version can have suggested another number. Unless the user gave one, the caller fits the clusters again
-    with the signed number, so that the same command finishes the round after an update.
-    """
-    from p2p_labeldp.network import learner
-
-    return differing_cluster_count(public, learner.signed_manifest(setup))
-
-
-def differing_cluster_count(public: PublicRound, signed: Manifest | None) -> int | None:
-    """Returns the number of clusters in ``signed``, if ``public`` has another number for the same rows."""
-    if signed is None or signed.clustering["mean"] != public.clustering["mean"]:
-        return None
-    count = len(signed.clustering["centroids"])
-    return None if count == len(public.clustering["centroids"]) else count
-
-
-def restore_original_defaults(
-    planned: PreparedRun,
-    config: Config | PublicRound,
-    setup: LearnerSetup,
-    say: Callable[[str], None],
-    *,
-    loss_is_given: bool,
-) -> PreparedRun:
-    """Returns the round that was ``planned`` from ``config``, with the defaults of the version that has begun it."""
-    from p2p_labeldp.network import learner
-
-    if (signed := learner.signed_manifest(setup)) is None or 0 < signed.patience == planned.deployed_terms.patience:
-        return planned
-    from p2p_labeldp.legacy import signed_rounds  # legacy: earlier versions signed a shorter patience, or none
-
-    return signed_rounds.as_signed(planned, config, signed, loss_is_given=loss_is_given, say=say)

@@ -30,12 +30,14 @@ from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.engines.peer_source import unwatched
 from p2p_labeldp.events import Event
-from p2p_labeldp.experiment import Progress, Run
-from p2p_labeldp.experiment.deployed_learner import lead, prepared_for
+from p2p_labeldp.experiment import PreparedRun, Progress, Run
+from p2p_labeldp.experiment.deployed_learner import lead
+from p2p_labeldp.experiment.learner_start import with_signed_defaults
+from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.learning.dp_sgd import DPSGD
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.interface import LabelMechanism
-from p2p_labeldp.network.learner import LearnerSetup
+from p2p_labeldp.network.learner import LearnerSetup, signed_manifest
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.randomness import RoundRandomness, Secret
 from p2p_labeldp.reports.rounding import digits_up
@@ -52,6 +54,11 @@ from p2p_labeldp.updates.learner import served
 
 ORDER = tuple(sorted((*kinds.table().values(), DP_SGD, MAJORITY), key=lambda kind: kind.order))
 """Rows of a comparison: the table of mechanisms, and two that release no labels."""
+
+
+def prepared_for(config: Config | PublicRound, setup: LearnerSetup, say: Callable[[str], None]) -> PreparedRun:
+    """Prepares the round. One that an earlier version has signed keeps that version's defaults."""
+    return with_signed_defaults(config, signed_manifest(setup), say, loss_is_given=True)
 
 
 def learn(

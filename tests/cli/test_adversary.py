@@ -17,7 +17,7 @@ from p2p_labeldp.deployment import plan as planning
 from p2p_labeldp.engines import phase_lengths, virtual
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Took
-from p2p_labeldp.experiment import deployed_learner
+from p2p_labeldp.experiment import learner_start
 from p2p_labeldp.network import learner
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.stored_events import OpenedWith
@@ -123,9 +123,10 @@ def signed_by_0_2_0(*settings, resumed):
 
 
 def prepared_for(setup, *overrides):
-    said, given = [], round_source.loss_is_given("iris", list(overrides))
-    chosen = round_source.chosen("iris", list(overrides), round_source.RoundOptions(), said.append)
-    return deployed_learner.prepared_for(chosen, setup, said.append, loss_is_given=given), said
+    said = []
+    source = round_source.CommandSource("iris", list(overrides), round_source.RoundOptions(), said.append)
+    planned = source.plan(notes=said.append)
+    return learner_start.plan_or_resume(source, planned, learner.signed_manifest(setup), said.append), said
 
 
 @pytest.mark.parametrize("resumed", [False, True])

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
-from dataclasses import asdict, replace
+from collections.abc import Callable
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, TypeAlias
 
@@ -22,13 +21,13 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.network.options import keys_of
 
 if TYPE_CHECKING:
-    from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment.preparation import PreparedRun
     from p2p_labeldp.experiment.public_round import PublicRound
     from p2p_labeldp.network.store import Store
-    from p2p_labeldp.protocol.manifest import Manifest
     from p2p_labeldp.updates.public_run import PublicRun
 
+_Say: TypeAlias = Callable[[str], None]
+Plan: TypeAlias = "Config | PublicRound | PublicRun"
 LearnerState: TypeAlias = Annotated[
     str | None,
     typer.Option(
@@ -70,30 +69,59 @@ class RoundOptions(data_source.TableOptions):
     ]
 
 
-def chosen(
-    source: str, overrides: list[str] | None, options: RoundOptions, say: Callable[[str], None]
-) -> Config | PublicRound:
+def chosen(source: str, overrides: list[str] | None, options: RoundOptions, say: _Say) -> Config | PublicRound:
     """Returns the round of labels of a configuration, of a table of public features, or of a file of ``deploy``."""
     if source.endswith(UPDATES_SUFFIX):
         raise not_for_labels()
     asked = _subject(source, overrides, options)
     if asked is not None and update_source.is_asked_for(asked):
         raise not_for_labels()
-    return _of_labels(source, asked, overrides, options, say)
+    return _of_labels(CommandSource(source, overrides, options, say), asked, say)
 
 
-def round_or_run(
-    source: str, overrides: list[str] | None, options: RoundOptions, say: Callable[[str], None]
-) -> Config | PublicRound | PublicRun:
-    """Like ``chosen``, but returns a run of private updates if the settings ask for one."""
-    if (run := update_source.in_file(source, overrides or (), options, say)) is not None:
-        return run
-    asked = _subject(source, overrides, options)
-    if asked is None or not update_source.is_asked_for(asked):
-        return _of_labels(source, asked, overrides, options, say)
-    _warn_of_split_name(options, say)
-    named = replace(options, label="label") if asked.own else options
-    return update_source.of_learner(update_source.for_updates(asked, named, overrides or ()), say, label=options.label)
+@dataclass(frozen=True, slots=True)
+class CommandSource:
+    """The round that a command's first argument and its options describe, as a ``learner_start.RoundSource``."""
+
+    name: str
+    overrides: list[str] | None
+    options: RoundOptions
+    say: _Say
+
+    def plan(self, clusters: int | None = None, *, notes: _Say = lambda _note: None) -> Plan:
+        """Like ``chosen``, but returns a run of private updates if the settings ask for one."""
+        if clusters is not None:
+            return replace(self, options=replace(self.options, clusters=clusters)).plan(notes=notes)
+        options, overrides = self.options, self.overrides or ()
+        if (run := update_source.in_file(self.name, overrides, options, notes)) is not None:
+            return run
+        asked = _subject(self.name, self.overrides, self.options)
+        if asked is None or not update_source.is_asked_for(asked):
+            return _of_labels(self, asked, notes)
+        _warn_of_split_name(options, notes)
+        named = replace(options, label="label") if asked.own else options
+        return update_source.of_learner(update_source.for_updates(asked, named, overrides), notes, label=options.label)
+
+    def plan_with_warning(self, warning: str) -> Plan:
+        self.say(f"warning: {warning}")
+        return self.plan(notes=lambda line: self.say(line) if line.startswith(update_source.FEATURE_ORDER) else None)
+
+    def has_fixed_count(self) -> bool:
+        asked = _subject(self.name, self.overrides, self.options)
+        return asked is None or asked.fixed
+
+    def gives_tolerated_loss(self) -> bool:
+        file = None if self.name.lower().endswith(data_source.TABLES) else self.name
+        return self.name.endswith(_PUBLIC) or gives_tolerated_loss(file, self.overrides or ())  # `deploy` writes one
+
+    def early_warnings(self, prepared: PreparedRun) -> list[str]:
+        """Returns what the report of this round would warn of, as far as that is known before it opens."""
+        from p2p_labeldp.reports.early_warnings import of_real_round
+
+        warnings = of_real_round(prepared, has_fixed_count=self.has_fixed_count())
+        if self.name.endswith(_PUBLIC):  # its clusters are fitted, and a larger minimum would only exclude small ones
+            return [f"{warning}; give these options to `deploy`, which wrote this round" for warning in warnings]
+        return warnings
 
 
 def _subject(source: str, overrides: list[str] | None, options: RoundOptions) -> data_source.Subject | None:
@@ -111,13 +139,8 @@ def _subject(source: str, overrides: list[str] | None, options: RoundOptions) ->
     return None if is_public_round else options.subject(source, seed=None, overrides=overrides, deployed=True)
 
 
-def _of_labels(
-    source: str,
-    asked: data_source.Subject | None,
-    overrides: list[str] | None,
-    options: RoundOptions,
-    say: Callable[[str], None],
-) -> Config | PublicRound:
+def _of_labels(source: CommandSource, asked: data_source.Subject | None, say: _Say) -> Config | PublicRound:
+    overrides, options = source.overrides, source.options
     if asked is not None:
         asked.check_keys(Use("learner", source="features" if asked.own else "data"), say)
 
@@ -131,7 +154,7 @@ def _of_labels(
     if asked is None:
         target = [] if options.epsilon is None else [f"mechanism.target_epsilon={options.epsilon}"]
         with renaming_field(data_source.OF_BOTH if target else {}):
-            public = public_round.read(source, [*(overrides or []), *target])
+            public = public_round.read(source.name, [*(overrides or []), *target])
         refuse_updates(public.config, overrides or ())
         epsilon = {"mechanism.target_epsilon": ("--epsilon", options.epsilon)}
         given = Given.of(public.config, None, overrides or (), epsilon)
@@ -144,72 +167,10 @@ def _of_labels(
     return public
 
 
-def _warn_of_split_name(options: RoundOptions, say: Callable[[str], None]) -> None:
+def _warn_of_split_name(options: RoundOptions, say: _Say) -> None:
     """A learner has no labels, so nothing else would show that a comma has split the name of a class."""
     if warning := class_lists.split_name_warning(options.classes or ""):
         say(f"warning: {warning}")
-
-
-@contextmanager
-def with_signed_columns(
-    planned: Config | PublicRound | PublicRun,
-    envelope: bytes | None,
-    *,
-    keys: Keys,
-    plan: Callable[[Callable[[str], None]], Config | PublicRound | PublicRun],
-    say: Callable[[str], None],
-) -> Iterator[Config | PublicRound | PublicRun]:
-    """Yields the round with the columns of the manifest in ``envelope``. The block reads its table in the same way.
-
-    ``plan`` has given ``planned``. Its argument receives the notes on the table.
-    """
-    if envelope is not None:
-        from p2p_labeldp.legacy import signed_columns  # legacy: earlier versions chose other columns of a small table
-
-        if warning := signed_columns.warning_if_earlier(planned, envelope, keys, lambda: plan(lambda _note: None)):
-            say(f"warning: {warning}")
-            with signed_columns.earlier_rules():
-                yield plan(lambda line: say(line) if line.startswith(update_source.FEATURE_ORDER) else None)
-            return
-    yield planned
-
-
-def with_signed_count(
-    planned: Config | PublicRound,
-    signed: Manifest | None,
-    *,
-    source: str,
-    overrides: list[str] | None,
-    options: RoundOptions,
-) -> Config | PublicRound:
-    """Returns the ``chosen`` round. If its clusters were suggested, it gets as many as the learner has ``signed``."""
-    from p2p_labeldp.experiment import deployed_learner, public_round
-
-    if not isinstance(planned, public_round.PublicRound) or not (
-        count := deployed_learner.differing_cluster_count(planned, signed)
-    ):
-        return planned
-    asked = _subject(source, overrides, options)
-    if asked is None or asked.fixed:
-        return planned
-    return chosen(source, overrides, replace(options, clusters=count), lambda _note: None)
-
-
-def early_warnings(prepared: PreparedRun, source: str, overrides: list[str] | None, options: RoundOptions) -> list[str]:
-    """Returns what the report of the ``chosen`` round would warn of, as far as that is known before it opens."""
-    from p2p_labeldp.reports.early_warnings import of_real_round
-
-    asked = _subject(source, overrides, options)
-    warnings = of_real_round(prepared, has_fixed_count=asked is None or asked.fixed)
-    if asked is None:  # the file has fitted clusters, and a larger minimum size would only exclude the small ones
-        return [f"{warning}; give these options to `deploy`, which wrote this round" for warning in warnings]
-    return warnings
-
-
-def loss_is_given(source: str, overrides: list[str] | None) -> bool:
-    """Returns whether the tolerated loss of the ``chosen`` round is not a default. A file of ``deploy`` has one."""
-    table = source.lower().endswith(data_source.TABLES)
-    return source.endswith(_PUBLIC) or gives_tolerated_loss(None if table else source, overrides or ())
 
 
 def learner_store(key: str, *, state: str | None, used: str | None, new_state: bool) -> Store:
@@ -219,7 +180,7 @@ def learner_store(key: str, *, state: str | None, used: str | None, new_state: b
     return key_state.open_beside(Path(key), peer_id=keys_of(key)[1], state=state, used=used, new_state=new_state)
 
 
-def is_planned_by_deploy(source: str, chosen: Config | PublicRound | PublicRun) -> bool:
+def is_planned_by_deploy(source: str, chosen: Plan) -> bool:
     """Whether the learner's file is one that ``deploy`` writes, and the round is closed, so that no owner can join."""
     if isinstance(chosen, Config) or not source.endswith((_PUBLIC, UPDATES_SUFFIX)):
         return False

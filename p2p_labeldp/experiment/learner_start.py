@@ -1,0 +1,83 @@
+"""The start of a deployed learner, which the command ``learner`` and ``open_round`` share. It prints nothing.
+
+Both first plan the round that their user describes. But the learner may have signed that round already, and before an
+update, when the same input gave other columns, another number of clusters or other defaults. Peers may have spent their
+labels on it, so the plan must follow the manifest: first ``with_signed_columns``, and then ``plan_or_resume``.
+"""
+
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
+from pathlib import Path
+from typing import Any, Protocol, TypeVar
+
+from p2p_labeldp.config import Config
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.experiment.preparation import PreparedRun
+from p2p_labeldp.experiment.public_round import PublicRound, prepare_deployed
+from p2p_labeldp.network.learner import stored_round
+from p2p_labeldp.network.store import Store
+from p2p_labeldp.protocol.manifest import Manifest
+from p2p_labeldp.results.run_directory import RunDirectory, claimed
+
+_Say = Callable[[str], None]
+_Labels = Config | PublicRound  # the plan of a round of labels
+_Plan = TypeVar("_Plan", bound=Any)  # that, or the plan of private updates, which this layer cannot import
+
+
+class RoundSource(Protocol):
+    """The user's input: a file and options, or arrays and arguments."""
+
+    def plan(self, clusters: int | None = None) -> Any:
+        """Reads the input again and returns its plan, with this number of ``clusters`` if one is given."""
+
+    def plan_with_warning(self, warning: str) -> Any:
+        """Like ``plan``, but first warns the user that the table now gives other columns."""
+
+    def has_fixed_count(self) -> bool:
+        """Whether the user has chosen the number of clusters."""
+
+    def gives_tolerated_loss(self) -> bool:
+        """Whether the user has chosen the tolerated loss."""
+
+
+def claim_directory(out: str | Path | None, store: Store | None) -> AbstractContextManager[RunDirectory | None]:
+    """Claims the directory of the result, if there is one. It may hold earlier files of the round in ``store``."""
+    resumed = None if store is None else stored_round(store)
+    return nullcontext() if out is None else claimed(out, resumed_round=resumed)
+
+
+@contextmanager
+def with_signed_columns(source: RoundSource, planned: _Plan, envelope: bytes | None, keys: Keys) -> Iterator[_Plan]:
+    """Yields the plan with the columns of the manifest in ``envelope``. The block reads its table in the same way."""
+    if envelope is not None:
+        from p2p_labeldp.legacy import signed_columns  # legacy: earlier versions chose other columns of a small table
+
+        if warning := signed_columns.warning_if_earlier(planned, envelope, keys, source.plan):
+            with signed_columns.earlier_rules():
+                yield source.plan_with_warning(warning)
+            return
+    yield planned
+
+
+def with_signed_count(source: RoundSource, planned: _Labels, signed: Manifest | None) -> _Labels:
+    """Returns the plan with as many clusters as the learner has ``signed`` for these rows, if they were suggested."""
+    if signed is None or isinstance(planned, Config) or signed.clustering["mean"] != planned.clustering["mean"]:
+        return planned
+    count = len(signed.clustering["centroids"])
+    return planned if count == len(planned.clustering["centroids"]) or source.has_fixed_count() else source.plan(count)
+
+
+def plan_or_resume(source: RoundSource, planned: _Labels, signed: Manifest | None, say: _Say) -> PreparedRun:
+    """Prepares a new round of labels, or the ``signed`` one. ``say`` hears which earlier defaults that keeps."""
+    planned = with_signed_count(source, planned, signed)
+    return with_signed_defaults(planned, signed, say, loss_is_given=source.gives_tolerated_loss())
+
+
+def with_signed_defaults(planned: _Labels, signed: Manifest | None, say: _Say, *, loss_is_given: bool) -> PreparedRun:
+    """Prepares a round, with the defaults of the version that has ``signed`` it."""
+    prepared = prepare_deployed(planned)
+    if signed is None or 0 < signed.patience == prepared.deployed_terms.patience:
+        return prepared
+    from p2p_labeldp.legacy import signed_rounds  # legacy: earlier versions signed a shorter patience, or none
+
+    return signed_rounds.as_signed(prepared, planned, signed, loss_is_given=loss_is_given, say=say)
