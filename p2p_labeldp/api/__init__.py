@@ -6,7 +6,8 @@
 - ``new_rows`` and ``encoded_arrays``: how every model reads the rows that it is to score
 - ``planning``: ``plan``; ``audits``: ``audit``; ``accountant``: ``Accountant``
 - ``notebook``: ``account``, ``measure`` and ``compare``; ``measuring/`` and ``comparing/`` do the work of the last two
-- ``learner_round`` and ``take_part``: a real learner and a real peer; ``public_table`` reads that learner's table
+- ``learner_round`` and ``take_part``: a real learner and a real peer; ``public_table`` reads that learner's table,
+  and ``peer_start`` sets up that peer, also for the command ``peer``
 - ``nodes`` and ``node_search``: run a user's own protocol, and test it by fault injection
 - ``own_mechanism``: loads a user's own mechanism
 """

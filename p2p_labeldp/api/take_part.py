@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -19,7 +19,8 @@ from p2p_labeldp.api import array_warnings
 from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, numbers, place_of, running, secret_in
 from p2p_labeldp.api.peer_outcome import Course
 from p2p_labeldp.api.peer_outcome import PeerOutcome as PeerOutcome  # programs import it from here
-from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.api.peer_start import PeerStart
+from p2p_labeldp.data.labels import Example
 from p2p_labeldp.data.user_tables.own_row import OwnRow, real_names
 from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
 from p2p_labeldp.errors import ConfigurationError, check_number
@@ -29,9 +30,8 @@ from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.polling_peer import PollingPeer
 from p2p_labeldp.plain_values import plain, plain_arguments
-from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.remedies import for_python
-from p2p_labeldp.runtime.address import Address, parse_place
+from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.runtime.sockets.tls import Tls
 
 if TYPE_CHECKING:
@@ -180,20 +180,8 @@ async def take_part(
             max_epsilon = _USUAL_REPORT_EPSILON if updates else float(max_epsilon)
         its_learner, is_secure = options.parse_learner_address(learner, "learner")
         has_port = listen is not None
-        call = _Call(
-            example=example,
-            row=row,
-            label_space=label_space,
-            learner=its_learner,
-            tls=options.load_peer_tls(tls_certificate, tls_key, tls_authority, has_port=has_port, is_secure=is_secure),
-            operator=None if operator is None else parse_place(operator, field="operator"),
-            key=Path(key),
-            enrolment=enrolment,
-            state=state,
-            new_state=new_state,
-            on_event=on_event,
-            resumable=resumable,
-        )
+        tls = options.load_peer_tls(tls_certificate, tls_key, tls_authority, has_port=has_port, is_secure=is_secure)
+        operator_place = None if operator is None else parse_place(operator, field="operator")
         policy = options.policy_of(
             max_epsilon=max_epsilon,
             max_local_epsilon=max_local_epsilon,
@@ -205,9 +193,17 @@ async def take_part(
             max_delta=max_delta,
             mechanism=mechanism,
         )
-        return await (_send_updates if updates else _release_label)(
-            call,
-            policy,
+        start = PeerStart(
+            example=example,
+            label_space=label_space,
+            given=GivenRow(row, _warn),
+            learner=its_learner,
+            policy=policy,
+            key=Path(key),
+            secret=partial(secret_in, Path(key)),
+            enrolment=enrolment,
+            state=state,
+            new_state=new_state,
             listen=listen,
             bind=bind,
             contacts=contacts,
@@ -216,102 +212,56 @@ async def take_part(
             once=once,
             leave=leave,
         )
+        run = partial(_run, tls=tls, operator=operator_place, on_event=on_event, resumable=resumable)
+        return await (_send_updates if updates else _release_label)(start, run)
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class _Call:
-    """The arguments of ``take_part`` that both pipelines use."""
-
-    example: Example
-    row: OwnRow
-    label_space: LabelSpace
-    learner: Address
-    tls: Tls | None
-    operator: tuple[str, int] | None
-    key: Path
-    enrolment: str | None
-    state: str | Path | None
-    new_state: bool
-    on_event: Callable[[Event], object] | None
-    resumable: bool
-
-    def to_open(self) -> dict[str, Any]:
-        """Returns the arguments that the functions ``opened`` of both pipelines have. It creates a missing key."""
-        return {
-            "example": self.example,
-            "label_space": self.label_space,
-            "given": GivenRow(self.row, _warn),
-            "learner": self.learner,
-            "secret": secret_in(self.key),
-            "key": self.key,
-            "enrolment": self.enrolment,
-            "state": self.state,
-            "new_state": self.new_state,
-        }
-
-    async def run(self, peer: PeerSetup | PollingPeer) -> Course:
-        """Runs the peer until it has an outcome."""
-        course = Course()
-        stopped = asyncio.Event()
-
-        def tell(event: Event) -> None:
-            course(event)
-            pass_on(event)
-
-        async with listening(self.on_event) as pass_on:
-            work = deployed_peers.run_to_outcomes(
-                [peer], stopped, tell=tell, ended=course.end, operator=self.operator, tls=self.tls
-            )
-            async with running(work, stopped, resumable=self.resumable) as task:
-                await asyncio.wait([task])
-        return course
-
-
-async def _release_label(
-    call: _Call,
-    policy: Policy,
+async def _run(
+    peer: PeerSetup | PollingPeer,
     *,
-    listen: str | None,
-    bind: str | None,
-    contacts: Sequence[str],
-    label_budget: float | None,
-    another_roster: bool,
-    once: bool,
-    leave: bool,
-) -> PeerOutcome:
-    if policy.has_unused_trust:
+    tls: Tls | None,
+    operator: tuple[str, int] | None,
+    on_event: Callable[[Event], object] | None,
+    resumable: bool,
+) -> Course:
+    """Runs the peer until it has an outcome."""
+    course = Course()
+    stopped = asyncio.Event()
+
+    def tell(event: Event) -> None:
+        course(event)
+        pass_on(event)
+
+    async with listening(on_event) as pass_on:
+        work = deployed_peers.run_to_outcomes([peer], stopped, tell=tell, ended=course.end, operator=operator, tls=tls)
+        async with running(work, stopped, resumable=resumable) as task:
+            await asyncio.wait([task])
+    return course
+
+
+async def _release_label(start: PeerStart, run: Callable[[PeerSetup], Awaitable[Course]]) -> PeerOutcome:
+    if start.policy.has_unused_trust:
         array_warnings.warn(["trust_learner has no effect without max_epsilon or max_colluder_epsilon"], UserWarning)
-    with deployed_peers.opened(
-        place=None if listen is None else place_of(listen),
-        contacts=[options.address_of(text, "contacts") for text in contacts],
-        policy=policy,
-        bind=options.bind_of(bind),
-        another_roster=another_roster,
-        label_budget=label_budget,
-        once=once,
-        leave=leave,
-        **call.to_open(),
-    ) as peer:
-        is_done = peer.spent and peer.last_outcome() and not another_roster and label_budget is None
-        if is_done and not leave and (not once or peer.has_changed_learner):
+    with start.for_labels(place_of) as peer:
+        is_done = peer.spent and peer.last_outcome() and not start.another_roster and start.label_budget is None
+        if is_done and not start.leave and (not start.once or peer.has_changed_learner):
             # Every round would refuse it, and this learner may never answer. One visit too many is harmless.
             refused = Ended(peer=peer.name, outcome=Outcome.REFUSED, reason=Reason.LABEL_SPENT)
             return Course(ended=refused).outcome(spent=True)
-        course = await call.run(peer)
+        course = await run(peer)
         spent = peer.spent
-    return await course.of_labels(policy, spent=spent)
+    return await course.of_labels(start.policy, spent=spent)
 
 
-async def _send_updates(call: _Call, policy: Policy, *, once: bool, leave: bool, **unused: object) -> PeerOutcome:
-    from p2p_labeldp.updates import peer as update_peer  # needs SciPy, which a small peer lacks
+async def _send_updates(start: PeerStart, run: Callable[[PollingPeer], Awaitable[Course]]) -> PeerOutcome:
+    from p2p_labeldp.updates.peer import NO_TOTAL_LIMIT  # needs SciPy, which a small peer lacks
 
-    update_peer.refuse_visits(once, leave=leave)
-    limits = update_peer.policy_of(policy, **unused)
+    limits = start.limits_for_updates()
     if limits.budget is None:
-        array_warnings.warn([update_peer.NO_TOTAL_LIMIT.format("max_local_epsilon")], UserWarning)
+        array_warnings.warn([NO_TOTAL_LIMIT.format("max_local_epsilon")], UserWarning)
     runs: list[OpenedFederation] = []
-    with update_peer.opened(policy=limits, on_run=runs.append, **call.to_open()) as peer:
-        return (await call.run(peer)).of_updates(runs, spent=peer.spent)
+    with start.for_updates(limits, runs.append) as peer:
+        return (await run(peer)).of_updates(runs, spent=peer.spent)
 
 
 def _index_of(label: object, classes: Sequence[Any]) -> int:

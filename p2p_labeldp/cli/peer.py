@@ -24,18 +24,14 @@ from p2p_labeldp.deployment import example_file
 from p2p_labeldp.deployment.example_file import class_named
 from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
-from p2p_labeldp.network.options import address_of, bind_of, keys_of, parse_learner_address
+from p2p_labeldp.network.options import keys_of, parse_learner_address
 from p2p_labeldp.network.peer_causes import objection_in
 from p2p_labeldp.wording import clock_time
 
 if TYPE_CHECKING:
-    from contextlib import AbstractContextManager
-
+    from p2p_labeldp.api.peer_start import PeerStart
     from p2p_labeldp.data.user_tables.own_row import OwnRow
-    from p2p_labeldp.runtime.sockets.tls import Tls
     from p2p_labeldp.sites.endings import Exit
-    from p2p_labeldp.updates.peer import UpdatePeer
-    from p2p_labeldp.updates.protocol.policy import UpdatePolicy
 
 HELP = """\
 In a terminal and without EXAMPLE, the command asks for the learner's address and for your answers. It keeps your key
@@ -191,65 +187,52 @@ def command(
     classes = _require_option(classes, "--classes")
     learner = _require_option(learner, "--learner")
 
-    from p2p_labeldp.cli.output import peer_ending
-    from p2p_labeldp.cli.output.peer_guarantee import Announcer
-    from p2p_labeldp.cli.output.visits import Returns
-    from p2p_labeldp.network import deployed_peers
+    from p2p_labeldp.api.peer_start import PeerStart
     from p2p_labeldp.network.own_features import GivenRow
-    from p2p_labeldp.runtime.address import parse_place
-    from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 
     if label_budget is not None:
         check_number(label_budget, "--label-budget", above=0)
     label_space = label_space_of(classes)
     own_example, row = _example_and_row(example, label_space, label_id=label_id, keep=keep or ())
-    given_row = GivenRow(row, lambda text: serving.say(f"warning: {text}"))
     policy = limits.policy(enrolment_key)
     place = serving.operator_place()
     its_learner, is_secure = parse_learner_address(learner, "--learner")
     tls = serving.peer_tls(has_port=listen is not None, is_secure=is_secure)
-    secret, peer_id = keys_of(key)
-    if updates:
-        from p2p_labeldp.updates import peer as update_peer
-
-        update_peer.refuse_visits(once, leave=leave)
-        unused = {"listen": listen, "bind": serving.bind, "contact": contact, "label_budget": label_budget}
-        open_peer = partial(
-            update_peer.opened,
-            own_example,
-            label_space,
-            secret=secret,
-            key=Path(key),
-            learner=its_learner,
-            enrolment=enrolment,
-            state=state,
-            new_state=new_state,
-            given=given_row,
-        )
-        own_limits = update_peer.policy_of(policy, **unused, another_roster=another_roster)
-        with locks_are_faults(exit_status):
-            status = _send_updates(open_peer, own_limits, serving, tls=tls, as_json=as_json)
-        return int(status) if exit_status else 0
-    opened = deployed_peers.opened(
-        own_example,
-        label_space,
-        secret=secret,
-        key=Path(key),
-        place=None if listen is None else parse_place(listen, field="--listen"),
+    secret, _ = keys_of(key)
+    start = PeerStart(
+        example=own_example,
+        label_space=label_space,
+        given=GivenRow(row, lambda text: serving.say(f"warning: {text}")),
         learner=its_learner,
-        contacts=[address_of(text, "--contact") for text in contact or []],
         policy=policy,
-        bind=bind_of(serving.bind),
+        key=Path(key),
+        secret=lambda: secret,
         enrolment=enrolment,
         state=state,
         new_state=new_state,
-        another_roster=another_roster,
+        listen=listen,
+        bind=serving.bind,
+        contacts=contact or [],
         label_budget=label_budget,
-        given=given_row,
+        another_roster=another_roster,
         once=once,
         leave=leave,
     )
+    run = partial(take_part, operator=place, tls=tls)
+    with locks_are_faults(exit_status or once):
+        status = (_send_updates if updates else _release_label)(start, run, serving, as_json=as_json)
+    return int(status) if exit_status or once else 0
 
+
+def _release_label(start: PeerStart, run: Callable[..., None], serving: Serving, *, as_json: bool) -> Exit:
+    """Runs a peer in a round of labels to its outcome."""
+    from p2p_labeldp.cli.output import peer_ending
+    from p2p_labeldp.cli.output.peer_guarantee import Announcer
+    from p2p_labeldp.cli.output.visits import Returns
+    from p2p_labeldp.runtime.address import parse_place
+    from p2p_labeldp.runtime.sockets.stop_signals import Stopping
+
+    opened = start.for_labels(partial(parse_place, field="--listen"))
     as_text = not (serving.quiet or serving.log_json)
     on_event = None
     if log := serving.open_log():
@@ -264,16 +247,17 @@ def command(
         endings.append(ended)
         tell_outcome(ended, as_json=as_json, further=returns.fields(ended.peer, spent=bool(returns) and party.spent))
 
-    with locks_are_faults(exit_status or once), opened as party, Stopping() as stopping:
+    with opened as party, Stopping() as stopping:
         if as_text:
-            typer.echo(f"this peer is {peer_id}" + (f"@{listen}" if listen else ", without an open port"), err=True)
-        if not leave:
-            warn_without_limit(policy, budget=label_budget, log_json=serving.log_json)
-        take_part([party], tell=returns, ended=outcome, stopping=stopping, operator=place, tls=tls)
+            where = f"@{start.listen}" if start.listen else ", without an open port"
+            typer.echo(f"this peer is {party.name}{where}", err=True)
+        if not start.leave:
+            warn_without_limit(start.policy, budget=start.label_budget, log_json=serving.log_json)
+        run([party], tell=returns, ended=outcome, stopping=stopping)
         spent = party.spent
 
     ended = endings[0] if endings else None
-    has_left = leave and returns.explained is not None
+    has_left = start.leave and returns.explained is not None
     status, line = peer_ending.of(
         ended,
         spent=spent,
@@ -288,7 +272,7 @@ def command(
         typer.echo(line, err=True)
     elif status and (stopping.asked or returns or returns.has_fault):  # the outcome does not say whether to come back
         serving.say(line)
-    return int(status) if exit_status or once else 0
+    return status
 
 
 def _hold_dialogue(
@@ -329,37 +313,25 @@ class _Objections:
             self._tell(event)
 
 
-def _send_updates(
-    open_peer: Callable[..., AbstractContextManager[UpdatePeer]],
-    policy: UpdatePolicy,
-    serving: Serving,
-    *,
-    tls: Tls | None,
-    as_json: bool,
-) -> Exit:
+def _send_updates(start: PeerStart, run: Callable[..., None], serving: Serving, *, as_json: bool) -> Exit:
     """Runs a peer of private updates to its outcome."""
     from p2p_labeldp.cli.output import update_peer as output
     from p2p_labeldp.cli.output.visits import Returns
     from p2p_labeldp.runtime.sockets.stop_signals import Stopping
     from p2p_labeldp.updates.peer import NO_TOTAL_LIMIT
 
+    policy = start.limits_for_updates()
     log = serving.open_log()
     as_text = not (serving.quiet or serving.log_json)
-    if log:
-        objections = _Objections(log.hear)
-    elif as_text:
-        objections = _Objections(_say)
-    else:
-        objections = _Objections(None)
+    objections = _Objections(log.hear if log else _say if as_text else None)
     returns = Returns(objections)
     endings: list[events.Ended] = []
-    place = serving.operator_place()
     announce = output.announcer(serving.say, budget=policy.budget)
-    with open_peer(policy=policy, on_run=announce) as party, Stopping() as stopping:
+    with start.for_updates(policy, announce) as party, Stopping() as stopping:
         serving.say(f"this peer is {party.name}")
         if policy.budget is None:
             warn(NO_TOTAL_LIMIT.format("--max-local-epsilon"), serving.log_json)
-        take_part([party], tell=returns, ended=endings.append, stopping=stopping, operator=place, tls=tls)
+        run([party], tell=returns, ended=endings.append, stopping=stopping)
         spent = party.spent if sys.stderr.isatty() else None  # anything else may be a log
         status, line = output.ending(
             endings[0],
