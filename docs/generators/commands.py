@@ -9,7 +9,7 @@ import typer
 
 from generators import docstrings
 from p2p_labeldp.cli import app
-from p2p_labeldp.sites.endings import Exit
+from p2p_labeldp.network.exits import Exit
 
 PAGE = """\
 <!-- `make generated` writes this page. Edit docs/generators/commands.py or the help texts instead. -->

@@ -7,8 +7,9 @@ from typing import Annotated
 
 import typer
 
-from p2p_labeldp.cli.options.study import InvitationFile, KeyFile, keys_in
+from p2p_labeldp.cli.options.study import InvitationFile, KeyFile
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network.options import keys_in
 
 HELP = """\
 Call the site at a number that you already had. Never take a code from a mail or from a caller: anyone with the

@@ -9,10 +9,9 @@ from typing import Annotated
 
 import typer
 
-from p2p_labeldp.cli.options.study import keys_in
 from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.errors import ConfigurationError, refusing_path
-from p2p_labeldp.network.options import keys_of, peer_id
+from p2p_labeldp.network.options import keys_in, keys_of, peer_id
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.wording import counted
 

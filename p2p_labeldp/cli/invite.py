@@ -8,8 +8,9 @@ from typing import Annotated
 import typer
 
 from p2p_labeldp.cli.options import misplaced
-from p2p_labeldp.cli.options.study import SUFFIX, KeyFile, keys_in
+from p2p_labeldp.cli.options.study import SUFFIX, KeyFile
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network.options import keys_in
 from p2p_labeldp.reports.terminal import layout
 
 HELP = """\

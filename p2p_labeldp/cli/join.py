@@ -83,13 +83,14 @@ def command(
     import asyncio
 
     from p2p_labeldp.accounting.ranges import usual_delta
+    from p2p_labeldp.network.exits import Exit
     from p2p_labeldp.protocol.messages import Place
     from p2p_labeldp.protocol.peer.policy import check_delta
     from p2p_labeldp.reports.epsilon_scale import delta_warning
     from p2p_labeldp.runtime.address import parse_place
     from p2p_labeldp.runtime.sockets.stop_signals import Stopping
     from p2p_labeldp.sites import flips, guarantee, invitation, site_state
-    from p2p_labeldp.sites.endings import Ending, Exit
+    from p2p_labeldp.sites.endings import Ending
     from p2p_labeldp.sites.site import check_restart, take_part
     from p2p_labeldp.sites.table import read_examples
     from p2p_labeldp.wording import counted

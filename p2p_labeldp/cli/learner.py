@@ -20,6 +20,7 @@ from p2p_labeldp.cli.options.round_source import LearnerState, NewState, RoundOp
 from p2p_labeldp.cli.options.serving import Serving, bind_of
 from p2p_labeldp.cli.output import answers, next_commands
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network.options import keys_in
 
 if TYPE_CHECKING:
     from p2p_labeldp.experiment.preparation import PreparedRun
@@ -151,7 +152,7 @@ def command(
         )
     if key is None and manifest is not None:
         raise ConfigurationError("missing; --manifest needs the key that signed the manifest", field="--key")
-    keys = Keys(secure().identity()) if key is None else study.keys_in(key)
+    keys = Keys(secure().identity()) if key is None else keys_in(key)
     proposal = None if manifest is None else proposal_in(manifest)
     log = serving.open_log()
     with ExitStack() as shown, statuses.locks_are_faults(exit_status), Stopping() as stopping, ExitStack() as stack:

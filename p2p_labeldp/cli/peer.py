@@ -31,7 +31,7 @@ from p2p_labeldp.wording import clock_time
 if TYPE_CHECKING:
     from p2p_labeldp.api.peer_start import PeerStart
     from p2p_labeldp.data.user_tables.own_row import OwnRow
-    from p2p_labeldp.sites.endings import Exit
+    from p2p_labeldp.network.exits import Exit
 
 HELP = """\
 In a terminal and without EXAMPLE, the command asks for the learner's address and for your answers. It keeps your key

@@ -7,7 +7,8 @@ from typing import Annotated
 import typer
 
 from p2p_labeldp.cli.options.serving import TlsCertificate, TlsKey
-from p2p_labeldp.cli.options.study import InvitationFile, KeyFile, keys_in, listener
+from p2p_labeldp.cli.options.study import InvitationFile, KeyFile, listener
+from p2p_labeldp.network.options import keys_in
 
 HELP = """\
 With a relay, sites need only outgoing connections. It serves only admitted sites, stores nothing, and runs until

@@ -9,11 +9,13 @@ from contextlib import closing
 from pathlib import Path
 
 from p2p_labeldp.cli.options.serving import Serving, bind_of
-from p2p_labeldp.cli.options.study import Lines, keys_in, listener
+from p2p_labeldp.cli.options.study import Lines, listener
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import save_run
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.learner import stored_round
+from p2p_labeldp.network.options import keys_in
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.reports import summary
 from p2p_labeldp.results import run_directory
@@ -23,7 +25,7 @@ from p2p_labeldp.runtime.sockets import event_loop
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.sites import guarantee
 from p2p_labeldp.sites.ended_study import EndedStudy
-from p2p_labeldp.sites.endings import Ending, Exit, first_of
+from p2p_labeldp.sites.endings import Ending, first_of
 from p2p_labeldp.sites.invitation import Invitation, read
 from p2p_labeldp.sites.learner import AnyRound, Learner, progress_of, run_of
 from p2p_labeldp.sites.learner_round import HostedRound

@@ -10,6 +10,7 @@ import typer
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.output import next_commands, owner_instructions
 from p2p_labeldp.data import datasets
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.learner import LearnerSetup
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.reports.terminal import layout, updates_table
@@ -17,7 +18,6 @@ from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets import event_loop
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
-from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.updates import deployed_learner, learner, saved_run, shared_result, statement
 from p2p_labeldp.updates.engines.interface import FederationTerms
 from p2p_labeldp.updates.public_run import PublicRun

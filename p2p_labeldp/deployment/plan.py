@@ -43,7 +43,6 @@ from p2p_labeldp.runtime.address import Address
 
 if TYPE_CHECKING:
     from p2p_labeldp.results.peer_guarantee import PeerGuarantee
-    from p2p_labeldp.updates.result import Central
 
 LEARNER_PORT = 7800
 FIRST_PORT = 10_000
@@ -92,7 +91,6 @@ class Plan:
         fixed_count: The number of clusters, unless it was suggested and so follows the number of peers.
         minimum_size: Size below which clusters are merged; None unless delta depends on it.
         guarantee: What a round of labels will guarantee if all its peers join.
-        of_updates: For private updates, the central guarantee and the largest local epsilon.
     """
 
     settings: tuple[str, ...]
@@ -108,7 +106,6 @@ class Plan:
     fixed_count: int | None = None
     minimum_size: int | None = None
     guarantee: PeerGuarantee | None = None
-    of_updates: tuple[Central, float] | None = None
 
     @property
     def peers(self) -> int:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import math
 import random
 from collections.abc import Sequence
+from dataclasses import dataclass
 
 from msgspec.structs import replace
 
@@ -37,6 +38,13 @@ from p2p_labeldp.updates.protocol.policy import exceeds
 from p2p_labeldp.updates.result import Central
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UpdatesPlan(Plan):
+    """Also has the central guarantee of the run, and the largest local epsilon of a peer."""
+
+    guarantees: tuple[Central, float]
+
+
 def make(
     prepared: Prepared,
     *,
@@ -44,7 +52,7 @@ def make(
     learner: str,
     examples: Sequence[ShardContent] | None,
     shards_return: bool = False,
-) -> Plan:
+) -> UpdatesPlan:
     """Creates all keys and assigns the peers to containers. The arguments are those of ``plan.make``.
 
     The peers are enrolled with a key that is forgotten at once, so that nobody else can ever take one of their places.
@@ -96,14 +104,14 @@ def make(
     effort = duration.of_updates(
         peers=len(members), shards=len(hosts), rounds=parameters.rounds, poll_seconds=parameters.poll_seconds
     )
-    return Plan(
+    return UpdatesPlan(
         settings=(),
         learner_key=learner_key,
         shards=shards,
         public_round=run.to_json(),
         longest_seconds=longest,
         effort=effort,
-        of_updates=_guarantees(prepared, limits),
+        guarantees=_guarantees(prepared, limits),
     )
 
 

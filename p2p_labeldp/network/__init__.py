@@ -10,6 +10,7 @@ simulated_faults.py      what a peer of a local run does on a bad network
 secret_or_id.py          notices an id that is given as a key, and a key that is given as an id
 own_features.py          converts or checks the row of a peer's owner with that description
 peer_causes.py           says why a peer did not report; visits.py says when it must come back
+exits.py                 the exit statuses of a party
 store.py                 state files; key_state.py opens the one of a key
 monitoring.py            health checks and metrics
 """

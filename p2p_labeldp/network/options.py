@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -13,6 +14,7 @@ from p2p_labeldp.remedies import with_options
 from p2p_labeldp.wording import as_typed
 
 if TYPE_CHECKING:
+    from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.protocol.peer.policy import Policy
     from p2p_labeldp.runtime.address import Address
     from p2p_labeldp.runtime.sockets.tls import Tls
@@ -49,6 +51,20 @@ def keys_of(file: str) -> tuple[bytes, str]:
         raise ConfigurationError(f"{file!r} is not a key file; create one with `p2p-labeldp keygen`", field="--key")
     secret_or_id.check_secret(secret, Path(file), field="--key")
     return secret, secret_or_id.derive_id(secret).hex()
+
+
+def keys_in(file: str, *, role: str = "", ids: Collection[bytes] = ()) -> Keys:
+    """Reads the keys from a key file. If ``role`` is given, raises an error unless their peer id is in ``ids``."""
+    from p2p_labeldp.crypto.keys import Keys
+    from p2p_labeldp.network import secret_or_id
+    from p2p_labeldp.randomness import Secret
+
+    secret = keys_of(file)[0]
+    secret_or_id.check_secret_is_not_an_id(secret, ids)
+    keys = Keys(Secret(secret).identity())
+    if role and keys.peer_id not in ids:
+        raise ConfigurationError(f"{file!r} given; the key of the invitation's {role} is needed", field="--key")
+    return keys
 
 
 def resolve_enrolment(given: str | bytes | None, *, expected_peer: bytes) -> tuple[bytes, bytes | None]:

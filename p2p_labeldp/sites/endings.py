@@ -1,41 +1,15 @@
 """How a study ends for a site or the learner: exit status and last line."""
 
 from collections.abc import Callable
-from enum import IntEnum
 from typing import TypeAlias
 
 import msgspec
 
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.runtime.sockets.stop_signals import first_of as first_of
 
 Say: TypeAlias = Callable[[str], None]
 """Shows a line to the user. The line can contain text of other parties."""
-
-
-class Exit(IntEnum):
-    """Exit statuses that say how a round went. As for every command, 2 means invalid input."""
-
-    REPORTED = 0
-    """A site or peer has reported and has its receipts, or a learner has saved a result with reports. For a shard,
-    every peer has finished, with or without a report."""
-    FAULT = 1
-    """There is a local fault, such as a full disk, or another process has locked the state file or ``--out``. Repair
-    the fault, and run the same command. The reports that a learner has accepted are safe in its state file."""
-    FREE = 3
-    """There is no report, and the labels are free. For a learner, no roster was signed."""
-    SPENT = 4
-    """There is no report, and the labels are spent. For a learner, rosters were signed, so labels may be spent."""
-    REFUSED = 5
-    """A site or peer has refused, because of its limits, an earlier release of its labels, or a failed check. Read the
-    last line and decide whether to go on, and do not restart the command automatically."""
-    RETURN_FREE = 6
-    """A visit with ``--once`` has ended, and the peer keeps its round. The label is still free. Run the same command
-    again by the time that its last line names."""
-    RETURN_SPENT = 7
-    """The same, but the label is spent. If the peer does not come back, it was spent without a report."""
-    STOPPED = 143
-    """SIGTERM has stopped the command. Ctrl-C gives this status too wherever it only interrupts the round, as in a
-    study or at a learner with ``--key``. Run the same command to continue."""
 
 
 class Ending(msgspec.Struct, frozen=True):

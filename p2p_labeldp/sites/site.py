@@ -12,11 +12,12 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from p2p_labeldp.errors import ConfigurationError, LabelAlreadyReleased, PrivacyError
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.runtime.address import authority
 from p2p_labeldp.runtime.sockets.http import HttpClient
 from p2p_labeldp.sites import opening
-from p2p_labeldp.sites.endings import Ending, Exit, RoundEnd, Say, first_of
+from p2p_labeldp.sites.endings import Ending, RoundEnd, Say, first_of
 from p2p_labeldp.sites.messages import Data, Leave, No, Ping, Record
 from p2p_labeldp.sites.routes import Routes
 from p2p_labeldp.sites.services import FAILURES, ServiceClient

@@ -11,7 +11,6 @@ from p2p_labeldp import config, experiment, simulate
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.manifest import proposal_in
 from p2p_labeldp.cli.options import round_source
-from p2p_labeldp.cli.options.study import keys_in
 from p2p_labeldp.deployment import duration
 from p2p_labeldp.deployment import plan as planning
 from p2p_labeldp.engines import phase_lengths, virtual
@@ -19,6 +18,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Took
 from p2p_labeldp.experiment import learner_start
 from p2p_labeldp.network import learner
+from p2p_labeldp.network.options import keys_in
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.stored_events import OpenedWith
 

@@ -14,11 +14,11 @@ from support.rounds import five_sites
 from p2p_labeldp import ConfigurationError, Message, Node, open_round, serve_node, take_part
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.options.dashboard import dashboard_at
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.monitoring import Operator
 from p2p_labeldp.network.options import keys_of
 from p2p_labeldp.runtime.sockets import tls
 from p2p_labeldp.sites import messages
-from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.sites.roll_call import Direct, Reach
 
 HOST = "::1"

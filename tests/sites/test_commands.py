@@ -12,8 +12,9 @@ from support.rounds.five_sites import new_invitation, write_description
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.options.study import Lines
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.sites import codes, invitation
-from p2p_labeldp.sites.endings import Ending, Exit
+from p2p_labeldp.sites.endings import Ending
 
 JOIN = ["join", "heart.invite", "patients.csv", "--site", "Graz"]
 

@@ -27,8 +27,8 @@ from p2p_labeldp.cli.app import main
 from p2p_labeldp.errors import PrivacyError
 from p2p_labeldp.legacy import earlier_rosters
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.sites import flips, guarantee, messages, opening
-from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.sites.learner import Learner
 from p2p_labeldp.sites.messages import HelloFlips, No
 

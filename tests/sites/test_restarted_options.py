@@ -7,8 +7,9 @@ from support import public_names
 from support.rounds import five_sites
 
 from p2p_labeldp.cli import main
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.sites import codes, site_state
-from p2p_labeldp.sites.endings import Ending, Exit
+from p2p_labeldp.sites.endings import Ending
 
 CONFLICTS = {
     "INVITATION": ({"INVITATION": "other.invite"}, "was used in a round of another study"),

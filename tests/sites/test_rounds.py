@@ -26,13 +26,14 @@ from support.rounds.five_sites import (
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.protocol.stored_events import GotReceipts, GotSealedLabels, LeftRound, Proposed, SentReports, Voted
 from p2p_labeldp.results.statement import evidence_checks
 from p2p_labeldp.sites import codes, guarantee, services, site_host
 from p2p_labeldp.sites.ended_study import EndedStudy
-from p2p_labeldp.sites.endings import Ending, Exit
+from p2p_labeldp.sites.endings import Ending
 from p2p_labeldp.sites.learner import Learner, progress_of
 from p2p_labeldp.sites.messages import Status
 from p2p_labeldp.sites.site_host import SiteHost

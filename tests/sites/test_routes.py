@@ -24,12 +24,12 @@ from support.rounds.five_sites import (
 
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, PeerUnreachable, ReplayedMessage
 from p2p_labeldp.legacy.sites.site_round import SiteRound
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Answer, Ask, Done, Place, Probe
 from p2p_labeldp.runtime.sockets import tls
 from p2p_labeldp.runtime.sockets.http import HttpClient
 from p2p_labeldp.sites import codes, messages, office
-from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.sites.messages import Carry, Data, Fetch, Forward, Found, Letter, Listed, No
 from p2p_labeldp.sites.relay import Relay
 from p2p_labeldp.sites.roll_call import Direct

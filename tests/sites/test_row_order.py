@@ -9,9 +9,9 @@ from support.rounds.five_sites import START_WITH_THREE, THREE, LocalStudy, new_i
 
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import LabelAlreadyReleased, PrivacyWarning
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.store import read_receipt
 from p2p_labeldp.sites import site_state
-from p2p_labeldp.sites.endings import Exit
 
 
 def two_clusters(ages=(20, 21, 80, 81)):

@@ -8,10 +8,10 @@ from support.rounds.five_sites import HOST, SECRETS, admitted_sites, new_invitat
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import ConfigurationError, LabelAlreadyReleased
 from p2p_labeldp.events import Flipped, Reason
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.protocol.stored_events import LeftRound
 from p2p_labeldp.sites import site_state
-from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.sites.messages import Opening
 from p2p_labeldp.sites.site import Site, check_restart
 from p2p_labeldp.sites.site_lobby import SiteLobby

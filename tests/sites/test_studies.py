@@ -23,12 +23,12 @@ from support.rounds.five_sites import (
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.errors import ConfigurationError, LabelAlreadyReleased
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.protocol.stored_events import AcceptedFrom
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.sites import site_state
-from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.sites.study import Study
 
 

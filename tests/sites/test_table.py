@@ -9,8 +9,9 @@ from support.rounds.five_sites import new_invitation
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.data.user_tables.findings import quoted
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.sites import codes
-from p2p_labeldp.sites.endings import Ending, Exit
+from p2p_labeldp.sites.endings import Ending
 
 TABLE = [("age", "ward", "diagnosis"), (61, "A", "yes"), (47, "B", "no"), (55, "A", "no")]
 

@@ -26,12 +26,12 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.data.user_tables import column_description
 from p2p_labeldp.errors import MalformedMessage, PeerUnreachable
 from p2p_labeldp.events import Outcome
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol.peer.policy import disagreement
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.stored_events import Described
 from p2p_labeldp.runtime.sockets import event_loop
-from p2p_labeldp.sites.endings import Exit
 
 _REASON_COLUMNS = 300
 

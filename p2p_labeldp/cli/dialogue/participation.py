@@ -13,6 +13,7 @@ from p2p_labeldp.cli.dialogue.quoting import quote
 from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.cli.running_peers import take_part
 from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.leaving import says_learner_is_untold
 from p2p_labeldp.network.peer_causes import explain_outcome, objection_in
 from p2p_labeldp.network.peer_setup import PeerSetup
@@ -20,7 +21,6 @@ from p2p_labeldp.randomness import secure
 from p2p_labeldp.reports.chances import about_guessing
 from p2p_labeldp.runtime.address import MERGEABLE, Address
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
-from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.wording import rounded_up
 
 if TYPE_CHECKING:

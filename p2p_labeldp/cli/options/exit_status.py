@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Annotated, NoReturn, TypeAlias
 import typer
 
 from p2p_labeldp.errors import ConfigurationError, InUse, LabelDPError
+from p2p_labeldp.network.exits import Exit
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.store import Store
@@ -100,16 +101,12 @@ def signal_notice(*, exit_status: bool, has_key: bool, what: str, to_end: str) -
 
 def end_stopped(say: Callable[[str], None]) -> NoReturn:
     """Ends a command that a signal has stopped in the middle of its round."""
-    from p2p_labeldp.sites.endings import Exit
-
     say(INTERRUPTED)
     raise typer.Exit(Exit.STOPPED.value)
 
 
 def end_with(*, reports: int, members: int, say: Callable[[str], None]) -> NoReturn:
     """Ends a learner whose round had that many reports, and that many members in its rosters."""
-    from p2p_labeldp.sites.endings import Exit
-
     if reports:
         raise typer.Exit(Exit.REPORTED.value)
     say(f"no report: up to {members} labels are spent" if members else "no report: too few peers. No label is spent")

@@ -3,39 +3,22 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Collection
 from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.network.options import keys_of
 from p2p_labeldp.wording import printable
 
 if TYPE_CHECKING:
     import ssl
 
-    from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.sites.endings import Ending
     from p2p_labeldp.sites.study import Service
 
 SUFFIX = ".invite"
 InvitationFile: TypeAlias = Annotated[str, typer.Argument(metavar="INVITATION", help="File that `invite` wrote.")]
 KeyFile: TypeAlias = Annotated[str, typer.Option("--key", metavar="FILE", help="Key file, made by keygen.")]
-
-
-def keys_in(file: str, *, role: str = "", ids: Collection[bytes] = ()) -> Keys:
-    """Reads the keys from a key file. If ``role`` is given, raises an error unless their peer id is in ``ids``."""
-    from p2p_labeldp.crypto.keys import Keys
-    from p2p_labeldp.network import secret_or_id
-    from p2p_labeldp.randomness import Secret
-
-    secret = keys_of(file)[0]
-    secret_or_id.check_secret_is_not_an_id(secret, ids)
-    keys = Keys(Secret(secret).identity())
-    if role and keys.peer_id not in ids:
-        raise ConfigurationError(f"{file!r} given; the key of the invitation's {role} is needed", field="--key")
-    return keys
 
 
 def listener(

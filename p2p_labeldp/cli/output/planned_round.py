@@ -10,6 +10,7 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.cli.output.next_commands import NextCommand
 from p2p_labeldp.cli.output.progress import long_step
+from p2p_labeldp.deployment.update_plan import UpdatesPlan
 from p2p_labeldp.reports import privacy_answer
 from p2p_labeldp.reports.terminal import layout, privacy_section, updates_table
 from p2p_labeldp.results import worst_cluster
@@ -58,8 +59,8 @@ def show(
 
 def _guarantee(plan: Plan, chosen: Config, *, verbose: bool) -> list[layout.Part]:
     limits = plan.shards[0].limits
-    if plan.of_updates is not None:
-        return updates_table.of_plan(*plan.of_updates)
+    if isinstance(plan, UpdatesPlan):
+        return updates_table.of_plan(*plan.guarantees)
     assert plan.guarantee is not None
     about_masks = proof_of_sum(limits.colluders or 0)
     parts = privacy_section.of_plan(plan.guarantee, chosen.mechanism.kind, about_masks=about_masks, verbose=verbose)

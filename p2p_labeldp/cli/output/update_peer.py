@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterator
 
 from p2p_labeldp.cli.output import peer_ending
 from p2p_labeldp.events import Ended, Explained, Outcome, Reason
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.peer_causes import explain_outcome
-from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.updates.protocol.contributor import LEAST_PATIENCE_SECONDS
 from p2p_labeldp.updates.protocol.manifest import OpenedFederation
 from p2p_labeldp.wording import printable

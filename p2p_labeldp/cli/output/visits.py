@@ -4,7 +4,7 @@ import time
 from collections.abc import Callable
 
 from p2p_labeldp.events import Away, Event, Explained, Name
-from p2p_labeldp.sites.endings import Exit
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.wording import clock_time, in_utc
 
 

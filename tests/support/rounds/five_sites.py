@@ -22,6 +22,7 @@ import msgspec
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.legacy.sites import votes
+from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.randomness import Secret
@@ -29,7 +30,7 @@ from p2p_labeldp.runtime.address import bracket_ipv6
 from p2p_labeldp.runtime.sockets.http import HttpServer
 from p2p_labeldp.sites import invitation as invitations
 from p2p_labeldp.sites import messages, office, opening, roll_call, site_state
-from p2p_labeldp.sites.endings import Ending, Exit
+from p2p_labeldp.sites.endings import Ending
 from p2p_labeldp.sites.invitation import Added, Invitation
 from p2p_labeldp.sites.learner import Learner
 from p2p_labeldp.sites.messages import Opening
