@@ -18,9 +18,9 @@ from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.fitted_classifier import ResultWithModel
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data.user_tables.cells import cell_text
 from p2p_labeldp.data.user_tables.column_readings import Floats
 from p2p_labeldp.data.user_tables.spellings import normalised
-from p2p_labeldp.data.user_tables.table import cell_text
 from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
 from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.reports import updates_summary

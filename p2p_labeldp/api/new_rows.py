@@ -16,7 +16,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables import NewRows, TableReading, vector_advice
-from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.column_readings import (
     MISSING_FOR_PANDAS,
     CategoryColumn,
@@ -27,7 +27,7 @@ from p2p_labeldp.data.user_tables.column_readings import (
 from p2p_labeldp.data.user_tables.findings import FIELD, Finding
 from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.table import cell_text, columns_of, index_of
+from p2p_labeldp.data.user_tables.table import columns_of, index_of
 from p2p_labeldp.data.user_tables.table_layout import unique
 from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
 

@@ -161,11 +161,14 @@ class _WithOldNames(Loader):
                 found = importlib.import_module(f"{PACKAGE}.{home}")
                 if hasattr(found, new_name or name):
                     return getattr(found, new_name or name)
+            if find_lazy_name is not None:
+                return find_lazy_name(name)
             raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
 
         self._loader.exec_module(module)
         names = vars(module)
-        names.setdefault("__getattr__", find)
+        find_lazy_name = names.get("__getattr__")
+        names["__getattr__"] = find
         if "__all__" in names:  # `import *` gives only what this list has
             names["__all__"] = list(dict.fromkeys([*names["__all__"], *_definitions.get(short, ())]))
         for new, (old, *modules) in RENAMED.items():  # set now, because `import *` sees only what is there

@@ -19,12 +19,12 @@ from p2p_labeldp.data.user_tables import (
     protected_rows,
     vector_advice,
 )
-from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.column_readings import Floats, NumberColumn
 from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import normalised
-from p2p_labeldp.data.user_tables.table import category_options, cell_text, rows_of
+from p2p_labeldp.data.user_tables.table import category_options, rows_of
 from p2p_labeldp.data.user_tables.table_layout import unique
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.updates import table_split

@@ -24,26 +24,28 @@ A guarantee is of no use if the table was misread. So every changed value gets a
 question to the user.
 """
 
-from p2p_labeldp.data.user_tables.choices import Choices
-from p2p_labeldp.data.user_tables.disclosure_warnings import diagnostics
-from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable
-from p2p_labeldp.data.user_tables.table import NAME, Look, UserTable, from_arrays, load, look
-from p2p_labeldp.data.user_tables.table_files import read
-from p2p_labeldp.data.user_tables.table_reading import NewRows, TableReading
+from importlib import import_module
+from importlib.util import find_spec
+from typing import TYPE_CHECKING, Any
 
-__all__ = [
-    "NAME",
-    "Choices",
-    "ColumnSummary",
-    "Finding",
-    "Look",
-    "NewRows",
-    "TableReading",
-    "UnsettledTable",
-    "UserTable",
-    "diagnostics",
-    "from_arrays",
-    "load",
-    "look",
-    "read",
-]
+if TYPE_CHECKING:
+    from p2p_labeldp.data.user_tables.choices import Choices
+    from p2p_labeldp.data.user_tables.disclosure_warnings import diagnostics
+    from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable
+    from p2p_labeldp.data.user_tables.table import NAME, Look, UserTable, from_arrays, load, look
+    from p2p_labeldp.data.user_tables.table_files import read
+    from p2p_labeldp.data.user_tables.table_reading import NewRows, TableReading
+
+__all__ = ["NAME", "Choices", "ColumnSummary", "Finding", "Look", "NewRows", "TableReading", "UnsettledTable"]
+__all__ += ["UserTable", "diagnostics", "from_arrays", "load", "look", "read"]
+_HOMES = ("choices", "findings", "table_reading", "table", "table_files", "disclosure_warnings")
+
+
+def __getattr__(name: str) -> Any:
+    """Imports a name when it is first used, because a peer converts only its own row and needs few of these modules."""
+    if name in __all__:
+        homes = (import_module(f"{__name__}.{home}") for home in _HOMES)
+        return next(getattr(home, name) for home in homes if hasattr(home, name))
+    if name.isidentifier() and find_spec(f"{__name__}.{name}"):
+        return import_module(f"{__name__}.{name}")
+    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -170,3 +170,9 @@ def plain(value: object) -> str:
     if isinstance(value, float):
         return str(int(value)) if value.is_integer() and abs(value) < 1e15 else repr(value)
     return str(value).removesuffix(" 00:00:00")
+
+
+def cell_text(value: object) -> str:
+    """Converts a value to the text of a cell. None, NaN, and the NA and NaT of pandas become an empty text."""
+    text = str(value).strip()
+    return "" if text == "<NA>" or (text in ("None", "nan", "NaN", "NaT") and not isinstance(value, str)) else text

@@ -21,7 +21,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.user_tables.cells import Cells, cleaned
+from p2p_labeldp.data.user_tables.cells import Cells, cell_text, cleaned
 from p2p_labeldp.data.user_tables.column_description import (
     Columns,
     describe_allowed_values,
@@ -34,7 +34,6 @@ from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, ColumnR
 from p2p_labeldp.data.user_tables.number_formats import number
 from p2p_labeldp.data.user_tables.own_separators import Habits, chosen_sign
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.table import cell_text
 from p2p_labeldp.data.user_tables.table_reading import TableReading
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.remedies import remedy

@@ -24,7 +24,7 @@ from p2p_labeldp.data.user_tables import (
     vector_advice,
 )
 from p2p_labeldp.data.user_tables.category_columns import FREE_TEXT
-from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.choices import (
     READ,
     UNLABELLED_ROWS,
@@ -328,9 +328,3 @@ def columns_of(frame: Any) -> Iterator[list[Any]]:
     """Yields the values of each column of a data frame."""
     series = [one for _, one in frame.items()] if hasattr(frame, "items") else [frame[name] for name in frame.columns]
     return (one.to_list() if hasattr(one, "to_list") else list(one) for one in series)
-
-
-def cell_text(value: object) -> str:
-    """Converts a value to the text of a cell. None, NaN, and the NA and NaT of pandas become an empty text."""
-    text = str(value).strip()
-    return "" if text == "<NA>" or (text in ("None", "nan", "NaN", "NaT") and not isinstance(value, str)) else text
