@@ -129,7 +129,7 @@ def test_programs_get_plain_texts_that_every_encoder_takes(tmp_path):
         "prepared": experiment.prepare(config, engine="population", seed=1).notes,
         "message": caught.value.message,
         "advice": verdict.mechanisms_by_trust(),
-        "losses": losses.lines(lossy),
+        "losses": losses.of_bad_network(lossy),
         "proof": privacy_answer.OUTSIDE_PROOF,
     }
     assert all(texts.values())

@@ -2,11 +2,8 @@
 
 from typing import Annotated
 
-import msgspec
-
 from p2p_labeldp.config.fields import Real, Section, Whole
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import with_options
 
 
 class Conditions(Section, frozen=True, kw_only=True):
@@ -64,10 +61,3 @@ class Conditions(Section, frozen=True, kw_only=True):
     def has_port(self, peer: int) -> bool:
         """Whether the peer with this index accepts inbound connections."""
         return int((peer + 1) * self.without_port + 1e-9) == int(peer * self.without_port + 1e-9)
-
-    def refuse(self) -> None:
-        """Raises an error that names the first key which is set."""
-        for field in msgspec.structs.fields(self):
-            if (value := getattr(self, field.name)) != field.default:
-                needs = with_options("it needs {}; remove the key", "--engine virtual")
-                raise ConfigurationError(f"{value:g} given, but " + needs, field=f"conditions.{field.name}")

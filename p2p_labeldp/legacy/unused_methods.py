@@ -7,13 +7,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from p2p_labeldp.errors import ProtocolError, cause
+import msgspec
+
+from p2p_labeldp.errors import ConfigurationError, ProtocolError, cause
 from p2p_labeldp.protocol.messages import MAX_EAGER_BYTES
 from p2p_labeldp.protocol.stored_events import ReadyWith
+from p2p_labeldp.remedies import with_options
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from p2p_labeldp.config.conditions import Conditions
     from p2p_labeldp.events import Event, Name
     from p2p_labeldp.protocol.gossip.other_clusters import OtherClusters
     from p2p_labeldp.protocol.gossip.record_set import GossipSet
@@ -172,3 +176,11 @@ def silent_of(self: Past) -> tuple[bytes, ...] | None:
 
 
 silent = property(silent_of)
+
+
+def refuse(self: Conditions) -> None:
+    """Raises an error that names the first key which is set."""
+    for field in msgspec.structs.fields(self):
+        if (value := getattr(self, field.name)) != field.default:
+            needs = with_options("it needs {}; remove the key", "--engine virtual")
+            raise ConfigurationError(f"{value:g} given, but " + needs, field=f"conditions.{field.name}")

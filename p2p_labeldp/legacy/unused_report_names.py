@@ -6,9 +6,11 @@ They are apart from ``unused_names``, because a peer can be installed without th
 from collections.abc import Iterable, Sequence
 
 from p2p_labeldp.legacy.stored_sentences import method_code
-from p2p_labeldp.reports import explanations, privacy_answer
+from p2p_labeldp.remedies import Reader
+from p2p_labeldp.reports import explanations, losses, privacy_answer
 from p2p_labeldp.reports.html import markup
 from p2p_labeldp.results.adversaries import NAMES
+from p2p_labeldp.results.result import Result
 
 WHO = {view: (NAMES[view], sees) for view, sees in explanations.SEES.items()}
 """Name of each adversary of resampling, and what it sees, by the name of its view."""
@@ -33,3 +35,8 @@ def table(heads: Sequence[str], rows: Iterable[Sequence[str]], *, caption: str) 
 def document(title: str, parts: Iterable[str], *, style: str) -> str:
     """Returns a complete HTML page. Its content security policy forbids scripts and loading other files."""
     return markup.filled("document.html", title=title, body="\n".join(parts), style=style)
+
+
+def loss_lines(result: Result, reader: Reader = str) -> list[str]:
+    """Returns what the simulated conditions did, or what a real learner knows; empty for any other round."""
+    return losses.of_real_round(result, reader) or losses.of_bad_network(result, reader)

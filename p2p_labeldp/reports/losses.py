@@ -53,11 +53,6 @@ _WHY_MISSING: dict[str, str] = {
 """Why the learner has no report of a simulated peer that stayed, by that peer's reason or outcome."""
 
 
-def lines(result: Result, reader: Reader = str) -> list[str]:
-    """Returns what the simulated conditions did, or what a real learner knows; empty for any other round."""
-    return of_real_round(result, reader) or of_bad_network(result, reader)
-
-
 def of_bad_network(result: Result, reader: Reader = str) -> list[str]:
     """Returns the lines with which the result of a simulated bad network begins; empty for any other round."""
     return list(map(reader, _simulated_loss_lines(result)))

@@ -66,7 +66,7 @@ async def test_a_roster_that_nobody_can_accept_is_no_part_of_the_guarantee(caplo
     assert [end.outcome for end in ends] == ["reported"] * 5 + ["abstained"] * 2
     assert (result.views[0].delta, result.turnout.labels_at_risk) == (1 / 25, 5)
     assert [(lost.size, lost.cause) for lost in result.turnout.lost_clusters] == [(2, "too_small")]
-    assert "5, one for each member of a roster that is large enough" in losses.lines(result)[0]
+    assert "5, one for each member of a roster that is large enough" in losses.of_real_round(result)[0]
     assert "2 peers cannot report" in caplog.text
     assert "In a new round, clusters=1 gives the share" in caplog.text
     assert len(json.loads(Path("out/evidence.json").read_bytes())["rosters"]) == 1  # noqa: ASYNC240  small file
@@ -152,6 +152,6 @@ async def test_a_round_with_only_a_refused_roster_has_spent_nothing(kind):
         await asyncio.gather(*await join(learner, [0, 0, 0], listen="127.0.0.1:0"))
         result = (await learner.result()).result
     assert (result.views, result.peers, result.turnout.labels_at_risk) == ([], 0, 0)
-    assert "too few members joined" in losses.lines(result)[-1]
+    assert "too few members joined" in losses.of_real_round(result)[-1]
     assert main(["verify", "out"]) == 0
     assert main(["report", "out"]) == 0

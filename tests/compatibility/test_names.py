@@ -247,3 +247,17 @@ def test_the_fate_of_a_process_is_logged_under_its_released_name():
 def test_a_pickle_that_names_an_old_module_loads(old, new, name):
     pickled = f"cp2p_labeldp.{old}\n{name}\n.".encode()  # as protocol 0 writes a class
     assert pickle.loads(pickled) is getattr(importlib.import_module(f"p2p_labeldp.{new}"), name)
+
+
+def test_conditions_still_refuse_their_first_key_that_is_set():
+    config.Conditions().refuse()
+    with pytest.raises(p2p_labeldp.ConfigurationError, match=r"conditions\.delay: 0\.5 given"):
+        config.Conditions(delay=0.5).refuse()
+
+
+def test_the_lines_about_losses_keep_both_their_names():
+    from p2p_labeldp.reports import losses, summary
+
+    lossy = config.load("iris", ["conditions.message_loss=0.1", "data.peers=20", "clusters.count=1"])
+    result = p2p_labeldp.run(lossy, engine="virtual", seed=0).result
+    assert losses.lines(result) == summary.conditions(result) == losses.of_bad_network(result) != []

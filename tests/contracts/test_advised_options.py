@@ -80,7 +80,6 @@ EXCEPTIONS = {
         ("config.unused_keys._reason", "--engine engine=", ANYONE),
     ],
     "an earlier check refuses the same with another remedy, or the case cannot arise": [
-        ("config.conditions.Conditions", "--engine engine=", ANYONE),
         ("engines.processes.fitting.check_processes", "--engine engine=", f"compare compare() {DEPLOYING}"),
         ("experiment.config_checks.check_supported", "--engine engine=", f"compare compare() {DEPLOYING}"),
         ("experiment.config_checks._MINIMUM_SIZE", "clusters.minimum_size", "measure"),

@@ -43,7 +43,7 @@ def test_conditions_of_zero_change_neither_the_hash_nor_the_result():
     assert config.config_hash(config.load("iris", ["conditions.delay=0.1"])) != config.config_hash(config.load("iris"))
     result = run(*zeros).result
     assert (result.conditions.settings, result.conditions.reports) == (Conditions(), 60)
-    assert losses.lines(result) == privacy_answer.decided(result).caveats == []
+    assert losses.of_bad_network(result) == privacy_answer.decided(result).caveats == []
 
 
 @pytest.mark.slow
@@ -77,7 +77,7 @@ def test_peers_come_back_after_short_outages_but_long_ones_cost_reports():
     settings = "conditions.outage_share=0.2", "mechanism.tolerated_loss=0.4"
     short, long = (run(*settings, f"conditions.outage_seconds={seconds}").result for seconds in (0.2, 10_000))
     assert short.conditions.reports > 55 > long.conditions.reports > 0
-    assert "offline for 0.2 of the time in outages of 0.2 s" in "\n".join(losses.lines(short))
+    assert "offline for 0.2 of the time in outages of 0.2 s" in "\n".join(losses.of_bad_network(short))
 
 
 def test_the_delay_between_regions_is_added_to_requests_and_to_replies():
@@ -162,8 +162,8 @@ def test_the_tolerated_loss_in_the_result_saves_the_lost_clusters(kind):
     assert found.left == first.result.outcomes["failed"] > 3
     # A masked sum stops before any label is in it. In resampling, every member that stays has flipped its label.
     assert sum(found.spent_without_report.values()) == (60 - found.left if kind == "resampling" else 0)
-    assert losses.lines(first.result)[-1].startswith("lost clusters: 2 (ids 0, 1); ")
-    assert f"mechanism.tolerated_loss={found.tolerated_loss_needed} would" in losses.lines(first.result)[-1]
+    assert losses.of_bad_network(first.result)[-1].startswith("lost clusters: 2 (ids 0, 1); ")
+    assert f"mechanism.tolerated_loss={found.tolerated_loss_needed} would" in losses.of_bad_network(first.result)[-1]
 
     second = run(*settings, f"mechanism.tolerated_loss={found.tolerated_loss_needed}")
     again = second.result.conditions
@@ -175,7 +175,7 @@ def test_the_tolerated_loss_in_the_result_saves_the_lost_clusters(kind):
 def test_no_tolerated_loss_is_promised_if_a_masked_sum_lacks_its_quorum():
     result = run("mechanism.kind=masked_counts", "conditions.leaving=0.6").result
     assert (result.conditions.lost_clusters, result.conditions.tolerated_loss_needed) == ([0, 1], None)
-    assert "no tolerated loss would have saved" in losses.lines(result)[-1]
+    assert "no tolerated loss would have saved" in losses.of_bad_network(result)[-1]
 
 
 @pytest.mark.slow

@@ -66,7 +66,7 @@ def test_a_lost_cluster_has_its_cause_and_the_least_tolerated_loss(state, option
     found = turnout.of_events(cluster(**state), **options)
     [lost] = found.lost_clusters
     assert (lost.cause, lost.tolerated_loss_needed) == (cause, needed)
-    assert losses.lines(changed(turnout=found))[-1].startswith("1 cluster is lost (id 0): ")
+    assert losses.of_real_round(changed(turnout=found))[-1].startswith("1 cluster is lost (id 0): ")
     if needed is not None:
         assert holding_minimum(SIZE, needed) <= state["best_pool"] < holding_minimum(SIZE, needed - 0.01)
 
@@ -80,7 +80,7 @@ def test_result_page_and_dashboard_say_the_same_and_only_the_result_names_member
         *cluster(3, present=5),
     ]
     done = changed(turnout=turnout.of_events(events))
-    said = losses.lines(done)
+    said = losses.of_real_round(done)
     assert said == [
         "labels that may be spent: 80, one for each member of a roster, reported or not",
         "members that fell silent: 28; they left, were cut off or refused their roster; result.json and --json have"
@@ -92,7 +92,7 @@ def test_result_page_and_dashboard_say_the_same_and_only_the_result_names_member
     assert result.from_json(result.to_json(done)) == done
     assert "1-19" in msgspec.to_builtins(done)["turnout"]["silent"]
     html = page.render([kept(done)], [[]])
-    assert all(line in html for line in losses.lines(done, plainly))
+    assert all(line in html for line in losses.of_real_round(done, plainly))
     assert all(line in closing_of(done)["remarks"] for line in said)
     assert all(line in str(closing_of(done)["summary"]) for line in said[2:])
     assert "1-19" not in html
