@@ -19,8 +19,8 @@ from typing import Any
 
 from p2p_labeldp.accounting import cluster, planning
 from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.optional.research import bounds
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
-from p2p_labeldp.research import bounds
 
 
 def timed(question: Callable[..., Any], *arguments: Any, **named: Any) -> tuple[Any, float]:

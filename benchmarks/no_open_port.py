@@ -47,7 +47,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import LocalRound, of_study
 from p2p_labeldp.events import Away, Ended, Event, Flipped
-from p2p_labeldp.fault_search.memory_store import MemoryStore
+from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol import stored_events, wire
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines

@@ -27,8 +27,8 @@ from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
 
 from p2p_labeldp import config
+from p2p_labeldp.optional.updates import statement, table_split
 from p2p_labeldp.results import saved_model
-from p2p_labeldp.updates import statement, table_split
 
 LABELS = {"census": "high_income", "thyroid": "hypothyroid", "heart": "disease"}
 AUC_LOSS, SECONDS = 0.02, 30.0

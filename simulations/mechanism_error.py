@@ -50,12 +50,12 @@ import p2p_labeldp
 from lib.baselines import DELTA, Sampler, Vector, euclidean_laplace, gaussian, hemisphere, laplace, one_coordinate
 from lib.frame import Simulation
 from p2p_labeldp import randomness
-from p2p_labeldp.research.projunit import ProjUnit
-from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
-from p2p_labeldp.updates.mechanisms.privunit_gaussian import PrivUnitG
-from p2p_labeldp.updates.mechanisms.privunit_infinity import PrivUnitInfinity
-from p2p_labeldp.updates.mechanisms.scalar import ScalarDP, ScalarRelDP
-from p2p_labeldp.updates.mechanisms.separated import Separated
+from p2p_labeldp.optional.research.projunit import ProjUnit
+from p2p_labeldp.optional.updates.mechanisms.privunit import PrivUnit2
+from p2p_labeldp.optional.updates.mechanisms.privunit_gaussian import PrivUnitG
+from p2p_labeldp.optional.updates.mechanisms.privunit_infinity import PrivUnitInfinity
+from p2p_labeldp.optional.updates.mechanisms.scalar import ScalarDP, ScalarRelDP
+from p2p_labeldp.optional.updates.mechanisms.separated import Separated
 
 SEED = 8
 LEVELS = (0.5, 1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0)

@@ -84,7 +84,7 @@ from lib.network_rounds import HONEST, NOT_PRIVATE, REDUCED, Curve, Plan, one_th
 from lib.refit_picture import draw
 from lib.refit_table import MIDDLE, SWEPT, Row, cohorts, header, levels, of, share
 from lib.refit_tasks import FROM_ZEROS, IMAGES, NAMES, NARROW, PARAMETERS, PLAN, UNTRAINED, WORDS, Task, images, words
-from p2p_labeldp.updates.accounting.epsilon import PeerLedger, most_participations
+from p2p_labeldp.optional.updates.accounting.epsilon import PeerLedger, most_participations
 
 BESIDE = ((NOT_PRIVATE, math.inf), (HONEST, MIDDLE), (HONEST, SWEPT))
 """Curves of the models that are not pretrained."""

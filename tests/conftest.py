@@ -58,7 +58,7 @@ FIRST = (
     "end_to_end/test_kills.py",
     "reports/dashboard/test_watched.py",
     "engines/processes/test_launcher.py",
-    "sites/test_twenty.py",
+    "optional/sites/test_twenty.py",
     "end_to_end/test_known_problems.py",
     "end_to_end/test_hosts.py",
     "systems/test_stand_ins.py",
@@ -142,6 +142,6 @@ def two_accuracy_runs(monkeypatch):
 def site_surroundings(monkeypatch, tmp_path):
     """Gives a test of sites a working directory of its own, cheap invitation codes, and no proxy."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("p2p_labeldp.sites.codes.COST", 2)
+    monkeypatch.setattr("p2p_labeldp.optional.sites.codes.COST", 2)
     for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
         monkeypatch.delenv(name)

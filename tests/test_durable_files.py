@@ -29,12 +29,12 @@ from p2p_labeldp.deployment import files
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent
 from p2p_labeldp.network import key_state
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.optional.nodes import node_state
+from p2p_labeldp.optional.nodes.node_codec import NodeCodec
+from p2p_labeldp.optional.sites import office, site_state
+from p2p_labeldp.optional.sites.saved import Saved
+from p2p_labeldp.optional.sites.site_list import SiteList
 from p2p_labeldp.results import run_directory
-from p2p_labeldp.runtime.node_codec import NodeCodec
-from p2p_labeldp.runtime.sockets import node_state
-from p2p_labeldp.sites import office, site_state
-from p2p_labeldp.sites.saved import Saved
-from p2p_labeldp.sites.site_list import SiteList
 
 
 class Disk:

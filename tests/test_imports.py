@@ -6,7 +6,7 @@ import sys
 import pytest
 
 pytestmark = pytest.mark.slow
-OPTIONAL = ("updates", "sites", "protocol.summing", "fault_search")
+OPTIONAL = ("optional", "protocol.summing")
 
 
 def loaded_by(program):
@@ -44,7 +44,7 @@ def test_a_round_of_labels_loads_no_optional_part():
 
 
 def test_a_protocol_of_your_own_loads_nothing_of_the_label_protocol():
-    loaded = loaded_by("from p2p_labeldp import Message, Node, run_nodes; import p2p_labeldp.api.node_processes")
+    loaded = loaded_by("from p2p_labeldp import Node, run_nodes; import p2p_labeldp.api.optional.node_processes")
     assert not loaded & {".accounting", ".protocol.messages", ".protocol.peer", ".protocol.stored_events"}
 
 

@@ -26,8 +26,9 @@ from p2p_labeldp.results import verdict
 
 PACKAGE = Path(p2p_labeldp.__file__).parent
 ONLY_FOR_COMMANDS = (
-    *("cli/", "deployment/", "legacy/", "sites/", "fault_search/", "reports/", "results/statement/"),
-    *("data/user_tables/", "updates/attack_summary.py", "updates/table_comparison.py"),
+    *("cli/", "deployment/", "legacy/", "optional/sites/", "optional/fault_search/", "reports/", "results/statement/"),
+    *("data/user_tables/", "optional/updates/attack_summary.py", "optional/updates/table_comparison.py"),
+    *("optional/updates/update_plan.py", "optional/updates/updates_summary.py", "optional/updates/updates_table.py"),
 )
 """Code that no Python function reaches. ``data/user_tables`` puts its options together, so its notes are tested."""
 UNMARKED = {
@@ -35,12 +36,12 @@ UNMARKED = {
     "config/scopes.py": ["--flip", "--shards"],
     # Advice that a result stores as the commands print it.
     "results/verdict.py": ["--mechanism", "--engine"],
-    "updates/advice.py": ["--public-table"],
-    "updates/table_split.py": ["--public-table"],
+    "optional/updates/advice.py": ["--public-table"],
+    "optional/updates/table_split.py": ["--public-table"],
     # What a learner tells its operator about the commands of the peers.
     "experiment/deployed_learner.py": ["--trust-learner"],
     "experiment/tolerated_colluders.py": ["--colluders", "--max-colluder-epsilon"],
-    "updates/deployed_learner.py": ["--max-epsilon", "--max-local-epsilon", "--updates"],
+    "optional/updates/deployed_learner.py": ["--max-epsilon", "--max-local-epsilon", "--updates"],
     # Texts of events. `take_part` names the arguments.
     "network/peer_context.py": ["--updates"],
     "protocol/peer/peer.py": ["--listen"],

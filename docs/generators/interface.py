@@ -112,9 +112,9 @@ TOPICS = {
         Entry("results.result.Accuracy", returned=True),
         Entry("results.result.LearnerResult", returned=True),
         Entry("results.result.NoisyReports", returned=True),
-        Entry("updates.shared_result.SharedResult", returned=True),
+        Entry("optional.updates.shared_result.SharedResult", returned=True),
     ),
-    "Randomize one update": (Entry("updates.mechanisms.separated.Separated", returned=True),),
+    "Randomize one update": (Entry("optional.updates.mechanisms.separated.Separated", returned=True),),
     "Errors and warnings": (
         Entry("LabelDPError"),
         Entry("ConfigurationError", internal=("wording",)),

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from msgspec import inspect
 
 from generators import docstrings
-from p2p_labeldp.sites.study import Study
+from p2p_labeldp.optional.sites.study import Study
 
 INTRODUCTION = """\
-<!-- `make generated` writes this page. Edit the docstrings in p2p_labeldp/sites/study.py instead. -->
+<!-- `make generated` writes this page. Edit the docstrings in p2p_labeldp/optional/sites/study.py instead. -->
 # Keys of a study
 
 This page lists the keys of the TOML file from which `invite` writes the invitation to a study among sites.

@@ -1,6 +1,6 @@
 """The Python interface (``simulate``, ``Accountant``, the classifier), and comparisons and measurements.
 
-- ``simulation``: the function ``simulate``, with ``groups`` for a user's own clusters; ``federation``: ``federate``
+- ``simulation``: the function ``simulate``, with ``groups`` for a user's own clusters
 - ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``
 - ``saved_classifier``: ``load_model``; ``fitted_classifier`` and ``class_values`` adapt models to scikit-learn's tools
 - ``new_rows`` and ``encoded_arrays``: how every model reads the rows that it is to score
@@ -8,6 +8,6 @@
 - ``notebook``: ``account``, ``measure`` and ``compare``; ``measuring/`` and ``comparing/`` do the work of the last two
 - ``learner_round`` and ``take_part``: a real learner and a real peer; ``public_table`` reads that learner's table,
   and ``peer_start`` sets up that peer, also for the command ``peer``
-- ``nodes`` and ``node_search``: run a user's own protocol, and test it by fault injection
 - ``own_mechanism``: loads a user's own mechanism
+- ``optional/``: ``federate``, and the functions for a user's own protocol
 """

@@ -20,7 +20,7 @@ import numpy as np
 from p2p_labeldp import config as configs
 from p2p_labeldp.api import array_warnings, parties, public_table
 from p2p_labeldp.api.arguments import check_keys, overrides_of
-from p2p_labeldp.api.federated_model import FederatedModel
+from p2p_labeldp.api.optional.federated_model import FederatedModel
 from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, place_of, running, secret_in
 from p2p_labeldp.api.public_table import PublicTable
 from p2p_labeldp.api.simulation import Simulated, account_of
@@ -37,6 +37,10 @@ from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.network import key_state, options
 from p2p_labeldp.network.learner import Farewell, LearnerSetup, pending_manifest_envelope, signed_manifest
+from p2p_labeldp.optional.updates import deployed_learner as update_learner
+from p2p_labeldp.optional.updates import public_run
+from p2p_labeldp.optional.updates.public_rows import PublicRows
+from p2p_labeldp.optional.updates.public_run import PublicRun
 from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.randomness import Secret, secure
@@ -44,10 +48,6 @@ from p2p_labeldp.remedies import for_python
 from p2p_labeldp.reports.early_warnings import of_real_round
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.runtime.address import Address
-from p2p_labeldp.updates import deployed_learner as update_learner
-from p2p_labeldp.updates import public_run
-from p2p_labeldp.updates.public_rows import PublicRows
-from p2p_labeldp.updates.public_run import PublicRun
 
 _log = logging.getLogger("p2p_labeldp.api.take_part")  # the name under which programs have configured it
 

@@ -21,7 +21,7 @@ from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.wording import in_utc
 
 if TYPE_CHECKING:
-    from p2p_labeldp.updates.protocol.manifest import OpenedFederation
+    from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation
 
 
 @fills_added_fields

@@ -16,9 +16,9 @@ from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.runtime.address import Address
 
 if TYPE_CHECKING:
-    from p2p_labeldp.updates.peer import UpdatePeer
-    from p2p_labeldp.updates.protocol.manifest import OpenedFederation
-    from p2p_labeldp.updates.protocol.policy import UpdatePolicy
+    from p2p_labeldp.optional.updates.peer import UpdatePeer
+    from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation
+    from p2p_labeldp.optional.updates.protocol.policy import UpdatePolicy
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,7 +62,7 @@ class PeerStart:
 
     def limits_for_updates(self) -> UpdatePolicy:
         """Returns the limits as they apply to private updates, and refuses the options that only labels have."""
-        from p2p_labeldp.updates import peer  # needs SciPy, which a small peer lacks
+        from p2p_labeldp.optional.updates import peer  # needs SciPy, which a small peer lacks
 
         peer.refuse_visits(self.once, leave=self.leave)
         unused = {"listen": self.listen, "bind": self.bind, "contact": self.contacts, "label_budget": self.label_budget}
@@ -72,7 +72,7 @@ class PeerStart:
         self, limits: UpdatePolicy, on_run: Callable[[OpenedFederation], None]
     ) -> AbstractContextManager[UpdatePeer]:
         """Sets up a peer for private updates. ``on_run`` gets the run when the peer has accepted it."""
-        from p2p_labeldp.updates import peer
+        from p2p_labeldp.optional.updates import peer
 
         return peer.opened(policy=limits, on_run=on_run, **self._of_every_peer())
 

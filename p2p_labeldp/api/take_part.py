@@ -35,7 +35,7 @@ from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.runtime.sockets.tls import Tls
 
 if TYPE_CHECKING:
-    from p2p_labeldp.updates.protocol.manifest import OpenedFederation
+    from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation
 
 _log = logging.getLogger(__name__)
 
@@ -254,7 +254,7 @@ async def _release_label(start: PeerStart, run: Callable[[PeerSetup], Awaitable[
 
 
 async def _send_updates(start: PeerStart, run: Callable[[PollingPeer], Awaitable[Course]]) -> PeerOutcome:
-    from p2p_labeldp.updates.peer import NO_TOTAL_LIMIT  # needs SciPy, which a small peer lacks
+    from p2p_labeldp.optional.updates.peer import NO_TOTAL_LIMIT  # needs SciPy, which a small peer lacks
 
     limits = start.limits_for_updates()
     if limits.budget is None:

@@ -18,11 +18,6 @@ shared_randomness  tests for random choices that peers, clusters, rounds or purp
 p_values           p-values that hold for any number of observations
 mechanism          interface of users' mechanisms, and a lower bound for any mechanism
 contract           tests that every mechanism should pass
-invariants         rules that hold after every round, whatever faults occurred
-pool_invariants    those that belong to the agreed pool
-turnout_invariants those of merged rosters and of an early start
-witnessed          what a simulation observes in a round, as data for these rules
-no_repeats         searches the events of a round for actions that happened twice
 noisy_counts       lower bound on the epsilon of a noisy count
 ranges             checks of numbers given to an audit
 

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from p2p_labeldp.cli import account_central, account_federated, account_reconstruction
+from p2p_labeldp.cli import account_central
+from p2p_labeldp.cli.optional import account_federated, account_reconstruction
 from p2p_labeldp.cli.options.accounted_round import Adversary, ToleratedLoss, completed
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.cli.output.answers import EVERYONE, Json, refusing, state
@@ -273,7 +274,7 @@ def privunit2(
     ] = "exact",
     as_json: Json = False,
 ) -> None:
-    from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
+    from p2p_labeldp.optional.updates.mechanisms.privunit import PrivUnit2
 
     with refusing():
         mechanism = PrivUnit2.calibrated(
@@ -286,7 +287,7 @@ def privunit2(
 
 @app.command("privunit-inf", help=PRIVUNIT_INF_HELP)
 def privunit_inf(dimension: Dimension, epsilon: Level, as_json: Json = False) -> None:
-    from p2p_labeldp.updates.mechanisms.privunit_infinity import PrivUnitInfinity
+    from p2p_labeldp.optional.updates.mechanisms.privunit_infinity import PrivUnitInfinity
 
     with refusing():
         state(PrivUnitInfinity.calibrated(dimension=dimension, epsilon=epsilon).summary(), as_json, _LOCAL)
@@ -302,7 +303,7 @@ def scalar(
     radius: Radius = None,
     as_json: Json = False,
 ) -> None:
-    from p2p_labeldp.updates.mechanisms.scalar import ScalarDP
+    from p2p_labeldp.optional.updates.mechanisms.scalar import ScalarDP
 
     with refusing():
         mechanism = ScalarDP.calibrated(epsilon=epsilon, max_radius=max_radius, levels=levels)
@@ -311,7 +312,7 @@ def scalar(
 
 @app.command("scalar-rel", help=SCALAR_REL_HELP)
 def scalar_rel(epsilon: Level, max_radius: MaxRadius = 1.0, radius: Radius = None, as_json: Json = False) -> None:
-    from p2p_labeldp.updates.mechanisms.scalar import ScalarRelDP
+    from p2p_labeldp.optional.updates.mechanisms.scalar import ScalarRelDP
 
     with refusing():
         state(ScalarRelDP.calibrated(epsilon=epsilon, max_radius=max_radius).summary(radius), as_json, _LOCAL)

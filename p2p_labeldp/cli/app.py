@@ -92,6 +92,7 @@ _GROUPS = {
 A command is a module with the rest of its help in ``HELP``, and with a function ``command`` or an ``app``.
 """
 _SUMMARIES = {name: summary for summaries in _GROUPS.values() for name, summary in summaries.items()}
+_OF_OPTIONAL_PARTS = ("faults", "federate", *_GROUPS["Study among sites"])
 _RENAMED = {"simulate": "faults"}
 """Former name of a command: its name now. The former name works, and ``--help`` does not list it."""
 _NOT_A_ROUND = f"note: `simulate` is the former name of `faults`; to simulate a round, use `{NAME} run`"
@@ -157,7 +158,8 @@ def _application(usable: Container[str]) -> typer.Typer:
     )
     for name in (name for name in COMMANDS if name in usable):
         current = _RENAMED.get(name, name)
-        module = import_module(f"p2p_labeldp.cli.{current}")
+        package = "p2p_labeldp.cli.optional" if current in _OF_OPTIONAL_PARTS else "p2p_labeldp.cli"
+        module = import_module(f"{package}.{current}")
         text = help_text(current, _SUMMARIES[current], module.HELP)
         if hasattr(module, "app"):
             program.add_typer(module.app, name=name, help=text)

@@ -15,7 +15,8 @@ import typer
 from msgspec import structs
 from typer.core import TyperGroup
 
-from p2p_labeldp.cli.options import data_source, update_source
+from p2p_labeldp.cli.optional import update_source
+from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.data_source import Overrides, TableOptions
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.shard_count import Platform, ShardCount
@@ -336,7 +337,7 @@ def _plan_updates(
     source: data_source.Subject, shard_count: ShardCount, examples: str | None, *, brief: bool
 ) -> tuple[Plan, Config, str]:
     """Like ``_plan``, for private updates."""
-    from p2p_labeldp.deployment import update_plan
+    from p2p_labeldp.optional.updates import update_plan
 
     prepared = update_source.prepared(source, layout.say, brief=brief)
     peers = len(prepared.study)

@@ -47,7 +47,7 @@ def command(
     ] = None,
 ) -> int:
     if file is not None:
-        from p2p_labeldp.cli import study_doctor
+        from p2p_labeldp.cli.optional import study_doctor
 
         return 0 if study_doctor.passes(file, state, as_json=as_json) else NOT_ENOUGH
     if state is not None:

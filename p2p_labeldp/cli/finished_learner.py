@@ -16,7 +16,7 @@ from pathlib import Path
 import msgspec
 import typer
 
-from p2p_labeldp.cli import update_learner
+from p2p_labeldp.cli.optional import update_learner
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options.round_source import CommandSource, Plan
 from p2p_labeldp.config import Config, canonical_json
@@ -25,6 +25,8 @@ from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.experiment import learner_start, preparation, public_round, tolerated_colluders
 from p2p_labeldp.network.learner import Farewell, LearnerSetup
+from p2p_labeldp.optional.updates.protocol.manifest import open_federation
+from p2p_labeldp.optional.updates.public_run import PublicRun
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.learner.round_over import RoundOver
@@ -34,8 +36,6 @@ from p2p_labeldp.results.turnout import UNKNOWN, Turnout
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.sockets import event_loop
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
-from p2p_labeldp.updates.protocol.manifest import open_federation
-from p2p_labeldp.updates.public_run import PublicRun
 from p2p_labeldp.wording import clock_time
 
 SUPERVISED_SECONDS = 2 * waiting.QUIET_SECONDS

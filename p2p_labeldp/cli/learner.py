@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from p2p_labeldp.cli.options import data_source, round_source, study
+from p2p_labeldp.cli.optional import study_options
+from p2p_labeldp.cli.options import data_source, round_source
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options.dashboard import DashboardPlace, dashboard_at, stay_until_interrupted
 from p2p_labeldp.cli.options.dashboard import say as say_aloud
@@ -112,8 +113,8 @@ def command(
     serving: Serving,
 ) -> None:
     open_store = partial(learner_store, state=state, used=used, new_state=new_state)
-    if configuration.endswith(study.SUFFIX):
-        from p2p_labeldp.cli import study_learner
+    if configuration.endswith(study_options.SUFFIX):
+        from p2p_labeldp.cli.optional import study_learner
 
         unused = {"manifest": manifest, "set": overrides or None, "operator": serving.operator, "dashboard": dashboard}
         unused |= {**asdict(table), "tls_authority": serving.tls_authority, "end_command": end_command}
@@ -127,20 +128,21 @@ def command(
     source = round_source.CommandSource(configuration, overrides, table, say)
     chosen = source.plan(notes=say)
 
-    from p2p_labeldp.cli import finished_learner, update_learner
+    from p2p_labeldp.cli import finished_learner
     from p2p_labeldp.cli.joining_console import JoiningConsole
     from p2p_labeldp.cli.manifest import proposal_in
+    from p2p_labeldp.cli.optional import update_learner
     from p2p_labeldp.cli.typed_lines import typed_lines
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment import learner_start
     from p2p_labeldp.experiment.deployed_learner import lead
     from p2p_labeldp.experiment.organiser import Organiser
     from p2p_labeldp.network.learner import Farewell, LearnerSetup, pending_manifest_envelope, signed_manifest
+    from p2p_labeldp.optional.updates.public_run import PublicRun
     from p2p_labeldp.randomness import secure
     from p2p_labeldp.runtime.address import parse_place
     from p2p_labeldp.runtime.sockets import event_loop
     from p2p_labeldp.runtime.sockets.stop_signals import Stopping
-    from p2p_labeldp.updates.public_run import PublicRun
 
     if isinstance(chosen, PublicRun):
         unused = {"manifest": manifest, "dashboard": dashboard}

@@ -103,7 +103,7 @@ def _compare(file: str, public: str, table: data_source.TableOptions, *, as_json
         raise ConfigurationError("missing; name the column that the model is to predict", field="--label")
     from p2p_labeldp.cli.output import progress, table_notes
     from p2p_labeldp.data.user_tables import UnsettledTable, ready_command
-    from p2p_labeldp.updates import table_comparison
+    from p2p_labeldp.optional.updates import table_comparison
 
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "FILE", "updates.public_table": "--public-table"}):
         try:

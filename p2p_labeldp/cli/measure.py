@@ -123,14 +123,7 @@ def command(
     defaults = size_sweep.defaults_for(named)
     cluster_sizes = _parse_sizes(defaults.sizes if _is_default(context, "sizes") else sizes)
 
-    from p2p_labeldp.api.measuring import (
-        MeasureSettings,
-        check,
-        peer_plan,
-        result_files,
-        saved_rows,
-        sweep,
-    )
+    from p2p_labeldp.api.measuring import MeasureSettings, check, peer_plan, result_files, saved_rows, sweep
     from p2p_labeldp.cli.output import progress, table_notes
 
     with answers.refusing("steps", **subject.options):

@@ -315,10 +315,10 @@ class _Objections:
 
 def _send_updates(start: PeerStart, run: Callable[..., None], serving: Serving, *, as_json: bool) -> Exit:
     """Runs a peer of private updates to its outcome."""
-    from p2p_labeldp.cli.output import update_peer as output
+    from p2p_labeldp.cli.optional import update_peer as output
     from p2p_labeldp.cli.output.visits import Returns
+    from p2p_labeldp.optional.updates.peer import NO_TOTAL_LIMIT
     from p2p_labeldp.runtime.sockets.stop_signals import Stopping
-    from p2p_labeldp.updates.peer import NO_TOTAL_LIMIT
 
     policy = start.limits_for_updates()
     log = serving.open_log()

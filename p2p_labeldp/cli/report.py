@@ -97,10 +97,9 @@ def _of_labels(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution
 
 def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution]]]:
     """Like ``_of_labels``, for runs of private updates. The page shows no epsilon of a run that fails ``verify``."""
-    from p2p_labeldp.reports import updates_summary
+    from p2p_labeldp.optional.updates import statement, updates_summary
     from p2p_labeldp.reports.html import markup
     from p2p_labeldp.reports.result_warnings import Caution
-    from p2p_labeldp.updates import statement
 
     runs = [(Path(directory).resolve().name, statement.result_in(directory)) for directory in directories]
     faults = list(map(statement.fault_of, directories))

@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from p2p_labeldp.network.peer_setup import PeerSetup
+    from p2p_labeldp.optional.updates.peer import UpdatePeer
     from p2p_labeldp.protocol.peer.policy import Policy
-    from p2p_labeldp.updates.peer import UpdatePeer
 
     _OpenPeer = Callable[..., AbstractContextManager[PeerSetup | UpdatePeer]]
     """Opens a member's state file, given the arguments that the functions ``opened`` of both pipelines share."""
@@ -173,8 +173,8 @@ def _for_labels(shard: Shard, policy: Policy, bind: str | None, once: bool) -> _
 
 
 def _for_updates(shard: Shard, policy: Policy, serving: Serving, once: bool) -> _OpenPeer:
-    from p2p_labeldp.cli.output.update_peer import announcer
-    from p2p_labeldp.updates import peer
+    from p2p_labeldp.cli.optional.update_peer import announcer
+    from p2p_labeldp.optional.updates import peer
 
     peer.refuse_visits(once)
     contacts = any(member.contacts or member.port for member in shard.peers)

@@ -12,8 +12,8 @@ from p2p_labeldp.cli.output.answers import Verbose, refuse_given
 from p2p_labeldp.network.options import peer_id
 
 if TYPE_CHECKING:
+    from p2p_labeldp.optional.updates.statement import UpdateStatement
     from p2p_labeldp.results.statement.content import Statement
-    from p2p_labeldp.updates.statement import UpdateStatement
 
 HELP = """\
 The command computes every number again, checks the signature, and compares the guarantee with the files of the run:
@@ -62,7 +62,7 @@ def command(
     learner = None if learner_key is None else peer_id(learner_key, field="--learner-key").hex()
     verdict: statement.Verification[Statement] | statement.Verification[UpdateStatement]
     if pipelines.is_of_updates(directory, file=statement.content.NAME):
-        from p2p_labeldp.updates.statement import verify
+        from p2p_labeldp.optional.updates.statement import verify
 
         refuse_given({"receipt": receipt}, "given, but private updates have no receipts; leave it out")
         with long_step("checking the run"):

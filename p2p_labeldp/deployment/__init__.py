@@ -1,7 +1,6 @@
 """Writes the files that start one round in containers.
 
 - ``plan``: assigns peers to containers and checks resource limits
-- ``update_plan``: the same for a run of private updates
 - ``needs``: the memory and the open files of each container
 - ``shard``: settings and secrets of one container of peers
 - ``example_file``: reads the file with one peer's example

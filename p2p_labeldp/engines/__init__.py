@@ -2,7 +2,6 @@
 
 population.py       with NumPy arrays, without messages
 virtual.py          as a deterministic simulation: the sans-I/O state machines on an in-memory network
-virtual_nodes.py    a user's own nodes on that network
 link_faults.py      the faults of ``[conditions]``, for that network and for processes
 processes/          with real processes and sockets
 

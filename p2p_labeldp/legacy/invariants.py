@@ -9,9 +9,9 @@ fault of this rule.
 from collections import defaultdict
 from collections.abc import Iterable
 
-from p2p_labeldp.auditing import pool_invariants
-from p2p_labeldp.auditing.witnessed import Witnessed, holding_minimum
 from p2p_labeldp.events import Asked, Held, Name, Ready, Reported, Tallied
+from p2p_labeldp.optional.fault_search.checks import pool_invariants
+from p2p_labeldp.optional.fault_search.checks.witnessed import Witnessed, holding_minimum
 
 
 def violations(seen: Witnessed) -> Iterable[str]:

@@ -24,13 +24,14 @@ from p2p_labeldp.cli.output.progress import COUNTED, round_heading
 from p2p_labeldp.data.user_tables import Look
 from p2p_labeldp.engines.phase_lengths import Pace
 from p2p_labeldp.events import Averaged, Event, Name
+from p2p_labeldp.optional.updates import updates_table
+from p2p_labeldp.optional.updates.result import FederatedResult
 from p2p_labeldp.reports import chances, epsilon_scale
 from p2p_labeldp.reports.privacy_answer import decided
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.reports.terminal import layout, result_table, updates_table
+from p2p_labeldp.reports.terminal import layout, result_table
 from p2p_labeldp.results.adversaries import RULES
 from p2p_labeldp.results.result import Result, ViewResult
-from p2p_labeldp.updates.result import FederatedResult
 
 SCOPE = "protects labels, not features"
 HELD_OUT = "accuracy is measured on held-out rows, whose labels are not protected"

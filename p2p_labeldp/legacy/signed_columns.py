@@ -16,9 +16,9 @@ from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.experiment import public_round
 from p2p_labeldp.experiment.public_round import PublicRound
+from p2p_labeldp.optional.updates.protocol.manifest import open_federation
+from p2p_labeldp.optional.updates.public_run import PublicRun
 from p2p_labeldp.protocol.manifest import open_manifest
-from p2p_labeldp.updates.protocol.manifest import open_federation
-from p2p_labeldp.updates.public_run import PublicRun
 
 Source: TypeAlias = Config | PublicRound | PublicRun
 

@@ -39,6 +39,9 @@ from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.network.learner import LearnerSetup, signed_manifest
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.optional.updates.engines.interface import FederationTerms, TrainedModel, trained
+from p2p_labeldp.optional.updates.engines.learner import Order, _as_ordered
+from p2p_labeldp.optional.updates.learner import served
 from p2p_labeldp.randomness import RoundRandomness, Secret
 from p2p_labeldp.reports.rounding import digits_up
 from p2p_labeldp.results.central_mechanisms import of_labels
@@ -48,9 +51,6 @@ from p2p_labeldp.runtime.sockets import event_loop
 from p2p_labeldp.runtime.sockets.host import Host, Sink
 from p2p_labeldp.runtime.sockets.shared_clock import SharedClock
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
-from p2p_labeldp.updates.engines.interface import FederationTerms, TrainedModel, trained
-from p2p_labeldp.updates.engines.learner import Order, _as_ordered
-from p2p_labeldp.updates.learner import served
 
 ORDER = tuple(sorted((*kinds.table().values(), DP_SGD, MAJORITY), key=lambda kind: kind.order))
 """Rows of a comparison: the table of mechanisms, and two that release no labels."""

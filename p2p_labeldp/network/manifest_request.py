@@ -10,13 +10,7 @@ from http import HTTPStatus
 
 from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.crypto.identity import SigningKey
-from p2p_labeldp.errors import (
-    DeadlineExceeded,
-    LocalProtocolError,
-    PeerUnreachable,
-    ProtocolError,
-    TransportError,
-)
+from p2p_labeldp.errors import DeadlineExceeded, LocalProtocolError, PeerUnreachable, ProtocolError, TransportError
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import (
     Columns,

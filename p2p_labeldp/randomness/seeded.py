@@ -7,14 +7,7 @@ import random
 import numpy as np
 
 from p2p_labeldp.randomness import streams
-from p2p_labeldp.randomness.streams import (
-    FLIP_WORD,
-    MATE_WORD,
-    SAMPLING_WORD,
-    Stream,
-    check_seed,
-    word,
-)
+from p2p_labeldp.randomness.streams import FLIP_WORD, MATE_WORD, SAMPLING_WORD, Stream, check_seed, word
 
 
 class Replay:

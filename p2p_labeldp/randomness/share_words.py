@@ -12,11 +12,7 @@ from p2p_labeldp.randomness import keyed_stream, streams
 from p2p_labeldp.randomness.interface import Randomness
 from p2p_labeldp.randomness.secret import Secret
 from p2p_labeldp.randomness.seeded import Replay
-from p2p_labeldp.randomness.streams import (
-    WORDS_PER_PEER,
-    Stream,
-    words,
-)
+from p2p_labeldp.randomness.streams import WORDS_PER_PEER, Stream, words
 
 
 class ShareWords:

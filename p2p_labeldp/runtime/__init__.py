@@ -7,7 +7,6 @@ machine.py, effects.py     what all state machines share
 outbox.py                  what a part of a state machine may do
 codec.py, address.py       the base of all messages, and their recipients
 retries.py, waiting.py     retransmission, and backoff while a round is stalled
-node.py                    a user's own protocol; node_*.py have its alarms, checks, own names and encoding
 
 sockets/                   the real host
 virtual/                   the host for deterministic simulation

@@ -13,7 +13,7 @@ import numpy.typing as npt
 from scipy.optimize import brentq
 from scipy.special import log_ndtr
 
-from p2p_labeldp.updates.mechanisms.spherical_cap import log_beta_half
+from p2p_labeldp.optional.updates.mechanisms.spherical_cap import log_beta_half
 
 DELTA = 1e-6
 """Delta of the Gaussian mechanism. All others here have delta = 0."""

@@ -38,8 +38,8 @@ from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.randomized_response import largest_flip, local_epsilon
 from p2p_labeldp.mechanisms.staged_rr import OneStageRR, TwoStageRR
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
-from p2p_labeldp.research import bounds
-from p2p_labeldp.research.projected_sgd import ProjectedSGD
+from p2p_labeldp.optional.research import bounds
+from p2p_labeldp.optional.research.projected_sgd import ProjectedSGD
 
 TOLERANCE = 1e-4
 MOST_ITERATIONS = 200

@@ -18,10 +18,10 @@ from p2p_labeldp.data import clustering
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.engines import population
 from p2p_labeldp.learning import erm
-from p2p_labeldp.updates.accounting.epsilon import Rounds
-from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
-from p2p_labeldp.updates.mechanisms.separated import Separated
-from p2p_labeldp.updates.models.regression import LogisticRegression
+from p2p_labeldp.optional.updates.accounting.epsilon import Rounds
+from p2p_labeldp.optional.updates.mechanisms.privunit import PrivUnit2
+from p2p_labeldp.optional.updates.mechanisms.separated import Separated
+from p2p_labeldp.optional.updates.models.regression import LogisticRegression
 
 CLUSTERS = (8, 32, 128)
 LEAST_MEMBERS = 15

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.updates.models.regression import Labels, Vector
+from p2p_labeldp.optional.updates.models.regression import Labels, Vector
 
 Rows = npt.NDArray[np.float32]
 

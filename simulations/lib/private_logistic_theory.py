@@ -9,8 +9,8 @@ import numpy as np
 import numpy.typing as npt
 from scipy.special import expit, roots_gegenbauer, xlogy
 
-from p2p_labeldp.updates.mechanisms.scalar import GridScalar
-from p2p_labeldp.updates.mechanisms.separated import Separated
+from p2p_labeldp.optional.updates.mechanisms.scalar import GridScalar
+from p2p_labeldp.optional.updates.mechanisms.separated import Separated
 
 DIMENSION, PEOPLE = 500, 100_000
 SIGNAL = 10.0  # |theta*|

@@ -25,8 +25,8 @@ from lib.network_rounds import SEED, Data
 from p2p_labeldp import randomness
 from p2p_labeldp.data.datasets import read_images
 from p2p_labeldp.data.datasets.images import Images
-from p2p_labeldp.research.networks import MNIST, Network
-from p2p_labeldp.updates.models.regression import Vector
+from p2p_labeldp.optional.research.networks import MNIST, Network
+from p2p_labeldp.optional.updates.models.regression import Vector
 
 BODY = Network(side=28, channels=1, filters=(32, 64), dense=(1024,))
 """All layers except the last."""

@@ -11,8 +11,8 @@ import numpy as np
 from lib import refit_images, refit_words
 from lib.last_layer import LastLayer
 from lib.network_rounds import SEED, Data, Plan
-from p2p_labeldp.research.networks import MNIST
-from p2p_labeldp.updates.accounting.reconstruction import log_dictionary_prior, log_sphere_prior
+from p2p_labeldp.optional.research.networks import MNIST
+from p2p_labeldp.optional.updates.accounting.reconstruction import log_dictionary_prior, log_sphere_prior
 
 IMAGES, NARROW, UNTRAINED = "images", "images, 128 axes", "images, untrained network"
 WORDS, FROM_ZEROS = "words", "words, from zeros"

@@ -28,7 +28,7 @@ import numpy.typing as npt
 
 from lib.network_rounds import SEED, Data
 from p2p_labeldp import randomness
-from p2p_labeldp.updates.models.regression import Vector
+from p2p_labeldp.optional.updates.models.regression import Vector
 
 VOCABULARY, CONTEXT, PREDICTED = 256, 4, 16
 WIDTH, FEATURES = 32, 31

@@ -17,7 +17,7 @@ from p2p_labeldp.accounting.cluster import epsilon, profile
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
-from p2p_labeldp.research.bounds import worst_delta
+from p2p_labeldp.optional.research.bounds import worst_delta
 
 
 def delta_at(size, flip_probability, point, reports=None):

@@ -11,7 +11,7 @@ from p2p_labeldp.accounting import cluster, multiclass
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
-from p2p_labeldp.research import bounds
+from p2p_labeldp.optional.research import bounds
 
 
 @pytest.mark.slow

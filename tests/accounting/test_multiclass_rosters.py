@@ -18,7 +18,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.legacy import class_bounds
 from p2p_labeldp.legacy.cut_off import cut_off_delta
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
-from p2p_labeldp.research import bounds
+from p2p_labeldp.optional.research import bounds
 
 POINTS = (Fraction(1), Fraction(3, 2), Fraction(3))
 

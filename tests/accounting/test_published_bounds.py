@@ -6,7 +6,7 @@ import pytest
 
 from p2p_labeldp.accounting import cluster, published_bounds
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.research import bounds
+from p2p_labeldp.optional.research import bounds
 
 
 def test_the_papers_bound_is_the_inverse_root_of_size_and_flip():

@@ -11,7 +11,7 @@ from p2p_labeldp.accounting import cluster, repeated_rounds
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
 from p2p_labeldp.accounting.distributions.lower_tail import Mixture, mixture_pair
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
-from p2p_labeldp.research import bounds
+from p2p_labeldp.optional.research import bounds
 
 
 @pytest.mark.parametrize(("size", "flip_probability"), [(10, 0.1), (20, 0.25), (60, 0.02)])

@@ -8,7 +8,7 @@ from support.exact.exact_values import SHUFFLE
 from p2p_labeldp.accounting import cluster, shuffle
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
-from p2p_labeldp.research import bounds
+from p2p_labeldp.optional.research import bounds
 
 
 @pytest.mark.parametrize(("size", "flip_probability", "deltas", "at_one_over_s2"), SHUFFLE)

@@ -186,7 +186,7 @@ def test_help_and_error_messages_import_nothing_slow():
 import sys
 from p2p_labeldp.cli.app import COMMANDS, main
 main(["--help"])
-assert not {f"p2p_labeldp.cli.{name}" for name in COMMANDS} & set(sys.modules)
+assert not {f"p2p_labeldp.cli.{name}" for name in (*COMMANDS, "optional")} & set(sys.modules)
 mistakes = [[], ["run", "nosuch"], ["run", "--set", "clusters.cuont=3"]]
 for arguments in [*mistakes, *([name, "--help"] for name in COMMANDS)]:
     main(arguments)

@@ -209,6 +209,7 @@ from p2p_labeldp.runtime.virtual import faults
 assert p2p_labeldp.network.tls is tls and p2p_labeldp.protocol.address is address
 assert p2p_labeldp.engines.faults is faults and callable(faults.faults_of)
 assert not hasattr(p2p_labeldp.network, "nothing")
+assert p2p_labeldp.updates is p2p_labeldp.optional.updates and p2p_labeldp.runtime.node.Node is p2p_labeldp.Node
 """
 
 
@@ -225,6 +226,8 @@ def test_a_moved_module_is_an_attribute_of_its_old_package():
         "network.open_files",
         "network.event_loop",
         "engines.processes.local_round_clock",
+        "updates.deployed_learner",
+        "updates.peer",
     ],
 )
 def test_a_moved_module_logs_under_its_released_name(old):
@@ -239,7 +242,10 @@ def test_the_fate_of_a_process_is_logged_under_its_released_name():
     ("old", "new", "name"),
     [
         ("protocol.address", "runtime.address", "Address"),
-        ("legacy.research.projunit", "research.projunit", "ProjUnit"),
+        ("legacy.research.projunit", "optional.research.projunit", "ProjUnit"),
+        ("updates.shared_result", "optional.updates.shared_result", "SharedResult"),
+        ("api.federated_model", "api.optional.federated_model", "FederatedModel"),
+        ("runtime.node", "optional.nodes.node", "Node"),
         ("randomness", "randomness.seeded", "Replay"),
         ("network.peers", "network.scout", "Scout"),
     ],

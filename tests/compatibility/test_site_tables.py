@@ -7,10 +7,10 @@ import shutil
 from pathlib import Path
 
 import pytest
+from p2p_labeldp.sites.endings import Ending, Exit
 from support.inputs.workbooks import Percent, hiding
 
 from p2p_labeldp.cli import main
-from p2p_labeldp.sites.endings import Ending, Exit
 
 AGES = (30, 50, 70)
 

@@ -13,15 +13,15 @@ from pathlib import Path
 
 import msgspec
 import pytest
+from p2p_labeldp.sites import invitation, site_state
+from p2p_labeldp.sites.endings import Ending, Exit
+from p2p_labeldp.sites.messages import Listed
 from support.rounds import five_sites
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.legacy.sites.learner_round import LearnerRound
-from p2p_labeldp.sites import invitation, site_state
-from p2p_labeldp.sites.endings import Ending, Exit
-from p2p_labeldp.sites.messages import Listed
 
 pytestmark = pytest.mark.usefixtures("site_surroundings")
 

@@ -21,7 +21,7 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.config.fields import walk
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.updates.mechanisms.separated import Separated
+from p2p_labeldp.optional.updates.mechanisms.separated import Separated
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_figure_files", "own_state")]
 

@@ -18,8 +18,8 @@ import p2p_labeldp as package
 from p2p_labeldp import config, experiment
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.optional.updates.mechanisms.separated import Separated
 from p2p_labeldp.plain_values import plain
-from p2p_labeldp.updates.mechanisms.separated import Separated
 
 X = np.random.default_rng(0).normal(size=(60, 2))
 Y = np.arange(60) * 7 % 11 % 2

@@ -9,7 +9,7 @@ import pytest
 from p2p_labeldp import config
 from p2p_labeldp.deployment.shard import read_content
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.sites import invitation
+from p2p_labeldp.optional.sites import invitation
 
 SITES = Path(__file__).parents[1] / "compatibility" / "stored-0.1.0.post3" / "sites"
 INVITATION = (SITES / "heart.invite").read_text(encoding="utf-8")

@@ -22,7 +22,7 @@ from p2p_labeldp.config.fields import Text, walk
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.datasets import local_files
 from p2p_labeldp.network import key_state
-from p2p_labeldp.sites import office
+from p2p_labeldp.optional.sites import office
 from p2p_labeldp.user_paths import resolved
 
 TABLE = "age,ill\n" + "".join(f"{20 + i * 7 % 31},{i % 2}\n" for i in range(40))
@@ -122,7 +122,7 @@ def test_the_paths_in_other_texts_are_resolved(home, monkeypatch):
     assert local_files.data_directory() == home / "images"
     (home / "own.py").write_text("NAME = 7\n")
     assert Code.of("~/own.py:NAME").found == 7
-    monkeypatch.setattr("p2p_labeldp.sites.codes.COST", 2)
+    monkeypatch.setattr("p2p_labeldp.optional.sites.codes.COST", 2)
     (home / "learner.id").write_text(learner := five_sites.KEYS["learner"].peer_id.hex())
     (home / "table.csv").write_text(TABLE)
     study = five_sites.write_description(clusters='{ count = 2, table = "~/table.csv" }')

@@ -12,7 +12,7 @@ from support.commands.printed_output import numbered_commands
 from support.features import has_mode
 
 from p2p_labeldp.cli.app import main
-from p2p_labeldp.updates import public_run
+from p2p_labeldp.optional.updates import public_run
 
 SMALL = ("breast-cancer", "--peers", "40", "--shards", "4", "--set", "clusters.count=2")
 SITE = Path(__file__).parents[2] / "configs/deploy/site.yaml"

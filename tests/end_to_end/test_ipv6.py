@@ -17,9 +17,9 @@ from p2p_labeldp.cli.options.dashboard import dashboard_at
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.monitoring import Operator
 from p2p_labeldp.network.options import keys_of
+from p2p_labeldp.optional.sites import messages
+from p2p_labeldp.optional.sites.roll_call import Direct, Reach
 from p2p_labeldp.runtime.sockets import tls
-from p2p_labeldp.sites import messages
-from p2p_labeldp.sites.roll_call import Direct, Reach
 
 HOST = "::1"
 

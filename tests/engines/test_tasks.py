@@ -19,7 +19,7 @@ from p2p_labeldp.api.measuring import MeasureSettings, saved_rows, sweep
 from p2p_labeldp.data import topology
 from p2p_labeldp.engines import tasks
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.fault_search import search
+from p2p_labeldp.optional.fault_search import search
 
 distributed = pytest.importorskip("distributed")
 pytestmark = [pytest.mark.processes, pytest.mark.slow]

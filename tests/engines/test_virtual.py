@@ -117,12 +117,12 @@ def test_only_in_memory_networks_create_transparent_keys():
             if watched & set(names):
                 uses.add(path.relative_to(PACKAGE).as_posix())
     assert uses == {
-        "fault_search/false_pools.py",
-        "fault_search/made_up_members.py",
+        "optional/fault_search/false_pools.py",
+        "optional/fault_search/made_up_members.py",
         "engines/virtual.py",
-        "fault_search/studies/rounds.py",
-        "updates/engines/virtual.py",
-        "updates/engines/masked.py",
+        "optional/fault_search/studies/rounds.py",
+        "optional/updates/engines/virtual.py",
+        "optional/updates/engines/masked.py",
     }
 
 

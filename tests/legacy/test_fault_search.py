@@ -3,7 +3,7 @@
 import pytest
 from support.bugs.protocol_bugs import BUGS, SHOWN_BY
 
-from p2p_labeldp.fault_search import scenario, scenario_run, search
+from p2p_labeldp.optional.fault_search import scenario, scenario_run, search
 
 pytestmark = pytest.mark.slow
 

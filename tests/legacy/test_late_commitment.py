@@ -23,9 +23,9 @@ from support.rounds.hand_driven_round import (
 )
 
 from p2p_labeldp.events import Answered, Asked, Committed, Ended, Flipped, Outcome, Ready, Reason
-from p2p_labeldp.fault_search import scenario, scenario_run
 from p2p_labeldp.legacy import probes
 from p2p_labeldp.legacy.part import Part
+from p2p_labeldp.optional.fault_search import scenario, scenario_run
 from p2p_labeldp.protocol.messages import Ask, GetRoster, Refusal
 from p2p_labeldp.runtime.virtual.faults import Stop
 

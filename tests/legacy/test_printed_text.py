@@ -7,7 +7,7 @@ from types import SimpleNamespace
 from rich.console import Console
 from support.results.example_runs import PRIVATE
 
-from p2p_labeldp.cli import federate
+from p2p_labeldp.cli.optional import federate
 from p2p_labeldp.cli.output import next_commands, progress
 from p2p_labeldp.cli.output.progress import ProgressLine, watching
 from p2p_labeldp.engines.phase_lengths import phases

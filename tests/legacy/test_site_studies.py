@@ -23,10 +23,10 @@ from p2p_labeldp.legacy.sites.learner_round import LearnerRound, VotingRound
 from p2p_labeldp.legacy.sites.site_round import SiteRound
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.store import Store, read_receipt
+from p2p_labeldp.optional.sites.learner import Learner
+from p2p_labeldp.optional.sites.messages import Decision, Peers, Status
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.stored_events import AcceptedFrom, HeldBox
-from p2p_labeldp.sites.learner import Learner
-from p2p_labeldp.sites.messages import Decision, Peers, Status
 
 pytestmark = pytest.mark.usefixtures("site_surroundings")
 

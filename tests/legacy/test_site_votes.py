@@ -10,7 +10,7 @@ from support.rounds.five_sites import KEYS, new_invitation
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.legacy.sites import votes
-from p2p_labeldp.sites import messages
+from p2p_labeldp.optional.sites import messages
 
 pytestmark = pytest.mark.usefixtures("site_surroundings")
 

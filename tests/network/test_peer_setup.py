@@ -19,8 +19,8 @@ from p2p_labeldp import randomness
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Flipped, Outcome, Reason
-from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.network.peer_setup import PeerSetup
+from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol.stored_events import CommittedTo, EndedIn, GatheredThese, JoinedAs, ReportedAs
 
 UNREACHABLE, NOT_READY = (Outcome.UNREACHABLE, None), (Outcome.ABSTAINED, Reason.NOT_READY)

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from p2p_labeldp.research.projunit import ProjUnit
-from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
-from p2p_labeldp.updates.mechanisms.privunit_gaussian import PrivUnitG
-from p2p_labeldp.updates.mechanisms.privunit_infinity import PrivUnitInfinity
-from p2p_labeldp.updates.mechanisms.scalar import ScalarDP, ScalarRelDP
-from p2p_labeldp.updates.mechanisms.separated import Separated
+from p2p_labeldp.optional.research.projunit import ProjUnit
+from p2p_labeldp.optional.updates.mechanisms.privunit import PrivUnit2
+from p2p_labeldp.optional.updates.mechanisms.privunit_gaussian import PrivUnitG
+from p2p_labeldp.optional.updates.mechanisms.privunit_infinity import PrivUnitInfinity
+from p2p_labeldp.optional.updates.mechanisms.scalar import ScalarDP, ScalarRelDP
+from p2p_labeldp.optional.updates.mechanisms.separated import Separated
 
 TABLE = Path(__file__).parents[2] / "simulations" / "results" / "mechanism_error.csv"
 ROWS = list(csv.DictReader(TABLE.read_text().splitlines()))

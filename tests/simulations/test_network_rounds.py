@@ -14,8 +14,8 @@ from lib import network_curves as script
 from lib.frame import RESULTS, Simulation, read_rows, read_table
 from lib.network_rounds import EPSILONS, HONEST, NOT_PRIVATE, REDUCED, Curve, Data, Plan
 from lib.network_table import Claims, Row, failures, header
-from p2p_labeldp.research.networks import Network
-from p2p_labeldp.updates.accounting.epsilon import Rounds, safe_projection
+from p2p_labeldp.optional.research.networks import Network
+from p2p_labeldp.optional.updates.accounting.epsilon import Rounds, safe_projection
 
 TINY = Network(side=4, channels=1, filters=(2,), dense=(3,), kernel=3)
 PLAN = Plan(

@@ -15,10 +15,10 @@ from lib.last_layer import LastLayer
 from lib.network_rounds import HONEST, NOT_PRIVATE, REDUCED, Curve, Data, run_curve
 from lib.refit_table import MIDDLE, SWEPT, Row, cohorts, of
 from lib.refit_tasks import FROM_ZEROS, IMAGES, NAMES, NARROW, PLAN, UNTRAINED, WORDS, Task
-from p2p_labeldp.research.networks import MNIST
-from p2p_labeldp.updates.accounting.epsilon import Rounds, safe_projection
-from p2p_labeldp.updates.accounting.reconstruction import ReconstructionBound
-from p2p_labeldp.updates.models.regression import MultinomialRegression
+from p2p_labeldp.optional.research.networks import MNIST
+from p2p_labeldp.optional.updates.accounting.epsilon import Rounds, safe_projection
+from p2p_labeldp.optional.updates.accounting.reconstruction import ReconstructionBound
+from p2p_labeldp.optional.updates.models.regression import MultinomialRegression
 
 TABLE = RESULTS / "refit_pretrained.csv"
 TINY_BOOK = {1001: ["the", "cat", "sat", "on", "the", "mat", "and", "the", "dog", "sat", "on", "the", "cat"] * 30}

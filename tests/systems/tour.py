@@ -32,9 +32,9 @@ from p2p_labeldp.data.user_tables.findings import quoted
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network import key_state
 from p2p_labeldp.network.exits import Exit
+from p2p_labeldp.optional.sites import codes, invitation
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.runtime.processes import parent_death
-from p2p_labeldp.sites import codes, invitation
 
 SYSTEM = os.environ.get("STAND_IN", sys.platform)
 SMALL = "--set data.peers=12 --set clusters.count=1 --set clusters.minimum_size=12"

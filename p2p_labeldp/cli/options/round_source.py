@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
-from p2p_labeldp.cli.options import data_source, update_source
+from p2p_labeldp.cli.optional import update_source
+from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.output.answers import refuse_given
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.given import Given
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.experiment.preparation import PreparedRun
     from p2p_labeldp.experiment.public_round import PublicRound
     from p2p_labeldp.network.store import Store
-    from p2p_labeldp.updates.public_run import PublicRun
+    from p2p_labeldp.optional.updates.public_run import PublicRun
 
 _Say: TypeAlias = Callable[[str], None]
 Plan: TypeAlias = "Config | PublicRound | PublicRun"

@@ -10,9 +10,10 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.cli.output.next_commands import NextCommand
 from p2p_labeldp.cli.output.progress import long_step
-from p2p_labeldp.deployment.update_plan import UpdatesPlan
+from p2p_labeldp.optional.updates import updates_table
+from p2p_labeldp.optional.updates.update_plan import UpdatesPlan
 from p2p_labeldp.reports import privacy_answer
-from p2p_labeldp.reports.terminal import layout, privacy_section, updates_table
+from p2p_labeldp.reports.terminal import layout, privacy_section
 from p2p_labeldp.results import worst_cluster
 from p2p_labeldp.results.peer_guarantee import proof_of_sum
 

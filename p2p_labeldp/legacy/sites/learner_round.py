@@ -10,15 +10,15 @@ from p2p_labeldp.events import Event
 from p2p_labeldp.legacy.sites import votes
 from p2p_labeldp.legacy.sites.votes import Vote
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.optional.sites import messages
+from p2p_labeldp.optional.sites.learner_round import stored
+from p2p_labeldp.optional.sites.messages import Carry, Cast, Data, Decision, No, Opening, Record
+from p2p_labeldp.optional.sites.opening import Round
+from p2p_labeldp.optional.sites.saved import Saved
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.round_outcome import Collected, collected, evidence_of
 from p2p_labeldp.runtime.effects import Persist
-from p2p_labeldp.sites import messages
-from p2p_labeldp.sites.learner_round import stored
-from p2p_labeldp.sites.messages import Carry, Cast, Data, Decision, No, Opening, Record
-from p2p_labeldp.sites.opening import Round
-from p2p_labeldp.sites.saved import Saved
 
 
 def void_proof(cast: Cast, void: dict[str, tuple[bytes, ...]]) -> Decision | None:

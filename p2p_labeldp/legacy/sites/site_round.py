@@ -22,6 +22,13 @@ from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.legacy.part import part_of
 from p2p_labeldp.legacy.unused_methods import hasten
 from p2p_labeldp.network.peer_setup import PeerSetup
+from p2p_labeldp.optional.sites.endings import first_of
+from p2p_labeldp.optional.sites.lobby import call_seconds
+from p2p_labeldp.optional.sites.messages import Carry, Data, Declined, GetPeers, No, Peers
+from p2p_labeldp.optional.sites.opening import Round
+from p2p_labeldp.optional.sites.routes import Routes
+from p2p_labeldp.optional.sites.services import FAILURES
+from p2p_labeldp.optional.sites.site_state import Row, SiteState
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, RosterReply
 from p2p_labeldp.protocol.peer.peer import Peer
@@ -31,13 +38,6 @@ from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.effects import Persist, Send
 from p2p_labeldp.runtime.sockets.host import Host
 from p2p_labeldp.runtime.sockets.http.client import TrafficCount
-from p2p_labeldp.sites.endings import first_of
-from p2p_labeldp.sites.lobby import call_seconds
-from p2p_labeldp.sites.messages import Carry, Data, Declined, GetPeers, No, Peers
-from p2p_labeldp.sites.opening import Round
-from p2p_labeldp.sites.routes import Routes
-from p2p_labeldp.sites.services import FAILURES
-from p2p_labeldp.sites.site_state import Row, SiteState
 
 NOWHERE = "site.invalid", 1  # address in peer records
 CHECK_SECONDS = 0.2

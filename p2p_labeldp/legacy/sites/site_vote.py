@@ -6,15 +6,15 @@ import time
 from p2p_labeldp.legacy.sites import votes
 from p2p_labeldp.legacy.sites.site_round import SiteRound
 from p2p_labeldp.legacy.sites.votes import Vote
+from p2p_labeldp.optional.sites import messages
+from p2p_labeldp.optional.sites.endings import Changes, RoundEnd, Say
+from p2p_labeldp.optional.sites.messages import Carry, Cast, Data, Decision, GetPeers, No, Record
+from p2p_labeldp.optional.sites.opening import Round
+from p2p_labeldp.optional.sites.routes import Routes
+from p2p_labeldp.optional.sites.services import FAILURES, ServiceClient
+from p2p_labeldp.optional.sites.site_state import SiteState
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import AnyMessage, Receipt, Refusal
-from p2p_labeldp.sites import messages
-from p2p_labeldp.sites.endings import Changes, RoundEnd, Say
-from p2p_labeldp.sites.messages import Carry, Cast, Data, Decision, GetPeers, No, Record
-from p2p_labeldp.sites.opening import Round
-from p2p_labeldp.sites.routes import Routes
-from p2p_labeldp.sites.services import FAILURES, ServiceClient
-from p2p_labeldp.sites.site_state import SiteState
 from p2p_labeldp.wording import counted
 
 

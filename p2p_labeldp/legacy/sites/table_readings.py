@@ -27,7 +27,7 @@ from p2p_labeldp.data.user_tables.other_lines import total_word
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table_layout import ROW_NAMES
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.sites.study import Study
+from p2p_labeldp.optional.sites.study import Study
 
 _BOUND = "this site has entered a round, so it finishes with the table as it was read then"
 _MOST_DROPPED = 10  # last rows that version 0.1.0 could take for totals

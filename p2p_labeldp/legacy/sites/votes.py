@@ -33,11 +33,11 @@ from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import takes_flags
 from p2p_labeldp.errors import MalformedMessage
+from p2p_labeldp.optional.sites import messages
+from p2p_labeldp.optional.sites.messages import Record
+from p2p_labeldp.optional.sites.study import PLANNED_SIZES as PLANNED_SIZES
+from p2p_labeldp.optional.sites.study import Study
 from p2p_labeldp.protocol.messages import Hash
-from p2p_labeldp.sites import messages
-from p2p_labeldp.sites.messages import Record
-from p2p_labeldp.sites.study import PLANNED_SIZES as PLANNED_SIZES
-from p2p_labeldp.sites.study import Study
 
 
 class Vote(Record, frozen=True):

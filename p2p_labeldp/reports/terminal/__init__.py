@@ -1,7 +1,6 @@
 """What commands print. ``layout`` lays it out, and each other module words one answer as sections.
 
 - ``result_table``: a round of labels, with ``privacy_section``, which a planned deployment shares
-- ``updates_table``: private updates
 - ``comparison_table``: ``compare``
 - ``answers``: ``account``, ``plan`` and ``audit``
 - ``checks_table``: ``verify``

@@ -7,7 +7,7 @@ import pytest
 from p2p_labeldp.accounting.dp_sgd import gaussian, subsampled_gaussian
 from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import SubsampledGaussian, least_noise
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.research.bounds import noise_for
+from p2p_labeldp.optional.research.bounds import noise_for
 
 TRAINING = SubsampledGaussian(noise_multiplier=1.0, sampling_probability=0.01, steps=1000)
 

@@ -48,7 +48,7 @@ def folder(tmp_path_factory):
 @pytest.fixture
 def in_folder(folder, monkeypatch):
     monkeypatch.chdir(folder)
-    monkeypatch.setattr("p2p_labeldp.sites.codes.COST", 2)
+    monkeypatch.setattr("p2p_labeldp.optional.sites.codes.COST", 2)
 
 
 def run(line):

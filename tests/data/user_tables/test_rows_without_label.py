@@ -8,7 +8,7 @@ from p2p_labeldp import config
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.updates import table_split
+from p2p_labeldp.optional.updates import table_split
 
 PEOPLE = 200
 

@@ -18,6 +18,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Opened, Ready
 from p2p_labeldp.network.learner import LearnerSetup, run_learner
 from p2p_labeldp.network.peers import run_peers
+from p2p_labeldp.optional.updates.engines import launcher as updates_launcher
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.reports.dashboard.board import Board, Kind
 from p2p_labeldp.runtime.address import Address
@@ -25,7 +26,6 @@ from p2p_labeldp.runtime.processes.process_table import ProcessTable, unwritten
 from p2p_labeldp.runtime.sockets.host import Host
 from p2p_labeldp.runtime.sockets.http import HttpClient
 from p2p_labeldp.runtime.sockets.shared_clock import SharedClock
-from p2p_labeldp.updates.engines import launcher as updates_launcher
 
 KEYS = Keys(randomness.replay(0, 0).identity())
 SMALL = ["--set", "data.peers=12", "--set", "clusters.count=1", "--set", "clusters.minimum_size=5"]

@@ -5,9 +5,9 @@ import math
 import pytest
 
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, PrivacyError
+from p2p_labeldp.optional.updates.protocol.policy import UpdatePolicy
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
-from p2p_labeldp.updates.protocol.policy import UpdatePolicy
 
 RUN = bytes(32)
 OTHER_RUN = b"\1" * 32

@@ -24,7 +24,7 @@ from support.rounds.rules import ADVERSARIES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import Committed, Flipped, Outcome, Pooled, Reason, Rejected
-from p2p_labeldp.fault_search.memory_store import MemoryStore
+from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol import pool, roster
 from p2p_labeldp.protocol.messages import Call, CallReply, GetPool, PoolReply, Report, RosterReply
 from p2p_labeldp.protocol.peer import channel, resampling

@@ -10,7 +10,7 @@ from support.rounds.round_setup import LEARNER
 from p2p_labeldp import randomness
 from p2p_labeldp.accounting import masked_sums
 from p2p_labeldp.events import Outcome, Reason
-from p2p_labeldp.fault_search.memory_store import MemoryStore
+from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol import report, roster, wire
 from p2p_labeldp.protocol.messages import (
     Call,

@@ -15,10 +15,10 @@ from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.errors import LabelAlreadyReleased
 from p2p_labeldp.events import Ended, Exchanged, Flipped, Outcome, Reason, Reported
 from p2p_labeldp.experiment import central_release
-from p2p_labeldp.fault_search import search, sum_scenario
-from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.optional.fault_search import search, sum_scenario
+from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
 from p2p_labeldp.protocol.messages import Dealers, Refusal, Summands
 from p2p_labeldp.protocol.peer import restart

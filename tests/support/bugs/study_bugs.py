@@ -6,15 +6,15 @@ from typing import NamedTuple
 
 import msgspec
 
+from p2p_labeldp.optional.sites.protocol.calls import SiteCalls
+from p2p_labeldp.optional.sites.protocol.rosters import SiteRosters
+from p2p_labeldp.optional.sites.protocol.rows import RowMember
+from p2p_labeldp.optional.sites.protocol.site import SiteMachine
+from p2p_labeldp.optional.sites.protocol.votes import Votes
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.peer.channel import PrivateChannel
 from p2p_labeldp.protocol.stored_events import EnteredRound, GotSealedLabels, SentReports, Voted
 from p2p_labeldp.runtime.effects import Persist
-from p2p_labeldp.sites.protocol.calls import SiteCalls
-from p2p_labeldp.sites.protocol.rosters import SiteRosters
-from p2p_labeldp.sites.protocol.rows import RowMember
-from p2p_labeldp.sites.protocol.site import SiteMachine
-from p2p_labeldp.sites.protocol.votes import Votes
 
 
 class Bug(NamedTuple):

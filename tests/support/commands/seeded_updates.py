@@ -10,8 +10,8 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 from p2p_labeldp.cli import main
+from p2p_labeldp.optional.updates import deployed_learner, experiment, peer
 from p2p_labeldp.randomness import Replay
-from p2p_labeldp.updates import deployed_learner, experiment, peer
 
 COMMAND = (sys.executable, "-P", __file__)
 

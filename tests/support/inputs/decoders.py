@@ -16,6 +16,9 @@ from p2p_labeldp.engines import interface
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, ProtocolError, TransportError
 from p2p_labeldp.legacy import ready_records
 from p2p_labeldp.legacy.sites.votes import Vote
+from p2p_labeldp.optional.sites import messages as site_messages
+from p2p_labeldp.optional.updates.engines.interface import TrainedModel
+from p2p_labeldp.optional.updates.protocol import manifest as federation
 from p2p_labeldp.protocol import admission, letters, manifest, pool, report, roster, timetable, wire
 from p2p_labeldp.protocol import messages as m
 from p2p_labeldp.protocol.gossip import directory
@@ -26,9 +29,6 @@ from p2p_labeldp.protocol.summing.adder import Adder, Step
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.statement import content, evidence_checks
 from p2p_labeldp.runtime.processes import supervisor
-from p2p_labeldp.sites import messages as site_messages
-from p2p_labeldp.updates.engines.interface import TrainedModel
-from p2p_labeldp.updates.protocol import manifest as federation
 from support.rounds.hand_driven_round import LEARNER, OPENED, ROUND, keys, open_roster
 from support.rounds.hand_driven_round import manifest as manifest_of
 from support.rounds.hand_driven_round import roster as signed_roster

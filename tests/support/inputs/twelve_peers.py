@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from p2p_labeldp.updates.engines.interface import FederationTerms, UpdateStudy
+from p2p_labeldp.optional.updates.engines.interface import FederationTerms, UpdateStudy
 
 RNG = np.random.default_rng(0)
 FEATURES = RNG.standard_normal((12, 3))

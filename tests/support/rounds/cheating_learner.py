@@ -16,9 +16,12 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Event, Flipped
-from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.mechanisms.resampling import mate_index
 from p2p_labeldp.network.peer_setup import PeerSetup
+from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
+from p2p_labeldp.optional.sites.protocol.rosters import SiteRosters
+from p2p_labeldp.optional.sites.protocol.rows import RowSetup
+from p2p_labeldp.optional.sites.protocol.site import SiteMachine
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import pool, report, stored_events, wire
 from p2p_labeldp.protocol import roster as rosters
@@ -43,9 +46,6 @@ from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.effects import Effect, Send
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
-from p2p_labeldp.sites.protocol.rosters import SiteRosters
-from p2p_labeldp.sites.protocol.rows import RowSetup
-from p2p_labeldp.sites.protocol.site import SiteMachine
 from support.rounds.one_cluster import public_form
 
 PARTIES = 5

@@ -24,23 +24,23 @@ from p2p_labeldp.data.labels import Example
 from p2p_labeldp.legacy.sites import votes
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.optional.sites import invitation as invitations
+from p2p_labeldp.optional.sites import messages, office, opening, roll_call, site_state
+from p2p_labeldp.optional.sites.endings import Ending
+from p2p_labeldp.optional.sites.invitation import Added, Invitation
+from p2p_labeldp.optional.sites.learner import Learner
+from p2p_labeldp.optional.sites.messages import Opening
+from p2p_labeldp.optional.sites.relay import Relay
+from p2p_labeldp.optional.sites.roll_call import Direct, LineUp, Reach
+from p2p_labeldp.optional.sites.services import ServiceClient
+from p2p_labeldp.optional.sites.site import take_part
+from p2p_labeldp.optional.sites.site_list import Application, SiteList
+from p2p_labeldp.optional.sites.site_state import SiteState
+from p2p_labeldp.optional.sites.study import Service
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import bracket_ipv6
 from p2p_labeldp.runtime.sockets.http import HttpServer
-from p2p_labeldp.sites import invitation as invitations
-from p2p_labeldp.sites import messages, office, opening, roll_call, site_state
-from p2p_labeldp.sites.endings import Ending
-from p2p_labeldp.sites.invitation import Added, Invitation
-from p2p_labeldp.sites.learner import Learner
-from p2p_labeldp.sites.messages import Opening
-from p2p_labeldp.sites.relay import Relay
-from p2p_labeldp.sites.roll_call import Direct, LineUp, Reach
-from p2p_labeldp.sites.services import ServiceClient
-from p2p_labeldp.sites.site import take_part
-from p2p_labeldp.sites.site_list import Application, SiteList
-from p2p_labeldp.sites.site_state import SiteState
-from p2p_labeldp.sites.study import Service
 from support.network import own_clock
 from support.network.free_ports import free_ports
 from support.network.own_clock import NOON

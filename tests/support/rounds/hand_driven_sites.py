@@ -13,17 +13,17 @@ import msgspec
 
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.events import Event
-from p2p_labeldp.fault_search.memory_store import MemoryStore
-from p2p_labeldp.fault_search.studies.rounds import SimulatedRound, id_of, keys_of
-from p2p_labeldp.fault_search.studies.scenario import StudyScenario
 from p2p_labeldp.mechanisms.resampling import mate_index
+from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
+from p2p_labeldp.optional.fault_search.studies.rounds import SimulatedRound, id_of, keys_of
+from p2p_labeldp.optional.fault_search.studies.scenario import StudyScenario
+from p2p_labeldp.optional.sites.protocol import votes
+from p2p_labeldp.optional.sites.protocol.rosters import SiteRosters
+from p2p_labeldp.optional.sites.protocol.rows import RowSetup
+from p2p_labeldp.optional.sites.protocol.site import SiteMachine
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, SiteCall
 from p2p_labeldp.runtime.effects import Effect, Persist, Send
-from p2p_labeldp.sites.protocol import votes
-from p2p_labeldp.sites.protocol.rosters import SiteRosters
-from p2p_labeldp.sites.protocol.rows import RowSetup
-from p2p_labeldp.sites.protocol.site import SiteMachine
 
 ALL_SITES = (0, 1, 2, 3, 4)
 NO_SITES = ()  # a vote for this pool is one against the round

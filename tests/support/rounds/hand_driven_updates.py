@@ -17,16 +17,16 @@ from p2p_labeldp import randomness
 from p2p_labeldp.engines.virtual import Killed, VirtualNetwork
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event
+from p2p_labeldp.optional.updates.mechanisms.norms import Vector
+from p2p_labeldp.optional.updates.protocol import manifest as federation
+from p2p_labeldp.optional.updates.protocol.aggregator import Aggregator
+from p2p_labeldp.optional.updates.protocol.contributor import Compute, Contributor, PeerRandomness
+from p2p_labeldp.optional.updates.protocol.manifest import FederationManifest, OpenedFederation
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.messages import Contribute
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.effects import Observed, Persist
-from p2p_labeldp.updates.mechanisms.norms import Vector
-from p2p_labeldp.updates.protocol import manifest as federation
-from p2p_labeldp.updates.protocol.aggregator import Aggregator
-from p2p_labeldp.updates.protocol.contributor import Compute, Contributor, PeerRandomness
-from p2p_labeldp.updates.protocol.manifest import FederationManifest, OpenedFederation
 from support.rounds.hand_driven_round import LEARNER, keys
 from support.rounds.hand_driven_round import ROUND as RUN_KEYS
 

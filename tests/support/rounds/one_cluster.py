@@ -9,9 +9,9 @@ from msgspec.structs import replace
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Adversary, Event
-from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.mechanisms.resampling import mate_index
 from p2p_labeldp.network.peer_setup import PeerSetup
+from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol import stored_events, wire
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import GetManifest, Report

@@ -7,11 +7,11 @@ from functools import partial
 from typing import Any, Self, TypeAlias
 
 from p2p_labeldp import randomness
-from p2p_labeldp.auditing.no_repeats import violations
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.engines.virtual import Killed, VirtualNetwork, transparent_keys
 from p2p_labeldp.events import Ended, Event, Flipped
 from p2p_labeldp.network.peer_setup import PeerSetup
+from p2p_labeldp.optional.fault_search.checks.no_repeats import violations
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import Ask, GetPool
 from p2p_labeldp.protocol.peer.label_ledger import Ledger

@@ -12,7 +12,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from p2p_labeldp.events import Adversary, Ended, Outcome, Reason
-from p2p_labeldp.fault_search.memory_store import MemoryStore
+from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.runtime.address import Address

@@ -35,7 +35,6 @@ from pathlib import Path
 import msgspec
 
 from p2p_labeldp import config, events, experiment, randomness
-from p2p_labeldp.auditing.no_repeats import violations
 from p2p_labeldp.cli.app import main as command
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.deployment.compose import LEARNER, shard_host
@@ -43,6 +42,7 @@ from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import draw_secrets, peer_specs
 from p2p_labeldp.events import Accepted, Asked, Ended, Event, Flipped, Listed, Listening, Outcome, Reason, Signed
 from p2p_labeldp.mechanisms.resampling import mate_index
+from p2p_labeldp.optional.fault_search.checks.no_repeats import violations
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.runtime.address import Address, parse_address
 

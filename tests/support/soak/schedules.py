@@ -23,7 +23,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import LocalRound, of_study
 from p2p_labeldp.events import Asked, Reported, Tallied
-from p2p_labeldp.fault_search.memory_store import MemoryStore
+from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol import roster, timetable
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Ask, Begin, Probe, Push, RosterReply, Topic

@@ -44,7 +44,7 @@ UNREACHABLE, WRONG_CLOCK, RESTARTED, OUTGOING = "Graz", "Turin", "Lyon", NAMES[3
 FROZEN = "Nice"
 RESTART_PHASES = 0.5  # after the opening; the round stays open meanwhile, so that further faults can hit it
 PARTIES = (*NAMES, "learner", "relay")
-PRELOADED = ("cli.study_learner", "sites.site", "sites.office", "cli.app")
+PRELOADED = ("cli.optional.study_learner", "optional.sites.site", "optional.sites.office", "cli.app")
 PATIENCE_SECONDS = 600
 STUDY = """title = "Heart failure within a year"
 sites = {sites}
@@ -296,7 +296,7 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # removes the namespaces
     for module in (*(f"p2p_labeldp.{name}" for name in PRELOADED), "sklearn.linear_model", "sklearn.pipeline"):
         importlib.import_module(module)
-    sys.modules["p2p_labeldp.sites.codes"].COST = 2  # sixty codes would cost more than the round
+    sys.modules["p2p_labeldp.optional.sites.codes"].COST = 2  # sixty codes would cost more than the round
     with tempfile.TemporaryDirectory() as folder, contextlib.redirect_stdout(io.StringIO()):
         sys.modules["p2p_labeldp.cli"].main(["keygen", f"{folder}/key"])  # typer imports more at its first command
     gc.freeze()

@@ -1,0 +1,198 @@
+"""``federate``: trains a model in rounds of private updates."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from p2p_labeldp import config as configs
+from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, UpdateRounds
+from p2p_labeldp.api.accountant import Accountant
+from p2p_labeldp.api.arguments import Default, check_keys, overrides_of, own_errors
+from p2p_labeldp.api.frames import Tabular
+from p2p_labeldp.api.optional.federated_model import FederatedModel
+from p2p_labeldp.api.seeds import seed_of
+from p2p_labeldp.config.given import Given
+from p2p_labeldp.config.public_features import given_updates
+from p2p_labeldp.config.uses import Use
+from p2p_labeldp.engines import table as engines
+from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field, warn_caller
+from p2p_labeldp.optional.updates import experiment, given_rows, table_split
+from p2p_labeldp.optional.updates.guarantees import compared_rows
+from p2p_labeldp.optional.updates.mechanisms.masked_average import GRID
+from p2p_labeldp.optional.updates.result import FederatedResult
+from p2p_labeldp.remedies import for_python
+from p2p_labeldp.reports.rounding import digits_up, places_up
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class Federated(Tabular):
+    """Result of rounds of private updates. ``frame()`` has a row for each adversary.
+
+    Args:
+        result: Accuracy and guarantees, as the command prints them.
+        accountant: Privacy cost of the rounds, for data sets that differ in one label. The central guarantee in
+            ``result`` is for data sets that differ by one peer.
+        warnings: Warnings about settings that harm accuracy or privacy.
+    """
+
+    result: FederatedResult
+    accountant: Accountant
+    warnings: tuple[str, ...]
+
+    def _rows(self) -> list[dict[str, Any]]:
+        central = self.result.central
+        local = self.result.local
+        models = {"epsilon": central.epsilon, "delta": central.delta, "method": central.method}
+        learner = models if local is None else {"epsilon": local.epsilon, "delta": 0.0, "method": "sum of the reports"}
+        return [{"view": "models", **models}, {"view": "learner", **learner}]
+
+    def __repr__(self) -> str:
+        central = self.result.central
+        local = self.result.local or central
+        accuracy = self.result.accuracy
+        return (
+            f"accuracy {accuracy.private:.3f} after {self.result.rounds} rounds, {accuracy.non_private:.3f} without"
+            f" privacy\nepsilon {places_up(central.epsilon)} at delta {digits_up(central.delta)} against those who see"
+            f" the models, {places_up(local.epsilon)} against the learner\nagainst those who see the models,"
+            f" {compared_rows(central.epsilon_changed_row)}\nNo privacy: the random values come from seed"
+            f" {self.result.seed}."
+        )
+
+
+_SEED = Default(0)
+_DATA = "updates"
+_CENTRAL = "updates.central_epsilon"
+
+
+@own_errors
+def federate(
+    *,
+    data: str | Path = _DATA,
+    engine: str = "population",
+    seed: int | None = _SEED,
+    settings: Mapping[str, Any] | None = None,
+    X: Any = None,
+    y: Any = None,
+    classes: Sequence[Any] | None = None,
+    public: tuple[Any, Any] | None = None,
+    epsilon: float | None = None,
+) -> Any:
+    """Trains a model from private model updates, which protect the features of a row as well as its label.
+
+    Every row is a peer, and all peers run on this computer. In each round, some peers compute an update of the model
+    from their own row and randomize it before they send it.
+
+    Training needs some public knowledge: the classes, the categories, the scales of the features, and rows to test the
+    model on. Unless you give ``public``, a fifth of your rows is held out for this, and **these rows are not
+    protected**. Which rows they are depends on their positions and on a stored secret, so give the rows in the same
+    order each time.
+
+    Args:
+        data: A configuration, by its name or path.
+        engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
+        seed: Seed of all random choices. It is for tests, because it protects no row. Default: none for your own rows,
+            and 0 for a built-in data set.
+        settings: Values of the configuration by their keys: ``{"updates.rounds": 50}``.
+        X: Your own features, as numbers of shape (n, d) or as a data frame.
+        y: Their labels, shape (n,).
+        classes: The classes. Default: those of the unprotected rows.
+        public: Features and labels that need no protection, as a pair. No row of ``X`` is then held out.
+        epsilon: Target of the central epsilon, ``updates.central_epsilon``. Default: as configured, or 2.
+
+    Returns:
+        A ``FederatedModel``, which predicts. A seeded run on a built-in data set gives a ``Federated`` instead, which
+        has baselines from all rows.
+
+    Raises:
+        ConfigurationError: A value is out of range, or a key is unknown.
+
+    Example:
+        >>> from sklearn.datasets import load_breast_cancer
+        >>> from p2p_labeldp import federate
+        >>> X, y = load_breast_cancer(return_X_y=True)
+        >>> model = federate(X=X, y=y, settings={"updates.rounds": 5})
+        >>> model.predict(X[:3]).shape
+        (3,)
+    """
+    overrides = overrides_of(settings)
+    own = None
+    values = None
+    if epsilon is not None:
+        if _CENTRAL in (settings or {}):
+            raise ConfigurationError(f"given together with {_CENTRAL}; leave one of them out", field="epsilon")
+        overrides += overrides_of({_CENTRAL: float(check_number(epsilon, "epsilon", above=0))})
+    if X is None:
+        for name, value in (("y", y), ("classes", classes), ("public", public)):
+            if value is not None:
+                raise ConfigurationError("given without X; add X, or leave it out", field=name)
+        config = configs.load(data, overrides)
+    else:
+        config = _config_for_rows(data, overrides, y=y, public=public)
+    engines.named(engine)
+    check_keys(config, Use("federate", "updates", engine), Given.of(config, data if X is None else None, overrides))
+    if config.data.csv is not None:
+        seed = None if seed is _SEED else seed
+    seed = seed_of(seed)
+    if X is not None:
+        share = table_split.share_of(config, has_public=public is not None)
+        own, values = given_rows.split(X, y, public=public, classes=classes, share=share, seed=seed)
+    user_settings = given_updates(overrides, source=data if X is None else None)
+    with renaming_field({} if epsilon is None else {_CENTRAL: "epsilon"}):
+        prepared = experiment.prepare(config, engine=engine, seed=seed, given=user_settings, own=own)
+    if prepared.own is None and seed is not None:
+        return _with_baselines(prepared)
+    warn_caller(() if prepared.own is None else prepared.own.left_out, UserWarning)
+    experiment.refuse_masks(config)
+    prepared.check_processes()
+    played = experiment.play(prepared)
+    return FederatedModel.of(
+        experiment.finish(prepared, played),
+        classes=values,
+        notes=[for_python(note) for note in prepared.notes],
+        warnings=prepared.warnings,
+        keys=played.keys,
+        manifest=played.manifest,
+    )
+
+
+def _config_for_rows(data: str | Path, overrides: list[str], *, y: Any, public: Any) -> configs.Config:
+    if y is None:
+        raise ConfigurationError("missing; X needs the label of each row", field="y")
+    if data != _DATA:
+        raise ConfigurationError("given together with X; leave one of them out", field="data")
+    if public is not None and not (isinstance(public, tuple | list) and len(public) == 2):
+        raise ConfigurationError("a pair of features and labels is needed", field="public")
+    for key in (override.partition("=")[0] for override in overrides):
+        if key == table_split.PUBLIC_TABLE or (
+            key.startswith("data.") and key not in ("data.test_share", "data.peers")
+        ):
+            raise ConfigurationError(f"{key} applies to files; with X, use classes= and public=", field="settings")
+    return configs.from_mapping({"data": {"csv": "X", "label": "y"}}, overrides)
+
+
+def _with_baselines(prepared: experiment.Prepared) -> Federated:
+    done = experiment.conclude(prepared, experiment.play(prepared))
+    accountant = Accountant()
+    if (masked := prepared.masked) is not None:
+        sums = MaskedSums.of(
+            masked.group,
+            share_variance=masked.share_variance,
+            norm=GRID,
+            numbers=masked.dimension,
+            sampling=prepared.planned.sampling_rate,
+            rounds=done.rounds,
+        )
+        accountant.record(sums, seeded=True)
+    elif (local := done.local) is not None and local.participations:
+        noise = done.central.noise_multiplier
+        epsilon = local.epsilon_report
+        reports = local.participations
+        if noise > 0:
+            models = NoisySteps(
+                noise_multiplier=noise, sampling_probability=prepared.planned.sampling_rate, steps=done.rounds
+            )
+            accountant.record(UpdateRounds(models=models, report_epsilon=epsilon, reports=reports), seeded=True)
+        else:  # only the noise in the reports protects against readers of the models
+            accountant.record(PureRelease(mechanism="updates", level=epsilon, times=reports), seeded=True)
+    return Federated(result=done, accountant=accountant, warnings=tuple(prepared.warnings))

@@ -1,0 +1,159 @@
+"""``account federated``: guarantees for rounds of private updates."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from p2p_labeldp.cli.output.answers import EVERYONE, Json, refusing, state
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.reports.terminal import layout
+
+if TYPE_CHECKING:
+    from p2p_labeldp.optional.updates.accounting.epsilon import Rounds
+    from p2p_labeldp.optional.updates.mechanisms.separated import Separated
+
+HELP = """Guarantees for rounds of private updates.
+
+`central` holds against an adversary that sees the models, at --delta, if one peer joins or leaves. It is the smaller of
+the epsilons by RDP and PLD. --epsilon is its target and determines the noise on the average; --sigma sets the noise
+itself. With both, the output also has the sigma that the target needs.
+
+`local` holds against the learner, which sees the reports. It counts the reports of the peer that takes part most often:
+a number that no peer exceeds with probability 1 - 1e-6, or that --budget allows.
+
+`reconstruction` bounds the probability that the learner guesses the direction of that peer's update to within --alpha,
+if all directions are equally likely. Those of real updates are not, so this is not a guarantee for a real run.
+
+Reports with a norm above --projection are shrunk to it before they are added. The default is the largest norm that the
+mechanism can output, so none is shrunk. With a smaller one, the output states the share of reports that are shrunk.
+
+Examples:
+
+\b
+    p2p-labeldp account federated --population 100000 --sampling 0.01 --rounds 100 --dimension 500 \\
+        --epsilon-direction 50 --epsilon-magnitude 10 --epsilon 1.9 --delta 1e-9
+    p2p-labeldp account federated --population 1000 --sampling 0.1 --rounds 200 --dimension 500 \\
+        --epsilon-direction 50 --epsilon-magnitude 10 --epsilon 1.76 --delta 1e-9 --sigma 0.01 --json
+"""
+_ADVERSARIES = {
+    "central epsilon": "anyone who sees the models, but not the learner; for a missing row",
+    "local epsilon": EVERYONE,
+    "reconstruction success": "a guess of a uniform direction; no guarantee for real updates",
+}
+
+
+def command(
+    population: Annotated[int, typer.Option(metavar="N", help="Number of peers.")],
+    sampling: Annotated[float, typer.Option(metavar="Q", help="Probability that a peer takes part in a round.")],
+    rounds: Annotated[int, typer.Option(metavar="T", help="Number of rounds.")],
+    dimension: Annotated[int, typer.Option(metavar="D", help="Number of parameters of the model.")],
+    epsilon_direction: Annotated[float, typer.Option(metavar="E", help="Epsilon of a report's direction.")],
+    epsilon_magnitude: Annotated[float, typer.Option(metavar="E", help="Epsilon of a report's norm.")] = 10.0,
+    delta: Annotated[float, typer.Option(metavar="D", help="Delta of the central guarantee, at least 1e-12.")] = 1e-9,
+    epsilon: Annotated[float | None, typer.Option(metavar="E", help="Target of the central guarantee.")] = None,
+    sigma: Annotated[
+        float | None, typer.Option(metavar="S", help="Noise on the average. Default: what --epsilon needs.")
+    ] = None,
+    max_radius: Annotated[float, typer.Option(metavar="R", help="Updates are clipped to this norm.")] = 1.0,
+    magnitude: Annotated[str, typer.Option(metavar="absolute|relative", help="ScalarDP or ScalarRelDP.")] = "absolute",
+    projection: Annotated[
+        float | None, typer.Option(metavar="RHO", help="Largest norm of a report. Default: the mechanism's largest.")
+    ] = None,
+    budget: Annotated[
+        float | None, typer.Option(metavar="E", help="Largest total local epsilon of a peer. Default: no limit.")
+    ] = None,
+    alpha: Annotated[float, typer.Option(metavar="A", help="Distance of a guess that counts as a breach.")] = 1.0,
+    as_json: Json = False,
+) -> None:
+    levels = {"epsilon_direction": epsilon_direction, "epsilon_magnitude": epsilon_magnitude}
+    with refusing("population", "sigma", "budget", "projection", "magnitude", *levels, sampling_rate="--sampling"):
+        if epsilon is None and sigma is None:
+            raise ConfigurationError("missing; give this option or --sigma", field="epsilon")
+        from p2p_labeldp.optional.updates.accounting.epsilon import Rounds, safe_projection, shrunk_share
+        from p2p_labeldp.optional.updates.mechanisms.separated import Separated
+
+        for name, level in levels.items():
+            if not 1e-6 <= level <= 1e5:
+                raise ConfigurationError(f"{level} given; it must be from 1e-06 to 100000", field=name)
+        mechanism = Separated.calibrated(
+            dimension=dimension,
+            epsilon_direction=epsilon_direction,
+            epsilon_magnitude=epsilon_magnitude,
+            max_radius=max_radius,
+            magnitude=magnitude,  # type: ignore[arg-type]  # `calibrated` refuses any other text
+        )
+        safe = safe_projection(mechanism)
+        planned = Rounds(
+            population=population,
+            sampling_rate=sampling,
+            rounds=rounds,
+            projection=safe if projection is None else projection,
+        )
+        shrunk = shrunk_share(mechanism, planned.projection)
+        record = {
+            "population": population,
+            "sampling_rate": sampling,
+            "rounds": rounds,
+            "expected_cohort": planned.expected_cohort,
+            "projection": planned.projection,
+            "projection_safe": safe,
+            "shrunk_share": shrunk,
+            "central": _central(planned, epsilon, delta, sigma),
+            **_peer(planned, mechanism, budget, alpha),
+        }
+    if shrunk > 0:
+        layout.say(
+            f"warning: a share of up to {shrunk:.3g} of the reports is shrunk, which biases the average;"
+            f" --projection {safe:.6g} shrinks none"
+        )
+    state(record, as_json, _ADVERSARIES)
+
+
+def _central(planned: Rounds, epsilon: float | None, delta: float, sigma: float | None) -> dict[str, Any]:
+    from p2p_labeldp.optional.updates.accounting.epsilon import guarantee_of
+
+    needed = None if epsilon is None else planned.sigma_for(epsilon=epsilon, delta=delta)
+    added = needed if sigma is None else sigma
+    assert added is not None  # one of the two was given
+    epsilons = planned.epsilons(sigma=added, delta=delta)
+    guarantee = guarantee_of(epsilons, delta=delta)
+    return {
+        "epsilon": guarantee.epsilon,
+        "delta": delta,
+        "epsilon_changed_row": planned.epsilon_changed_row(sigma=added, delta=delta),
+        "method": guarantee.method,
+        "sigma": added,
+        "noise_multiplier": planned.noise_multiplier(added),
+        "epsilon_rdp": epsilons.get("rdp"),
+        "epsilon_pld": epsilons.get("pld"),
+        "target_epsilon": epsilon,
+        "honest_sigma": needed,
+        "reduced": None if needed is None else added < needed,
+    }
+
+
+def _peer(planned: Rounds, mechanism: Separated, budget: float | None, alpha: float) -> dict[str, Any]:
+    from p2p_labeldp.optional.updates.accounting.epsilon import PeerLedger, most_participations
+    from p2p_labeldp.optional.updates.accounting.reconstruction import log_sphere_prior
+
+    most = most_participations(
+        sampling_rate=planned.sampling_rate, rounds=planned.rounds, population=planned.population
+    )
+    fresh = PeerLedger(epsilon=mechanism.epsilon, budget=budget)
+    if fresh.affordable is not None:
+        most = min(most, fresh.affordable)
+    ledger = PeerLedger(epsilon=mechanism.epsilon, participations=most, budget=budget)
+    log_prior = log_sphere_prior(dimension=mechanism.dimension, alpha=alpha)
+    return {
+        "local": {
+            "epsilon": ledger.local_epsilon,
+            "epsilon_report": mechanism.epsilon,
+            "epsilon_report_exact": mechanism.epsilon_exact,
+            "participations": most,
+            "participations_expected": planned.sampling_rate * planned.rounds,
+            "budget": budget,
+        },
+        "reconstruction": {"alpha": alpha, **ledger.reconstruction(log_prior).summary()},
+    }

@@ -1,0 +1,101 @@
+"""``account reconstruction``: bound on attacks that reconstruct an update, and a simulated attack."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any
+
+import typer
+
+from p2p_labeldp.cli.output.answers import Json, answer, refusing
+from p2p_labeldp.errors import ConfigurationError
+
+HELP = """Bound the success of reconstruction attacks.
+
+The result is the largest probability with which an adversary with little prior knowledge can reconstruct a released
+value. It follows from epsilon and from the prior: the best probability of a correct guess before the release. The prior
+can be that of a uniform direction (--dimension, --alpha), that of a uniform subset of a dictionary (--size, --members,
+--wrong), or a number (--log-prior). With --success instead of --epsilon, the result is the largest epsilon that keeps
+the probability of a breach that small.
+
+--attack also simulates an attack on a mechanism with this epsilon, on values drawn from the prior (a subset is a vector
+of signs). It prints the share of successful guesses, a lower bound on the probability of success, and the probability
+by the attacker's posterior if that is known. The verdict is `fail` if the lower bound at confidence 1 - 1e-9 exceeds
+the computed bound. The exit status is 0 in both cases.
+
+Examples:
+
+\b
+    p2p-labeldp account reconstruction --dimension 500 --alpha 1 --epsilon 50
+    p2p-labeldp account reconstruction --size 100000 --members 20 --wrong 5 --success 0.001
+    p2p-labeldp account reconstruction --dimension 10 --alpha 0.8 --epsilon 8 --attack privunit2 --json
+    p2p-labeldp account reconstruction --size 8 --members 3 --wrong 1 --epsilon 2 --attack privunit-inf
+"""
+
+MECHANISMS = "privunit2|privunit-g|privunit-inf"
+
+
+def command(
+    epsilon: Annotated[float | None, typer.Option(metavar="E", help="Epsilon of one release.")] = None,
+    success: Annotated[float | None, typer.Option(metavar="P", help="Accepted probability of a breach.")] = None,
+    participations: Annotated[int, typer.Option(metavar="T", help="Number of releases of one peer.")] = 1,
+    dimension: Annotated[int | None, typer.Option(metavar="D", help="Dimension of a uniform direction.")] = None,
+    alpha: Annotated[
+        float | None, typer.Option(metavar="A", help="Distance of a guess that counts as a breach.")
+    ] = None,
+    off_sphere: Annotated[
+        bool, typer.Option("--off-sphere", help="Guesses may be any vector, not only of length 1.")
+    ] = False,
+    size: Annotated[int | None, typer.Option(metavar="N", help="Words in the dictionary.")] = None,
+    members: Annotated[int | None, typer.Option(metavar="M", help="Words in the subset.")] = None,
+    wrong: Annotated[
+        int | None, typer.Option(metavar="H", help="Most wrong words of a guess that counts as a breach.")
+    ] = None,
+    log_prior: Annotated[
+        float | None, typer.Option(metavar="L", help="Logarithm of the prior probability of a breach.")
+    ] = None,
+    attack: Annotated[
+        str | None, typer.Option(metavar=MECHANISMS, help="Also simulate an attack on this mechanism.")
+    ] = None,
+    trials: Annotated[int, typer.Option(metavar="N", help="Number of guesses in the attack.")] = 10_000,
+    seed: Annotated[int, typer.Option(metavar="N", help="Seed of the attack's random choices, 0 to 2^64 - 1.")] = 0,
+    as_json: Json = False,
+) -> None:
+    if (epsilon is None) == (success is None):
+        raise ConfigurationError("give either --epsilon or --success")
+    sphere: dict[str, Any] = {"--dimension": dimension, "--alpha": alpha}
+    dictionary = {"--size": size, "--members": members, "--wrong": wrong}
+    if sum((_all_given(sphere), _all_given(dictionary), log_prior is not None)) != 1:
+        raise ConfigurationError(
+            "give exactly one prior: --dimension and --alpha; --size, --members and --wrong; or --log-prior"
+        )
+    if off_sphere and dimension is None:
+        raise ConfigurationError("has no effect without --dimension and --alpha; give them too", field="--off-sphere")
+    prior = {name.removeprefix("--"): value for name, value in (sphere | dictionary).items() if value is not None}
+
+    from p2p_labeldp.optional.updates.accounting import reconstruction as bounds
+    from p2p_labeldp.reports.terminal import answers
+
+    with refusing():
+        if log_prior is None and "alpha" in prior:
+            log_prior = bounds.log_sphere_prior(**prior, on_sphere=not off_sphere)
+        elif log_prior is None:
+            log_prior = bounds.log_dictionary_prior(**prior)
+        if epsilon is None:
+            assert success is not None
+            epsilon = bounds.largest_epsilon(log_prior=log_prior, success=success, participations=participations)
+        bound = bounds.ReconstructionBound(log_prior=log_prior, epsilon=epsilon, participations=participations)
+        record: dict[str, Any] = bound.summary()
+        if attack is not None:
+            from p2p_labeldp.optional.updates.attack_summary import simulate_attack
+
+            record["attack"] = simulate_attack(attack, prior, bound, trials, seed)
+    answer(record, *answers.reconstructed(record), as_json=as_json)
+
+
+def _all_given(options: dict[str, Any]) -> bool:
+    """Returns whether a group of options that belong together is given. Raises an error if only some are given."""
+    missing = [name for name, value in options.items() if value is None]
+    if 0 < len(missing) < len(options):
+        present = next(name for name in options if name not in missing)
+        raise ConfigurationError(f"missing; {present} needs it too", field=missing[0])
+    return not missing

@@ -1,0 +1,53 @@
+"""``relay``: runs a relay of a study."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import typer
+
+from p2p_labeldp.cli.optional.study_options import InvitationFile, KeyFile, listener
+from p2p_labeldp.cli.options.serving import TlsCertificate, TlsKey
+from p2p_labeldp.network.options import keys_in
+
+HELP = """\
+With a relay, sites need only outgoing connections. It serves only admitted sites, stores nothing, and runs until
+SIGTERM. It sees which sites exchange messages, and when. If relay and learner work together, only the local epsilon
+holds, so another organisation than the learner's has to run it.
+
+Example:
+
+\b
+    p2p-labeldp relay heart.invite --key relay.key --listen 0.0.0.0:443 \\
+        --tls-certificate relay.pem --tls-key relay-tls.key
+"""
+
+
+def command(
+    file: InvitationFile,
+    key: KeyFile,
+    listen: Annotated[
+        str | None, typer.Option(metavar="HOST:PORT", help="Address to listen on. Default: the invitation's.")
+    ] = None,
+    tls_certificate: TlsCertificate = None,
+    tls_key: TlsKey = None,
+) -> None:
+    from p2p_labeldp.optional.sites import invitation
+    from p2p_labeldp.optional.sites.relay import Relay
+    from p2p_labeldp.runtime.sockets import event_loop
+    from p2p_labeldp.runtime.sockets.stop_signals import Stopping
+
+    invited = invitation.read(file)
+    keys = keys_in(key, role="relay", ids=invited.relays)
+    service = invited.study.relays[invited.relays.index(keys.peer_id)]
+    host, port, tls = listener(service, listen, tls_certificate, tls_key)
+
+    async def run() -> None:
+        server = Relay(invited, keys).server
+        await server.start(host, port, tls=tls)
+        typer.echo(f'relay of "{invited.study.title}" at {service.address}', err=True)
+        await stopping.event().wait()
+        await server.close()
+
+    with Stopping() as stopping:
+        event_loop.run(run())

@@ -1,0 +1,130 @@
+"""``learner INVITATION``: runs the learner of a study."""
+
+from __future__ import annotations
+
+import hashlib
+import ssl
+from collections.abc import Callable
+from contextlib import closing
+from pathlib import Path
+
+from p2p_labeldp.cli.optional.study_options import Lines, listener
+from p2p_labeldp.cli.options.serving import Serving, bind_of
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.experiment import save_run
+from p2p_labeldp.network.exits import Exit
+from p2p_labeldp.network.learner import stored_round
+from p2p_labeldp.network.options import keys_in
+from p2p_labeldp.network.store import Store
+from p2p_labeldp.optional.sites import guarantee
+from p2p_labeldp.optional.sites.ended_study import EndedStudy
+from p2p_labeldp.optional.sites.endings import Ending, first_of
+from p2p_labeldp.optional.sites.invitation import Invitation, read
+from p2p_labeldp.optional.sites.learner import AnyRound, Learner, progress_of, run_of
+from p2p_labeldp.optional.sites.learner_round import HostedRound
+from p2p_labeldp.reports import summary
+from p2p_labeldp.results import run_directory
+from p2p_labeldp.results.run_directory import RunDirectory
+from p2p_labeldp.results.statement import evidence_checks
+from p2p_labeldp.runtime.sockets import event_loop
+from p2p_labeldp.runtime.sockets.stop_signals import Stopping
+from p2p_labeldp.wording import counted
+
+
+def start(
+    file: str,
+    key: str | None,
+    open_store: Callable[[str], Store],
+    listen: str | None,
+    serving: Serving,
+    *,
+    out: str | None,
+    as_json: bool,
+) -> int:
+    """Runs the study of an invitation file, and returns the exit status."""
+    if key is None or out is None:
+        raise ConfigurationError("missing; a study needs --key FILE and --out DIR", field="--out" if key else "--key")
+    invited = read(file)
+    lines = Lines(as_json=as_json or serving.log_json, quiet=serving.quiet)
+    keys = keys_in(key, role="learner", ids=[invited.learner])
+    host, port, tls = listener(invited.study.learner, listen, serving.tls_certificate, serving.tls_key)
+    with closing(open_store(key)) as store:
+        bind_host = bind_of(serving.bind) or host
+        ending = run(invited, keys=keys, store=store, at=(bind_host, port, tls), out=out, lines=lines)
+        return lines.end(ending)
+
+
+def run(
+    invited: Invitation, *, keys: Keys, store: Store, at: tuple[str, int, ssl.SSLContext | None], out: str, lines: Lines
+) -> Ending:
+    """Runs the study and saves its result in ``out``. ``at`` has host, port and TLS settings."""
+    progress = progress_of(invited, store)
+    evidence = evidence_checks.read(Path(out)) if progress.now.decision else None
+    last_round = progress.now.opening
+    has_already_ended = evidence is not None and last_round is not None and evidence.manifest == last_round.manifest
+    if has_already_ended:  # `out` has the result of its last round
+        assert evidence is not None
+        if stored_round(store) == hashlib.sha256(evidence.manifest).hexdigest():
+            store.forget()  # the learner was stopped before it erased the round
+        return _after_the_end(EndedStudy(invited, keys, progress, evidence), at, out=out, lines=lines)
+    learner = Learner(invited, keys, store, lines.say)
+    for sentence in guarantee.sentences(invited) if invited.adversary is None else ():
+        lines.say(sentence)
+
+    async def serve(stopping: Stopping) -> AnyRound | None:
+        host, port, tls = at
+        await learner.server.start(host, port, tls=tls)
+        try:
+            return await first_of(learner.run(), stopping.event().wait())
+        finally:
+            await learner.server.close()
+
+    def save(last: AnyRound, directory: RunDirectory) -> Ending:
+        collected, events = last.close()
+        if not collected.reports:
+            return Ending(Exit.SPENT, "no result: a round began, and no site sent a report")
+        done = run_of(invited, collected, events, keys, learner.server.traffic)
+        save_run(done, directory)
+        decision = last.last_reply() if isinstance(last, HostedRound) else b""
+        learner.progress.change(saved_in=str(Path(out).absolute()), decision=decision)
+        store.forget()
+        for note in (*done.result.notes, *summary.training(done.result), *summary.unconverged(done.result)):
+            lines.say(note)
+        sites = last.agreed.line_up.sites
+        reported = {sites.sites[sites.site_of[peer]].name for peer in last.collector.reports}
+        absent = ", ".join(name for name in invited.study.sites if name not in reported)
+        line = f"{counted(len(collected.reports), 'report')} from {counted(len(reported), 'site')}, saved in {out}"
+        return Ending(Exit.REPORTED, f"{line}. None from {absent}" if absent else line)
+
+    with Stopping() as stopping, run_directory.claimed(out, resumed_round=stored_round(store)) as directory:
+        try:
+            last = event_loop.run(serve(stopping))
+            if last is not None:
+                return save(last, directory)
+        except OSError as exc:
+            safe = f"Accepted reports are safe in {str(store.path)!r}"
+            return Ending(Exit.FAULT, f"failed: {exc}. {safe}. Repair that, and run the same command")
+    if stopping.asked:
+        return Ending(Exit.STOPPED, "stopped by a signal. Sites keep waiting; the same command continues")
+    if void := len(learner.progress.now.void):
+        return Ending(Exit.SPENT, f"no result: the last day has passed, after {counted(void, 'void round')}")
+    return Ending(Exit.FREE, "no result: too few sites were present until the last day. No label is spent")
+
+
+def _after_the_end(ended: EndedStudy, at: tuple[str, int, ssl.SSLContext | None], *, out: str, lines: Lines) -> Ending:
+    """Answers the sites that have missed the end of the study, if there are any."""
+
+    async def serve(stopping: Stopping) -> None:
+        host, port, tls = at
+        await ended.server.start(host, port, tls=tls)
+        try:
+            await first_of(ended.run(), stopping.event().wait())
+        finally:
+            await ended.server.close()
+
+    if ended.missing:
+        lines.say(f"the study has ended; the learner waits to tell {ended.missing}, or until you stop it")
+        with Stopping() as stopping:
+            event_loop.run(serve(stopping))
+    return Ending(Exit.REPORTED, f"this study has ended; its result is in {out}")

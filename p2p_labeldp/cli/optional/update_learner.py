@@ -1,0 +1,84 @@
+"""The part of `learner` that runs private updates, after the options are read and the state file is open."""
+
+import hashlib
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+
+import typer
+
+from p2p_labeldp.cli.options import exit_status as statuses
+from p2p_labeldp.cli.output import next_commands, owner_instructions
+from p2p_labeldp.data import datasets
+from p2p_labeldp.network.exits import Exit
+from p2p_labeldp.network.learner import LearnerSetup
+from p2p_labeldp.network.store import Store
+from p2p_labeldp.optional.updates import deployed_learner, learner, saved_run, shared_result, statement, updates_table
+from p2p_labeldp.optional.updates.engines.interface import FederationTerms
+from p2p_labeldp.optional.updates.public_run import PublicRun
+from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.results.run_directory import RunDirectory
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets import event_loop
+from p2p_labeldp.runtime.sockets.stop_signals import Stopping
+
+
+def lead(
+    run: PublicRun,
+    setup: LearnerSetup,
+    stopping: Stopping,
+    *,
+    say: Callable[[str], None],
+    out: RunDirectory | None,
+    as_json: bool,
+    exit_status: bool,
+    has_owners: bool = True,
+) -> None:
+    """Runs all rounds, prints the result, and then erases the run from the state file.
+
+    If the run ``has_owners``, who start their own peers, it first prints their instructions.
+    """
+    if out is None:
+        say("warning: without --out, the model is not saved")
+
+    def invite(address: Address, parameters: FederationTerms) -> None:
+        options = deployed_learner.peer_options(parameters)
+        is_enrolled = parameters.enrolment_key is not None
+        for line in owner_instructions.lines(
+            run.public.reading, address, options, is_enrolled=is_enrolled, has_tls=setup.tls is not None
+        ):
+            say(line)
+
+    has_table = run.config.data.name not in datasets.known()
+    work = partial(
+        deployed_learner.lead, run, setup, say=say, out=out, invite=invite if has_table and has_owners else None
+    )
+    ended = event_loop.run(stopping.around(work, cancel=exit_status and setup.store is not None))
+    if ended is None:
+        statuses.end_stopped(say)
+    done, _, peers = ended
+    if as_json:
+        typer.echo(shared_result.to_json(done.result))
+    else:
+        sections = updates_table.of_shared(done.result, verbose=True)  # a real run cannot be repeated for its details
+        layout.show(sections if out is None else [*sections, next_commands.of_saved_run(str(out.path))])
+    if setup.store is not None:
+        setup.store.forget()
+    if exit_status and not peers:
+        raise typer.Exit(Exit.FREE.value)
+
+
+def end_if_saved(
+    out: str, *, learner: bytes, store: Store, say: Callable[[str], None], first: Callable[[], None] = lambda: None
+) -> None:
+    """Ends a learner that starts again after it has saved its result in ``out``. It calls ``first`` before it exits."""
+    if saved_run.is_signed_by(out, learner) and _holds_no_other_run(store, Path(out)):
+        store.forget()  # the learner can have been stopped before it erased the run
+        say(f"warning: the run is over, and its result is in {out}; a new run needs another --out")
+        first()
+        raise typer.Exit(Exit.REPORTED.value)
+
+
+def _holds_no_other_run(store: Store, out: Path) -> bool:
+    saved = learner.saved_run(store.facts())
+    return saved is None or hashlib.sha256(saved.manifest).hexdigest() == statement.verify(out).statement.run

@@ -1,0 +1,19 @@
+"""Private model updates: federated learning with differential privacy. The label protocol does not import this package.
+
+- ``experiment``: runs everything from configuration to result
+- ``mechanisms``: privatise a peer's update; average the reports of a round
+- ``models``: models that are trained, and a peer's update
+- ``accounting``, ``guarantees``: upper bounds, and the guarantees of a run
+- ``masking``: noise and guarantees of updates under masks
+- ``reconstruction_attack``: adversaries that reconstruct updates
+- ``protocol``: messages and state machines of learner and peers
+- ``engines``: three ways to run the rounds
+- ``table_split``, ``given_rows``: divide a user's table or arrays into ``public_rows`` and protected rows
+- ``table_settings``: settings for a table, from its numbers of rows and features
+- ``result``: accuracy and guarantees of a seeded run on a built-in data set
+- ``shared_result``, ``advice``: model, verdict and guarantees of any run, in a form that may be shared
+- ``saved_run``, ``statement``: the files of a run, and its signed guarantee
+- ``updates_summary``, ``updates_table``: what users read about a run; ``update_plan``: a run in containers
+
+Every class and function raises ``ConfigurationError`` for a number outside its range.
+"""

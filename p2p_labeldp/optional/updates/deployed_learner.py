@@ -1,0 +1,201 @@
+"""Runs private updates as the learner of independently operated peers, and saves the result."""
+
+import asyncio
+import logging
+import math
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
+from typing import NamedTuple
+
+import msgspec
+from scipy.special import bdtr
+
+from p2p_labeldp import randomness
+from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.events import Averaged, Event
+from p2p_labeldp.network.learner import LearnerSetup, open_host
+from p2p_labeldp.optional.updates import learner, saved_run, shared_result
+from p2p_labeldp.optional.updates.engines.interface import FederationTerms, trained
+from p2p_labeldp.optional.updates.protocol.aggregator import Aggregator
+from p2p_labeldp.optional.updates.protocol.manifest import open_federation
+from p2p_labeldp.optional.updates.public_run import PublicRun
+from p2p_labeldp.optional.updates.shared_result import Finished
+from p2p_labeldp.protocol.stored_events import Checkpoint
+from p2p_labeldp.results.run_directory import RunDirectory
+from p2p_labeldp.results.statement import Engine
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.host import Host
+from p2p_labeldp.wording import SECONDS_BETWEEN_LOOKS, StatusLine
+
+_log = logging.getLogger("p2p_labeldp.updates.deployed_learner")  # the name that programs have configured
+
+_NO_CHANCE = 1e-9  # probability below which the sampling cannot explain how few peers have reported
+
+
+class Led(NamedTuple):
+    """The end of a run: its result, its signed manifest, and the number of peers that were admitted."""
+
+    done: Finished
+    manifest: bytes
+    peers: int
+
+
+async def lead(
+    run: PublicRun,
+    setup: LearnerSetup,
+    stopped: asyncio.Event,
+    *,
+    say: Callable[[str], None],
+    out: RunDirectory | None = None,
+    invite: Callable[[Address, FederationTerms], None] | None = None,
+) -> Led:
+    """Opens a run as the learner of a deployment, or continues the one in its state file, and waits for its end.
+
+    If it is cancelled, the run stays in the state file, as after a crash. Otherwise the caller must erase it there.
+
+    Args:
+        stopped: Ends the run early when it is set. The model is then that of the last finished round.
+        say: Receives lines of progress. They count answers, but not reports: who was sampled must stay secret.
+        out: Directory for the result.
+        invite: Is called when the learner listens, to tell the owners how to take part.
+
+    Raises:
+        ConfigurationError: The settings or the state file do not allow a run; none was opened.
+        OSError: The state file or ``out`` can't be written.
+    """
+    log = [] if setup.store is None else setup.store.facts()
+    parameters = _as_signed(await asyncio.to_thread(run.parameters), setup, log)
+    status = _Status(
+        parameters, say, finished=sum(len(event.cohorts) for event in log if isinstance(event, Checkpoint))
+    )
+
+    def announce(address: Address) -> None:
+        what = (
+            f"it resumes its run after round {status.finished}"
+            if log
+            else _describe_first_wait(parameters, run.join_seconds)
+        )
+        say(f"the learner is {address!s}; {what}")
+        say(f"classes: {','.join(parameters.classes)}")
+        say(f"private updates; these options of a peer fit the run: {peer_options(parameters)}")
+        if parameters.enrolment_key is None:
+            say(
+                f"the first {parameters.population:,} keys to apply become the peers, no matter who owns them;"
+                " enrolments prevent that"
+            )
+        if setup.announce is not None:
+            setup.announce(address)
+        if invite is not None:
+            invite(address, parameters)
+
+    def on_event(event: Event) -> None:
+        status.hear(event)
+        if setup.sink is not None:
+            setup.sink(event)
+
+    async with open_host(replace(setup, announce=announce, sink=on_event, columns=run.public.reading.columns)) as host:
+        following = asyncio.create_task(status.follow(host))
+        try:
+            aggregator = await learner.served(
+                parameters,
+                keys=setup.keys,
+                choices=randomness.secure(),  # no saved secret, so that a stolen state file does not give past noise
+                host=host,
+                stopped=stopped,
+                store=setup.store,
+                join_seconds=run.join_seconds,
+                patience=run.patience,
+                on_start=status.watch,
+            )
+        finally:
+            following.cancel()
+    peers = aggregator.records
+    say(f"the run is over after {aggregator.number:,} of {parameters.rounds:,} rounds; {status.admitted(peers)}")
+    if peers < parameters.population:
+        say("warning: the noise was chosen for all peers, so the missing ones cost accuracy; the guarantees still hold")
+    if _has_too_few_reporters(aggregator):
+        _log.warning(
+            "far fewer peers sent a report than the sampling explains, so the model is mostly noise; the others have"
+            " left, or have used up their total epsilon in earlier runs"
+        )
+
+    def conclude() -> Finished:
+        model = trained(aggregator)
+        done = shared_result.finished(run.config, run.public, parameters, model, engine=Engine.DEPLOYMENT, seed=None)
+        if out is not None:
+            saved_run.save(done, out, keys=setup.keys, manifest=aggregator.envelope)
+        return done
+
+    return Led(await asyncio.to_thread(conclude), aggregator.envelope, peers)
+
+
+def peer_options(parameters: FederationTerms) -> str:
+    """Returns the options with which a peer accepts the run, and none that reveals more."""
+    report_epsilon = parameters.epsilon_direction + parameters.epsilon_magnitude
+    budget = parameters.budget or math.inf
+    local_epsilon = min(budget, parameters.rounds * report_epsilon)
+    return f"--updates --max-epsilon {report_epsilon:.12g} --max-local-epsilon {local_epsilon:.12g}"
+
+
+def _has_too_few_reporters(aggregator: Aggregator) -> bool:
+    """Whether less than half as many peers have reported as expected, and chance cannot explain it.
+
+    The answer is for the learner's operator alone, and is not saved.
+    """
+    sampled_share = 1 - (1 - aggregator.opened.manifest.sampling_rate) ** aggregator.number  # at least once
+    reporters = len(aggregator.participations)
+    peers = aggregator.records
+    expected_reporters = sampled_share * peers
+    return reporters < expected_reporters / 2 and bool(bdtr(reporters, peers, sampled_share) < _NO_CHANCE)
+
+
+def _describe_first_wait(parameters: FederationTerms, join_seconds: float) -> str:
+    seconds = max(join_seconds, parameters.round_seconds)
+    return f"the first round waits up to {seconds:.0f} s for {parameters.population:,} peers"
+
+
+def _as_signed(parameters: FederationTerms, setup: LearnerSetup, log: list[Event]) -> FederationTerms:
+    """Takes the computed numbers from an interrupted run's manifest, because another computer can round differently."""
+    saved = learner.saved_run(log)
+    with suppress(ProtocolError):  # ``served`` says that the state is damaged
+        if saved is not None:
+            signed = open_federation(saved.manifest, keys=setup.keys, learner=setup.keys.peer_id).manifest
+            if math.isclose(signed.sigma, parameters.sigma) and math.isclose(signed.projection, parameters.projection):
+                return msgspec.structs.replace(parameters, sigma=signed.sigma, projection=signed.projection)
+    return parameters
+
+
+class _Status:
+    """Says how far the run is whenever that has changed, and at least every 15 seconds."""
+
+    def __init__(self, parameters: FederationTerms, say: Callable[[str], None], *, finished: int) -> None:
+        self.finished = finished
+        self._parameters = parameters
+        self._say = say
+        self._answers = ""
+        self._aggregator: Aggregator | None = None
+
+    def watch(self, aggregator: Aggregator) -> None:
+        self._aggregator = aggregator
+
+    def hear(self, event: Event) -> None:
+        if isinstance(event, Averaged):
+            self.finished = event.round + 1
+            self._answers = f", {event.answers:,} answered the last round"
+
+    def admitted(self, peers: int) -> str:
+        return f"{peers:,} of {self._parameters.population:,} peers joined"
+
+    async def follow(self, host: Host) -> None:
+        line = StatusLine()
+        while True:
+            await asyncio.sleep(SECONDS_BETWEEN_LOOKS)
+            state = (
+                f"{self.finished:,} of {self._parameters.rounds:,} rounds; {self.admitted(host.records)}{self._answers}"
+            )
+            until = None if self._aggregator is None else self._aggregator.waits_until
+            if until is not None and until > host.now:
+                state += f"; no peer is heard, so the learner waits until {until:.0f} s"
+            if line.is_due(state, host.now):
+                self._say(f"{host.now:4.0f} s  {state}")

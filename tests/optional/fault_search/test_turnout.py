@@ -1,0 +1,71 @@
+"""The search for faults covers merged rosters and the early start."""
+
+import pytest
+
+from p2p_labeldp.events import Signed
+from p2p_labeldp.optional.fault_search import search
+from p2p_labeldp.optional.fault_search.turnout_run import TurnoutScenarioRun
+from p2p_labeldp.protocol.gossip.directory import PeerRecord
+from p2p_labeldp.protocol.learner import merging
+from p2p_labeldp.protocol.learner.early_start import EarlyStart
+from p2p_labeldp.protocol.learner.peer_records import PeerRecords
+from p2p_labeldp.runtime.address import has_port
+
+pytestmark = pytest.mark.slow
+
+
+def scenarios(count):
+    return (search.draw(seed, "turnout", mechanism="resampling", early_endings=True) for seed in range(count))
+
+
+def test_merged_rosters_and_early_starts_occur_and_break_no_invariant():
+    rounds_with_merging = 0
+    rounds_with_early_start = 0
+    for scenario in scenarios(24):
+        run = TurnoutScenarioRun(scenario)
+        result = run.verdict()
+        assert not result.broken
+        # A merged roster has a number beyond those of the clusters.
+        if any(report.cluster >= result.clusters for report in run.collector.reports.values()):
+            rounds_with_merging += 1
+        rosters = [event for event in run.network.facts if isinstance(event, Signed)]
+        if any(roster.at < scenario.study.terms.deadlines.join for roster in rosters):
+            rounds_with_early_start += 1
+    assert rounds_with_merging >= 4
+    assert rounds_with_early_start >= 4
+
+
+def merge_everybody(monkeypatch):
+    monkeypatch.setattr(PeerRecord, "is_mergeable", property(lambda record: not has_port(record.host)))
+
+
+def merge_nobody(monkeypatch):
+    monkeypatch.setattr(merging, "group", lambda *_: merging.Grouping())
+
+
+def merge_into_one_roster(monkeypatch):
+    usable_sizes = merging._usable_sizes
+    monkeypatch.setattr(merging, "_usable_sizes", lambda *arguments: 2 * usable_sizes(*arguments))
+
+
+def forget_unions_in_a_restart(monkeypatch):
+    unite = PeerRecords.unite
+
+    def unite_unless_restored(records, cluster, members):
+        is_restored = not isinstance(members, list)  # a stored roster has its members in a tuple
+        if not is_restored:
+            unite(records, cluster, members)
+
+    monkeypatch.setattr(PeerRecords, "unite", unite_unless_restored)
+
+
+def start_at_any_time(monkeypatch):
+    monkeypatch.setattr(EarlyStart, "check", lambda *_: None)
+
+
+@pytest.mark.parametrize(
+    "plant", [merge_everybody, merge_nobody, merge_into_one_roster, forget_unions_in_a_restart, start_at_any_time]
+)
+def test_the_search_finds_a_planted_bug(plant, monkeypatch):
+    plant(monkeypatch)
+    assert any(search.play(scenario).broken for scenario in scenarios(100))
