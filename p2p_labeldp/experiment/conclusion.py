@@ -2,6 +2,7 @@
 
 **A new figure of the result goes here.** Add its field to ``Result``, and compute it in ``conclude``. If only the
 source of a round can know it, add it to ``Origin`` instead. The type checker then names each source that must give it.
+``CONTRIBUTING.md`` has the whole recipe.
 """
 
 from collections.abc import Callable

@@ -1,12 +1,12 @@
 """Private model updates: federated learning with differential privacy. The label protocol does not import this package.
 
 - ``experiment``: runs everything from configuration to result
-- ``mechanisms``: privatise a peer's update; average the reports of a round
-- ``models``: models that are trained, and a peer's update
+- ``mechanisms``: clip a peer's update (``norms``) and privatise it; average the reports of a round
+- ``models``: models that are trained, and a peer's update (``local_update``)
 - ``accounting``, ``guarantees``: upper bounds, and the guarantees of a run
 - ``masking``: noise and guarantees of updates under masks
 - ``reconstruction_attack``: adversaries that reconstruct updates
-- ``protocol``: messages and state machines of learner and peers
+- ``protocol``: messages and state machines of learner and peers; ``manifest`` has the model's step for all engines
 - ``engines``: three ways to run the rounds
 - ``table_split``, ``given_rows``: divide a user's table or arrays into ``public_rows`` and protected rows
 - ``table_settings``: settings for a table, from its numbers of rows and features
