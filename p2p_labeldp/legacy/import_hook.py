@@ -75,7 +75,8 @@ class _Finder:
         if short == name:  # of another package
             return None
         if (current := _current(short)) != short:
-            return ModuleSpec(name, _OldPath()) if _spec_of(current) else None
+            moved = _spec_of(current)
+            return ModuleSpec(name, _OldPath(), origin=moved.origin) if moved else None  # `python -m` needs the origin
         if short not in _with_old_names:
             return None
         spec = PathFinder.find_spec(name, path, target)

@@ -267,3 +267,10 @@ def test_the_lines_about_losses_keep_both_their_names():
     lossy = config.load("iris", ["conditions.message_loss=0.1", "data.peers=20", "clusters.count=1"])
     result = p2p_labeldp.run(lossy, engine="virtual", seed=0).result
     assert losses.lines(result) == summary.conditions(result) == losses.of_bad_network(result) != []
+
+
+@pytest.mark.parametrize("old", ["network.zygote", "updates.engines.learner"])
+def test_a_module_that_is_started_by_its_old_path_gets_its_file_as_first_argument(old):
+    """``python -m`` takes ``sys.argv[0]`` from the origin, and these modules examine all their arguments."""
+    origin = import_hook._Finder().find_spec(f"p2p_labeldp.{old}").origin
+    assert origin == importlib.import_module(f"p2p_labeldp.{old}").__file__
