@@ -88,6 +88,7 @@ class Node:
 
     def on_message(self, message: Any, sender: int, now: float) -> Message | None:
         """Called with each request, and the verified number of its sender. Returns the reply, or None to confirm."""
+        # This method is not abstract, because a node that only sends requests does not need it.
         similar = find_misspelling("on_message", type(self))
         remedy = f"; rename {similar}" if similar else ""
         raise NotImplementedError(f"{type(self).__name__} got a request, but has no method on_message{remedy}")

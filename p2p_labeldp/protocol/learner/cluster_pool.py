@@ -14,8 +14,8 @@ reports, while waiting for a crashed member delays everyone. The learner therefo
   here, so that one fast or Byzantine member cannot stop the calls of all others.
 * From a second deadline, it accepts a pool with which any member may report.
 
-In both cases it goes on waiting while reachable sets still grow, because the peers are then only slow, but not beyond
-the closing deadline of the manifest.
+``pools`` sets these two deadlines for each threat model. After either, the learner goes on waiting while reachable sets
+still grow, because the peers are then only slow, but not beyond the closing deadline of the manifest.
 
 In a round with a grace period (``runtime.waiting``), the minimum pool size decides instead of these deadlines. The
 learner goes on without the missing members if they are no more than the tolerated loss, and if nothing has happened for
