@@ -3,20 +3,22 @@ VENV ?= .venv
 BIN := $(VENV)/bin
 OLDEST ?= .venv-oldest
 UV := .venv-uv/bin/uv
-WINE_SECONDS ?= $(if $(TESTS),3600,900)
+WINE_SECONDS ?= $(if $(filter-out @.ci/windows-tests,$(TESTS)),3600,900)
 BASE ?= p2p-labeldp-base
 # make.py has the steps that Windows needs too, because it has no make.
 STEP := env VENV=$(VENV) $(PYTHON) make.py
 TESTING := $(STEP) testing
 # Many slow tests wait for deadlines, so they get more workers than there are cores. Each worker collects all tests.
 WORKERS := -n 5 --dist loadfile --no-loadscope-reorder
+# tests/file_times.txt has the times of all slow tests at the usual depth, so no other run can be compared with it.
+GROWTH := $(if $(TESTS)$(filter full,$(TEST_DEPTH)),,--growth)
 
 .PHONY: help install package versions demo docs generated check test test-slow test-all test-windows coverage uv oldest test-oldest lint types types-elsewhere soak soak-sites soak-containers soak-kubernetes clean
 
 help:  ## what can be made
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
 
-install:  ## a virtual environment in .venv with the package and its test tools
+install:  ## a virtual environment in .venv with the package and all tools
 	@$(STEP) install
 
 package:
@@ -45,7 +47,7 @@ $(OLDEST)/.installed: pyproject.toml | $(UV)
 	touch $@
 
 test-oldest: oldest  ## the tests with the oldest releases that pyproject.toml allows, in .venv-oldest; TESTS=... selects tests
-	$(TESTING) $(OLDEST)/bin/pytest $(or $(TESTS),$(WORKERS)) -W default
+	$(TESTING) $(OLDEST)/bin/pytest -o cache_dir=.pytest_cache/oldest $(or $(TESTS),$(WORKERS)) -W default
 
 demo:  ## installs only the package, and runs one round with 455 peers
 	@$(STEP) demo
@@ -67,22 +69,22 @@ types-elsewhere: install  ## mypy as on macOS and on Windows; a minute the first
 	$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin
 	$(BIN)/mypy --platform win32 --cache-dir .mypy_cache/win32
 
-check: lint types  ## for contributors: style, types, and the quick tests of what changed since main; under two minutes
+check: lint types  ## for contributors: style, types, and the quick and medium tests of what changed since main; under two minutes
 	$(TESTING) $(BIN)/pytest -q -n 2 -m 'not slow' tests/compatibility/test_names.py $$($(BIN)/python tests/changed.py)
 
-test: install  ## style, types, and the quick tests of every folder; under five minutes
-	@$(STEP) test
+test:  ## the quick tests of every folder; two minutes; TESTS=--last-failed repeats those that failed
+	@$(STEP) test $(TESTS)
 
-test-slow: install  ## the slow tests, and the times of the slowest tests and files
-	$(TESTING) $(BIN)/pytest $(WORKERS) -m slow --durations 40
+test-slow: install  ## the medium and slow tests, and the times of the slowest; TEST_DEPTH=full runs whole sweeps; TESTS=... selects tests
+	$(TESTING) $(BIN)/pytest -q $(WORKERS) -m 'medium or slow' --durations 15 $(GROWTH) $(TESTS)
 
-test-all: test  ## make test, and then make test-slow
+test-all: lint types test  ## style, types, make test, and then make test-slow
 	@$(MAKE) --no-print-directory test-slow
 
 # A test that hangs ends only its worker, and a run that hangs is ended as a whole. No process of Wine is left.
 test-windows:  ## sockets, state files and rounds on a Windows Python under Wine; .ci/wine says what it needs; TESTS=... selects tests
 	.ci/wine install
-	timeout --kill-after 10 $(WINE_SECONDS) $(TESTING) .ci/wine python -m pytest -q -p no:cacheprovider --timeout 300 \
+	timeout --kill-after 10 $(WINE_SECONDS) $(TESTING) .ci/wine python -m pytest -q -o cache_dir=.pytest_cache/wine --timeout 300 \
 		-n 2 --dist loadfile $(or $(TESTS),@.ci/windows-tests) < /dev/null; status=$$?; .ci/wine stop; exit $$status
 
 coverage: install  ## lines and branches that the tests miss: build/coverage/index.html; TESTS=... selects tests

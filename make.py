@@ -1,7 +1,7 @@
 """Sets up the project in .venv, and runs its demo or its tests. It needs only Python, so it works without make.
 
     py make.py demo    installs the package, and runs one round with 455 peers
-    py make.py test    installs the test tools too, checks style and types, and runs the quick tests
+    py make.py test    installs the test tools too, and runs the quick tests; further arguments go to pytest
 
 The Makefile calls this file for these and for its other steps that every system needs: install, package, lint and
 types. `testing COMMAND...` runs a command with the settings of the tests. The variable VENV names another environment.
@@ -14,7 +14,6 @@ import shutil
 import signal
 import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 OLDEST = (3, 11)
@@ -28,7 +27,17 @@ TEST_SETTINGS = {
     "PYTHONDONTWRITEBYTECODE": "",  # bytecode is saved, because the tests start Python hundreds of times
     "PYTHONUTF8": "1",  # the tests read and write text without naming its encoding, which Windows would choose
 }
-QUICK_TESTS = ("-m", "not slow", "-n", "3", "--dist", "loadfile", "--no-loadscope-reorder", "--durations", "5")
+# Each worker must first collect all tests, so more than four would save little.
+WORKERS = ("-n", "logical", "--maxprocesses", "4", "--dist", "loadfile", "--no-loadscope-reorder")
+QUICK_TESTS = ("-q", "-rfE", "-m", "not medium and not slow", "--durations", "3")
+ABOUT_QUICK_TESTS = """\
+The quick tests take about two minutes on two cores, and a first
+installation one more. They include every premise of the proofs, a round of
+processes and a deployed round. They leave out:
+  make check        style, types, and more tests of the files that you changed
+  make test-slow    the tests that take longer, and the commands of the manual"""
+# Each of these installations includes those before it. A file of this name in BIN shows when it was made.
+INSTALLATIONS = {".package": ".", ".tests": ".[test]", ".installed": ".[all]"}
 
 
 def program(name):
@@ -36,15 +45,13 @@ def program(name):
     return BIN / (f"{name}.exe" if sys.platform == "win32" else name)
 
 
-def run(*command, settings=None, quiet=False):
-    """Runs a command, and exits with its status if it fails. A ``quiet`` one shows its output only then."""
+def run(*command, settings=None):
+    """Runs a command, and exits with its status if it fails."""
     words = [str(word) for word in command]
     print(subprocess.list2cmdline(words), flush=True)
-    output = subprocess.PIPE if quiet else None
     # The words come from this file or from the Makefile, and no shell reads them.
-    done = subprocess.run(words, env={**os.environ, **(settings or {})}, stdout=output, check=False)  # noqa: S603  our own commands
+    done = subprocess.run(words, env={**os.environ, **(settings or {})}, check=False)  # noqa: S603  our own commands
     if done.returncode:
-        sys.stdout.buffer.write(done.stdout or b"")
         sys.exit(done.returncode if done.returncode > 0 else 128 - done.returncode)
 
 
@@ -68,23 +75,26 @@ def is_current(stamp):
     return stamp.exists() and all(stamp.stat().st_mtime >= file.stat().st_mtime for file in REQUIREMENTS)
 
 
-def set_up(what, stamp):
-    if not is_current(stamp):
-        run(suitable_python(), "-m", "venv", VENV)
-        run(program("python"), "-m", "pip", "install", "--quiet", "--constraint", REQUIREMENTS[1], "--editable", what)
-        stamp.touch()
+def set_up(needed):
+    """Makes the installation ``needed``, or keeps a larger one current if the environment already has it."""
+    present = [name for name in INSTALLATIONS if name == needed or (BIN / name).exists()]
+    largest = present[-1]
+    if is_current(BIN / largest):
+        return
+    run(suitable_python(), "-m", "venv", VENV)
+    wanted = INSTALLATIONS[largest]
+    run(program("python"), "-m", "pip", "install", "--quiet", "--constraint", REQUIREMENTS[1], "--editable", wanted)
+    (BIN / largest).touch()
+    if hasattr(os, "sync"):
+        os.sync()  # peers with deadlines must not wait until a new environment is on disk
 
 
 def install():
-    set_up(".[all]", BIN / ".installed")
+    set_up(".installed")
 
 
 def package():
-    """Installs the package alone, unless the environment already has the tools too."""
-    if (BIN / ".installed").exists():
-        install()
-    else:
-        set_up(".", BIN / ".package")
+    set_up(".package")
 
 
 def demo():
@@ -108,22 +118,17 @@ def testing(*command):
     run(*command, settings=TEST_SETTINGS)
 
 
-def test():
-    def collect():
-        """Compiles the tests once. Otherwise all workers would compile each file at the same time."""
-        run(program("pytest"), "--collect-only", "-qq", settings=TEST_SETTINGS, quiet=True)
-
-    install()
-    with ThreadPoolExecutor(2) as pool:
-        list(pool.map(lambda step: step(), (types, lint, collect)))
-    if hasattr(os, "sync"):
-        os.sync()  # peers with deadlines must not wait until a new environment is on disk
-    testing(program("pytest"), *QUICK_TESTS)
+def test(*arguments):
+    if not arguments:
+        print(ABOUT_QUICK_TESTS, flush=True)
+    set_up(".tests")
+    testing(program("pytest"), *QUICK_TESTS, *WORKERS, *arguments)
 
 
 def main(name="", *arguments):
     steps = {step.__name__: step for step in (demo, test, install, package, lint, types, testing)}
-    if name not in steps or bool(arguments) != (name == "testing"):
+    arguments_fit = name == "test" or bool(arguments) == (name == "testing")
+    if name not in steps or not arguments_fit:
         print(__doc__, file=sys.stderr)
         sys.exit(2)
     os.chdir(Path(__file__).resolve().parent)

@@ -8,6 +8,8 @@ import re
 
 import pytest
 from hypothesis import HealthCheck, settings
+from support import depth
+from support.few_dots import FewDots
 from support.file_times import FileTimes
 from support.inputs import tiny_images
 from support.rounds.synthetic_round import make_round
@@ -26,8 +28,17 @@ os.environ["SSL_CERT_FILE"] = os.devnull
 ON_BOTH_LOOPS = re.compile(r"(^|\.)sockets\.(http\.|test_host$)")
 
 
+def pytest_addoption(parser):
+    parser.addoption("--growth", action="store_true", help="with --durations, name the files that have become slower")
+
+
 def pytest_configure(config):
-    config.pluginmanager.register(FileTimes())
+    if depth.NAME not in ("usual", "full"):
+        raise pytest.UsageError(f"TEST_DEPTH: {depth.NAME!r} given; set it to full, or leave it out")
+    if config.option.durations is not None:
+        config.pluginmanager.register(FileTimes())
+    if config.option.verbose < 0:
+        config.pluginmanager.register(FewDots())
     if hasattr(os, "register_at_fork"):
         os.register_at_fork(before=_report_fork)
 
@@ -66,8 +77,11 @@ FIRST = (
 """Files that compute for a minute, or wait for real deadlines. If one started last, a core would be idle at the end."""
 
 
-def pytest_collection_modifyitems(items):
-    """Moves ``FIRST`` to the front. The workers of ``make test-all`` take whole files in this order."""
+def pytest_collection_modifyitems(config, items):
+    """Leaves out the tests of a greater depth, and moves ``FIRST`` to the front. Workers take files in this order."""
+    if not depth.FULL:
+        config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker("full_depth")])
+        items[:] = [item for item in items if not item.get_closest_marker("full_depth")]
     places = {f"tests/{name}": place for place, name in enumerate(FIRST)}
     items.sort(key=lambda item: places.get(item.nodeid.partition("::")[0], len(FIRST)))
 

@@ -21,7 +21,7 @@ def script(tmp_path):
         return subprocess.Popen(
             ["bash", "-c", "\n".join([f"source '{STAGES}'", *lines])],
             cwd=tmp_path,
-            env=os.environ | {"TMPDIR": str(tmp_path / "tmp")},
+            env=os.environ | {"TMPDIR": str(tmp_path / "tmp"), "VENV": "", "TEST_DEPTH": ""},
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
@@ -52,6 +52,35 @@ def test_a_failure_ends_the_script_with_its_status(script, lines, status):
     with script("fails() { (exit 7); echo continued; }", lines) as process:
         assert "continued" not in process.stdout.read()
     assert process.returncode == status
+
+
+def test_after_failed_checks_the_script_goes_on_and_ends_with_the_commands_that_repeat_them(script):
+    lines = [
+        "VENV=.venv-ci TEST_DEPTH=full",
+        'make() { [ "$1" = passes ]; }',
+        "stage check_tests make test",
+        "stage check_tests make passes",
+        "start one check make lint docs",
+        "finish one",
+        "stage check_tests make test-oldest TESTS='-q @list'",
+        "stage check make passes",
+        "echo continued",
+    ]
+    with script(*lines) as process:
+        output, _, commands = process.stdout.read().partition("repeat only what has failed:\n")
+    assert process.returncode == 1
+    assert "continued" in output
+    assert commands.splitlines() == [
+        "VENV=.venv-ci TEST_DEPTH=full make test TESTS='--last-failed'",
+        "VENV=.venv-ci TEST_DEPTH=full make lint docs",
+        "VENV=.venv-ci TEST_DEPTH=full make test-oldest TESTS='-q @list --last-failed'",
+    ]
+
+
+def test_checks_that_pass_leave_nothing_to_repeat(script):
+    with script("stage check true", "stage check_tests true test") as process:
+        assert "failed" not in process.stdout.read()
+    assert process.returncode == 0
 
 
 @pytest.mark.parametrize(("ending", "status"), [("stage false", 1), ("kill $$", 143)])

@@ -1,4 +1,4 @@
-"""Rules for the tests themselves: no test depends on another, and no folder or module is without a quick test."""
+"""Rules for the tests themselves: no test depends on another, and each folder, module and premise has a quick one."""
 
 import ast
 import re
@@ -40,9 +40,37 @@ def test_both_ways_to_mark_a_test_as_slow_are_found():
     assert not has_a_quick_test(f"pytestmark = [pytest.mark.processes, pytest.mark.slow]\n{test}")
 
 
+@pytest.mark.medium
 def test_every_folder_has_a_quick_test():
     for folder in {path.parent for path in TESTS.rglob("test_*.py")}:
         assert any(has_a_quick_test(path.read_text(encoding="utf-8")) for path in folder.glob("test_*.py")), folder
+
+
+def marks_of(name, function):
+    body = ast.parse((TESTS / name).read_text(encoding="utf-8")).body
+    [test] = [node for node in body if getattr(node, "name", None) == function]
+    of_the_file = [node for node in body if ast.unparse(node).startswith("pytestmark =")]
+    return set(re.findall(r"mark\.(\w+)", " ".join(map(ast.unparse, [*test.decorator_list, *of_the_file]))))
+
+
+@pytest.mark.parametrize(
+    ("name", "function"),
+    [
+        ("engines/test_peer_source.py", "test_real_processes_show_the_rounds_of_the_virtual_ones"),
+        ("cli/test_shard.py", "test_three_peers_in_one_process_complete_a_round"),
+    ],
+)
+def test_make_test_runs_a_round_of_processes_and_a_deployed_round(name, function):
+    assert not marks_of(name, function) & {"medium", "slow", "full_depth"}
+
+
+def test_make_test_leaves_out_only_the_slow_tests_of_the_premises():
+    contributing = (TESTS.parent / "CONTRIBUTING.md").read_text(encoding="utf-8")
+    table = contributing.partition("| step of the proof")[2].partition("\n\n")[0]
+    paths = [TESTS.parent / name for name in set(re.findall(r"`(tests/[^`]+)`", table))]
+    files = [file for path in paths for file in (path.glob("test_*.py") if path.is_dir() else [path])]
+    assert len(files) > 20
+    assert [file for file in files if "mark.medium" in file.read_text(encoding="utf-8")] == []
 
 
 def test_the_files_that_start_first_exist_and_have_slow_tests():
@@ -58,6 +86,7 @@ def test_make_check_finds_quick_tests_for_every_module():
     assert [module for module in modules if not quick_tests_of(module)] == []
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("changed", "expected"),
     [

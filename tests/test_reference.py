@@ -55,6 +55,7 @@ def missing(documented):
     return set()
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("name", PUBLIC)
 def test_every_public_object_explains_all_its_arguments(name):
     assert missing(PUBLIC[name]) == set()
@@ -111,6 +112,7 @@ def faults_of_example(documented):
     return "".join(output)
 
 
+@pytest.mark.medium
 @pytest.mark.usefixtures("own_state", "two_accuracy_runs")
 @pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.slow] * (name in SLOW)) for name in EXAMPLES])
 def test_every_public_object_has_an_example_that_prints_what_it_shows(name, tmp_path, monkeypatch):

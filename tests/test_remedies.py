@@ -76,6 +76,7 @@ def unmarked_options(source):
     return [option for text in sentences for option in re.findall(r"(?<![\w-])--[a-z][\w-]+", text)]
 
 
+@pytest.mark.medium
 def test_every_sentence_that_can_reach_python_marks_its_options():
     assert unmarked_options('raise ConfigurationError(f"{x} given; use --engine virtual")') == ["--engine"]
     files = {path.relative_to(PACKAGE).as_posix(): path for path in PACKAGE.rglob("*.py")}

@@ -4,21 +4,28 @@ on:
   push:
     branches: [main]
   pull_request:
+  # These two run the tests at their full depth: every week, and by hand before a release.
+  schedule:
+    - cron: "17 3 * * 1"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
   linux:
     runs-on: ubuntu-latest
     timeout-minutes: 90
+    env:
+      TEST_DEPTH: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'full' || 'usual' }}
     steps:
       - uses: actions/checkout@v5
         with:
+          fetch-depth: 0  # the history shows which pages of the manual have changed
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:

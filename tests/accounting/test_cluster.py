@@ -25,6 +25,7 @@ def delta_at(size, flip_probability, point, reports=None):
     return loss.delta
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("size", "reports", "flip_probability", "deltas", "at_one_over_s2"), ROWS)
 def test_exact_values_are_met(size, reports, flip_probability, deltas, at_one_over_s2):
     losses = profile(cluster_size=size, flip_probability=flip_probability, epsilons=list(deltas), reports=reports)
@@ -34,6 +35,7 @@ def test_exact_values_are_met(size, reports, flip_probability, deltas, at_one_ov
     assert computed_epsilon == pytest.approx(at_one_over_s2, abs=1e-9)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("size", "reports", "flip_probability", "point", "ones", "direction"), WORST)
 def test_the_worst_count_and_direction_are_named(size, reports, flip_probability, point, ones, direction):
     (loss,) = profile(cluster_size=size, flip_probability=flip_probability, epsilons=[point], reports=reports)
@@ -55,6 +57,7 @@ def test_the_worst_count_need_not_be_at_the_end():
     assert loss.worst_ones == 3
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("size", [1, 2, 3, 4])
 @pytest.mark.parametrize("reports", [1, 3, 5])
 def test_enumerating_every_flip_and_draw_gives_the_same(size, reports):
@@ -121,6 +124,7 @@ def test_more_reports_than_members_are_worse():
     assert epsilon(cluster_size=1000, flip_probability=0.01, delta=1e-6, reports=1100) == pytest.approx(1.077, abs=5e-4)
 
 
+@pytest.mark.medium
 @given(
     size=st.integers(1, 25),
     reports=st.integers(1, 40),
@@ -202,6 +206,7 @@ def test_impossible_epsilons_are_refused(point):
         delta_at(5, 0.1, point)
 
 
+@pytest.mark.medium
 def test_a_peer_needs_no_scipy_for_its_roster():
     program = (
         "import sys, p2p_labeldp.accounting.planning as p; "

@@ -52,6 +52,7 @@ def test_enumerating_every_flip_and_draw_gives_the_same(colluders, logs):
         assert coalition.delta(group, math.log(point)) == pytest.approx(float(exact), abs=1e-11)
 
 
+@pytest.mark.medium
 def test_one_colluder_among_a_thousand_gives_nearly_the_local_epsilon():
     group = Coalition(cluster_size=1000, colluders=1, flip_probability=0.01)
     assert coalition.epsilon(group, 1e-6) == pytest.approx(4.594, abs=5e-4)
@@ -149,6 +150,7 @@ def test_many_classes_are_bounded():
     assert not coalition.is_exact(group)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("size", "holding", "colluders"), [(6, 6, 1), (12, 11, 1), (12, 10, 2)])
 def test_the_bound_of_a_roster_with_colluders_covers_a_round_without_losses(size, holding, colluders):
     full = Coalition(cluster_size=size, colluders=colluders, flip_probability=0.2)

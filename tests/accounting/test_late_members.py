@@ -17,6 +17,7 @@ from p2p_labeldp.accounting.two_class_rosters import TwoClassRoster
 from p2p_labeldp.legacy import cut_off as probes
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("size", "epsilon"), [(40, 0.5), (35, 1.0), (20, 2.0)])
 def test_a_plan_covers_late_members_and_that_of_the_earlier_formula_does_not(size, epsilon):
     plan, earlier = (planning.plan_roster(size, epsilon, 0.05, rule=rule) for rule in ("0.2.0", "0.1.0"))

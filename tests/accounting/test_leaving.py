@@ -23,6 +23,7 @@ def drawn_share(size, tolerated_loss, probability):
     return np.mean(holding.sum(axis=1) >= minimum)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("tolerated_loss", "probability"), [(0.05, 0.02), (0.25, 0.1), (0.5, 0.25)])
 def test_the_probability_of_a_report_is_that_of_drawn_rounds(tolerated_loss, probability):
     """The tolerance is five standard errors, so the test fails for one seed in a million."""

@@ -47,6 +47,7 @@ def exact_delta(epsilon, rounds, size, flip, classes):
     return worst
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("size", "classes", "flip"), [(4, 2, 0.2), (3, 3, 0.3)])
 @pytest.mark.parametrize("epsilon", [0.2, 0.8])
 def test_rounds_with_new_flips_cost_no_more_than_stated(size, classes, flip, epsilon):
@@ -56,6 +57,7 @@ def test_rounds_with_new_flips_cost_no_more_than_stated(size, classes, flip, eps
     assert twice * (1 - 1e-9) <= sum_of_releases.delta({release: 2}, LEARNER, epsilon) <= 1.5 * twice
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("size", "flip"), [(10, 0.1), (100, 0.03), (1000, 0.01)])
 def test_a_loss_distribution_has_nearly_the_exact_epsilon(size, flip):
     release = LabelRounds(clusters=(Members(size=size, flip_probability=flip),))
@@ -129,6 +131,7 @@ def test_disjoint_clusters_cost_the_largest():
     assert both.delta(LEARNER, 0.5) == max(release.delta(LEARNER, 0.5) for release in alone)
 
 
+@pytest.mark.medium
 def test_noise_too_small_for_the_grid_counts_as_infinite_loss():
     loud = NoisySteps(noise_multiplier=0.01, sampling_probability=0.5, steps=1)
     assert loud.losses(LEARNER).get_delta_for_epsilon(10.0) == 1.0
@@ -145,6 +148,7 @@ def test_nothing_released_has_no_loss_distribution():
         sum_of_releases.losses({}, LEARNER)
 
 
+@pytest.mark.medium
 def test_more_classes_have_the_bound_of_their_cluster():
     release = LabelRounds(clusters=(Members(size=40, flip_probability=0.4),), num_classes=5)
     members = multiclass.Classes(cluster_size=40, num_classes=5, flip_probability=0.4)

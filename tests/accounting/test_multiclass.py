@@ -28,6 +28,7 @@ def test_exact_values_are_met(num_classes, size, flip_probability, point, worst,
     assert multiclass.delta(classes, point) >= worst - 1e-12
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("num_classes", "size"), [(3, 2), (3, 4), (4, 3), (2, 4)])
 def test_enumeration_of_all_data_finds_nothing_worse_than_the_bound(num_classes, size):
     flip = Fraction(1, 5)
@@ -59,6 +60,7 @@ def test_the_exact_delta_of_three_categories_is_below_the_bound():
     assert third < multiclass.resampled_bound(classes).epsilon(1 / 40_000)
 
 
+@pytest.mark.medium
 def test_cells_only_raise_the_bound(monkeypatch):
     classes = Classes(cluster_size=120, num_classes=4, flip_probability=0.2)
     fine = multiclass.resampled_bound(classes)
@@ -110,6 +112,7 @@ def test_a_shuffle_too_large_for_memory_is_refused_and_a_window_changes_nothing(
         multiclass.shuffled(Classes(cluster_size=10**6, num_classes=3, flip_probability=0.5))
 
 
+@pytest.mark.medium
 def test_reports_that_fit_into_no_table_get_the_bound_of_a_shuffle():
     classes = Classes(cluster_size=1000, num_classes=3, flip_probability=0.1, reports=10**10)
     assert multiclass.epsilon(classes, 1e-6) == multiclass.shuffled_epsilon(classes, 1e-6)

@@ -39,6 +39,7 @@ def worst_enumerated(num_classes, flip, *, size, pool, holding, colluders=0):
     return worst
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("num_classes", "size", "pool", "holding"),
     [(3, 3, 3, 3), (3, 3, 3, 1), (3, 3, 2, 2), (3, 3, 2, 1), (3, 3, 1, 1), (4, 3, 2, 2), (4, 2, 2, 2), (4, 2, 1, 1)],
@@ -122,6 +123,7 @@ def test_a_plan_for_three_classes_holds_by_the_exact_distribution_of_the_reports
     assert 0.7 < bounds.three_categories(classes).epsilon(plan.delta) <= 1.0
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("size", "num_classes", "flip"), [(100, 3, 0.17438), (300, 10, 0.3909), (1000, 3, 0.042891)])
 def test_plans_of_larger_rosters_are_those_that_bisection_found(size, num_classes, flip):
     plan = planning.plan_roster(size, 1.0, 0.05, num_classes=num_classes, rule="0.2.0")
@@ -150,6 +152,7 @@ def test_a_plan_fits_and_a_smaller_flip_does_not(num_classes, size, target):
     assert epsilon <= target * (1 + 1e-6)
 
 
+@pytest.mark.medium
 def test_cells_and_the_divergence_of_a_shuffle_only_raise_the_bound(monkeypatch):
     fine = ClassRoster(150, 143, 0, 3).delta(0.3, 0.3)
     coarser_settings = [(bit_draws, "FINE", 8), (class_bounds, "LARGEST_N", 5), (class_bounds, "REPORT_CELLS", 2)]
@@ -165,6 +168,7 @@ def test_cells_and_the_divergence_of_a_shuffle_only_raise_the_bound(monkeypatch)
         assert coarse != fine
 
 
+@pytest.mark.medium
 def test_more_loss_more_colluders_and_fewer_flips_cost_more():
     least = planning.roster_epsilon(30, 30, 0.3, 1 / 900, num_classes=3, rule="0.2.0")
     assert least < planning.roster_epsilon(30, 15, 0.3, 1 / 900, num_classes=3, rule="0.2.0")
@@ -201,6 +205,7 @@ def test_impossible_rosters_are_refused():
         planning.roster_profile(10, 9, 0.1, 1.0, 10, num_classes=3, rule="0.2.0")
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("num_classes", [2, 3, 256])
 @pytest.mark.parametrize("flip", [5e-324, 1e-310])
 def test_a_flip_probability_too_small_for_accounting_counts_as_zero(num_classes, flip):

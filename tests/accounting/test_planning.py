@@ -30,6 +30,7 @@ def naive_roster_delta(size, holding, flip_probability, point):
     return worst
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("size", "holding", "flip_probability", "point"), [
     (3, 3, 0.109, 1.0), (10, 10, 0.073, 1.0), (20, 19, 0.06, 1.0),
     (12, 6, 0.2, 0.5), (15, 1, 0.3, 0.2), (8, 8, 0.001, 3.0)
@@ -56,6 +57,7 @@ def test_usual_rosters_are_planned_with_no_more_flips_than_recorded(size, holdin
     assert planning.roster_profile(size, holding, plan.flip_probability, 1.0, rule="0.2.0") <= 1 / size**2
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("size", "target", "loss"), [(2, 0.3, 0.0), (20, 0.5, 0.1), (30, 4.0, 0.05), (25, 12.0, 0.0)])
 def test_a_plan_fits_and_the_next_smaller_flip_does_not(size, target, loss):
     plan = planning.plan_roster(size, target, loss, rule="0.2.0")
@@ -68,6 +70,7 @@ def test_a_plan_fits_and_the_next_smaller_flip_does_not(size, target, loss):
     )
 
 
+@pytest.mark.medium
 def test_planning_sizes_together_gives_the_same_plans_as_alone():
     sizes = [40, 3, 12, 2, 25, 12, 61]
     together = planning.plan_rosters(sizes, 1.0, 0.05, rule="0.2.0")
@@ -173,6 +176,7 @@ def test_planning_ends_if_the_local_delta_alone_is_small_enough(size, loss, flip
     assert planning.plan_roster(size, 1.0, loss, rule="0.2.0").flip_probability == flip
 
 
+@pytest.mark.medium
 def test_the_bound_of_large_rosters_is_above_the_exact_delta():
     for size, loss, colluders in ((60, 0.05, 0), (90, 0.1, 1), (120, 0.0, 0)):
         plan = planning.plan_roster(size, 1.0, loss, rule="0.2.0")

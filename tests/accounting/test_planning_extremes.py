@@ -12,6 +12,7 @@ RULES = pytest.mark.parametrize("rule", ["malicious", "curious"])
 CLASSES = pytest.mark.parametrize("classes", [2, 3])
 
 
+@pytest.mark.medium
 @RULES
 @CLASSES
 def test_rosters_accept_extreme_values(rule, classes):

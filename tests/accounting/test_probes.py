@@ -215,6 +215,7 @@ def delta_with_own_weight(pool, flip, epsilon, own, other):
     return total
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("epsilon", [0.5, 2.0])
 def test_the_weight_of_the_own_label_changes_delta_by_less_than_the_missing_reports(epsilon):
     size = 20
@@ -228,6 +229,7 @@ def test_the_weight_of_the_own_label_changes_delta_by_less_than_the_missing_repo
     assert with_real_weights < plan.delta
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("size", "tolerated_loss"), [(20, 0.55), (20, 0.75), (22, 0.75)])
 def test_delta_covers_the_weight_of_the_own_label_at_the_tolerated_losses_for_leaving_members(size, tolerated_loss):
     plan = planning.plan_roster(size, 1.0, tolerated_loss, rule="0.2.0")

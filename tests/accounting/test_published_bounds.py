@@ -15,6 +15,7 @@ def test_the_papers_bound_is_the_inverse_root_of_size_and_flip():
     assert published_bounds.paper_epsilon(cluster_size=5, flip_probability=0.1) == math.inf  # states nothing
 
 
+@pytest.mark.medium
 def test_the_gaussian_limit_under_reports_the_exact_value_and_approaches_it():
     gaps = []
     for size in (100, 1000, 10_000):
@@ -33,6 +34,7 @@ def test_the_gaussian_limit_accepts_extreme_values():
     assert bounds.gaussian_epsilon(cluster_size=10, flip_probability=0.4, delta=0.9) == 0.0
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("size", "target"), [(1000, 0.2), (1000, 0.5), (10_000, 0.9), (2000, 1.0)])
 def test_the_rule_of_thumb_flips_enough(size, target):
     flip = bounds.rule_of_thumb_flip(cluster_size=size, epsilon=target)

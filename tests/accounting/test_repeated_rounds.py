@@ -14,6 +14,7 @@ from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
 from p2p_labeldp.optional.research import bounds
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("size", "flip_probability"), [(10, 0.1), (20, 0.25), (60, 0.02)])
 @pytest.mark.parametrize("interval", [1e-3, 1e-4])
 def test_every_count_is_within_an_interval_of_dp_accounting(size, flip_probability, interval):
@@ -89,6 +90,7 @@ def test_a_count_that_does_not_exist_is_refused():
         repeated_rounds.fresh_rounds_epsilon(cluster_size=5, flip_probability=0.1, rounds=0, delta=0.1)
 
 
+@pytest.mark.medium
 def test_dp_accounting_is_imported_only_when_asked():
     program = (
         "import sys, p2p_labeldp.accounting.repeated_rounds, p2p_labeldp.accounting.views; "

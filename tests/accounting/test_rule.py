@@ -83,6 +83,7 @@ def test_the_default_plan_keeps_its_number_and_says_that_it_is_not_for_a_real_ro
     assert real == pytest.approx(1.066, abs=1e-3)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("flags", "rule"),
     [

@@ -35,6 +35,7 @@ def test_resampling_costs_less_than_the_shuffle_and_the_shuffle_less_than_publis
     assert clones <= closed * slack <= local * slack**2
 
 
+@pytest.mark.medium
 def test_the_closed_form_gives_a_bound_for_large_clusters():
     question = {"cluster_size": 10**5, "flip_probability": 0.25, "delta": 1e-10}
     assert shuffle.epsilon(**question) < bounds.clones_closed_form(**question) < local_epsilon(0.25)

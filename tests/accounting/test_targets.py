@@ -83,6 +83,7 @@ def test_one_member_is_refused_unless_a_delta_is_given():
     assert planned.epsilon <= 1.0 < local_epsilon(planned.flip_probability)
 
 
+@pytest.mark.medium
 def test_the_smallest_size_meets_the_target_and_one_member_fewer_does_not():
     size = least_size(flip_probability=0.1, target_epsilon=0.5, most=5000)
 
@@ -101,6 +102,7 @@ def test_the_search_for_a_size_evaluates_no_large_cluster_that_a_bound_decides(m
     assert size < max(evaluated_sizes) < 5000
 
 
+@pytest.mark.medium
 def test_one_member_is_enough_where_its_own_flip_holds_the_target():
     assert least_size(flip_probability=0.4, target_epsilon=0.5, delta=1e-6, most=100) == 1  # local: 0.405
     assert least_size(flip_probability=0.1, target_epsilon=0.5, delta=1e-6, most=1000) > 1
@@ -125,6 +127,7 @@ def test_impossible_targets_are_refused_by_name(field, arguments):
         plan(**{"cluster_size": 10, "target_epsilon": 1.0, **arguments})
 
 
+@pytest.mark.medium
 def test_more_classes_are_planned_by_the_bound_of_a_roster_without_losses():
     planned = plan(cluster_size=30, target_epsilon=1.0, num_classes=3, local_target=4.0, rule="all_answer")
     assert planned.holding_minimum is None

@@ -32,6 +32,7 @@ def test_a_cluster_has_four_views():
     assert members.delta == 0.0
 
 
+@pytest.mark.medium
 def test_a_given_delta_is_that_of_every_coalition():
     stated = by_view(cluster_size=20, flip_probability=0.1, delta=1e-3, colluders=(1, 2, 50))
     assert set(stated) == {"learner", "learner+1", "learner+2", "learner+all", "mates"}
@@ -63,6 +64,7 @@ def test_fresh_rounds_compose_and_the_local_value_adds_up():
     assert once["learner"].epsilon < stated["learner"].epsilon < 3 * once["learner"].epsilon
 
 
+@pytest.mark.medium
 def test_many_classes_publish_the_certified_bound():
     stated = by_view(cluster_size=20, flip_probability=0.3, num_classes=4)
     assert stated["learner"].epsilon < stated["learner+all"].epsilon == pytest.approx(math.log(7))
@@ -91,6 +93,7 @@ def test_unsupported_combinations_are_errors():
         views(cluster_size=20, flip_probability=0.1, exchange="gossip", rule="all_answer")
 
 
+@pytest.mark.medium
 def test_the_guarantee_of_a_roster_holds_whichever_members_fail_to_answer():
     plan = plan_roster(20, 1.0, 0.05, rule="0.2.0")
     stated = {guarantee.view: guarantee for guarantee in roster_views(plan=plan, target_epsilon=1.0)}

@@ -16,6 +16,7 @@ from p2p_labeldp import Accountant
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, PrivacyError, UnsupportedComposition
 
 
+@pytest.mark.medium
 def test_one_round_has_the_epsilon_of_account():
     spent = Accountant()
     spent.labels(cluster_size=50, flip_probability=0.05, rule="all_answer")
@@ -195,6 +196,7 @@ def _infinite():
     return spent
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("calls", "count"), [(1, 12), (12, 1), (3, 4)])
 def test_repeated_pure_releases_have_the_same_epsilon_in_dp_accounting(calls, count):
     spent = Accountant()
@@ -237,6 +239,7 @@ def test_numbers_of_numpy_are_recorded_and_saved():
         spent.epsilon(["x"])
 
 
+@pytest.mark.medium
 def test_losses_beyond_the_grid_are_added_up():
     spent = Accountant()
     spent.updates(noise_multiplier=1.0, sampling_probability=0.1, rounds=1000, report_epsilon=50.0)

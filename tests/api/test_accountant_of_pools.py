@@ -26,6 +26,7 @@ def account(*rounds):
     return accountant
 
 
+@pytest.mark.medium
 def test_an_adversary_selects_the_agreed_pool_and_its_default_tolerated_loss():
     planned = account({"cluster_size": 25, "epsilon": 1.0, "adversary": "malicious"})
     [members] = planned.parts[0].clusters
@@ -36,6 +37,7 @@ def test_an_adversary_selects_the_agreed_pool_and_its_default_tolerated_loss():
     assert account(ROUND).epsilon() == planning.roster_epsilon(25, 19, 0.057887, 1 / 25**2, rule="0.2.0") > 1.1
 
 
+@pytest.mark.medium
 def test_the_functions_for_notebooks_take_the_same_argument():
     assert p2p_labeldp.plan(cluster_size=25, epsilon=1.0, adversary="malicious").flip_probability == 0.057887
     assert p2p_labeldp.plan(cluster_size=25, epsilon=1.0, tolerated_loss=0.25, rule="0.2.0").flip_probability > 0.09

@@ -20,6 +20,7 @@ def fit(features, labels, **options):
     return LabelDPClassifier().fit(features, labels, **options)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("call", [release_labels, fit])
 @pytest.mark.parametrize(
     ("features", "labels", "sentence"),

@@ -89,6 +89,7 @@ def test_threads_share_the_account_and_other_processes_refuse_to_release():
     assert len(model.accountant_.parts) == 2
 
 
+@pytest.mark.medium
 def test_a_budget_ends_the_fits():
     model = LabelDPClassifier(SHORT, accountant=Accountant(budget=(1.0, 1e-2)))
     model.fit(*rows())
@@ -195,6 +196,7 @@ def test_an_argument_of_another_type_is_named(name, value):
         release_labels(**{"X": features, "y": labels, name: value})
 
 
+@pytest.mark.medium
 def test_a_simulation_reads_new_frames_as_it_read_the_first():
     ages = pd.array([None, *range(30, 59)] * 4, dtype="Int64")
     frame = pd.DataFrame({"age": ages, "sex": ["male", "female", "Male", "female"] * 30})
@@ -206,6 +208,7 @@ def test_a_simulation_reads_new_frames_as_it_read_the_first():
         run.predict(frame.assign(sex="other"))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("method", ["decision_function", "predict_proba", "predict_log_proba"])
 @pytest.mark.parametrize("inner", [LinearSVC(), GaussianNB(), KNeighborsClassifier(), LogisticRegression()], ids=repr)
 def test_the_classifier_has_the_scores_of_its_inner_classifier(inner, method):

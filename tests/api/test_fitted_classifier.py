@@ -65,6 +65,7 @@ def ask_as_a_library(model):
     return library["ask"](model).tolist()
 
 
+@pytest.mark.medium
 def test_the_user_of_another_library_is_warned_only_of_unsorted_classes():
     done = simulated(UNSORTED)
     with pytest.warns(UserWarning, match=r"conformal gets .* \['well', 'ill'\].*as_classifier\(\)") as caught:

@@ -33,6 +33,7 @@ def check_clusters(done):
     assert done.result.outcomes == {"reported": done.result.peers}
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("seed", [None, 1])
 @pytest.mark.parametrize("form", [np.array, list, pd.Series, pd.Categorical])
 def test_groups_follow_their_rows_and_small_ones_are_not_merged(form, seed):
@@ -54,6 +55,7 @@ def test_real_peers_give_the_reports_of_the_population_engine(engine, arguments)
     assert peers.result.views == arrays.result.views
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("features", [X, FRAME], ids=["array", "frame"])
 def test_rows_without_a_label_need_no_group(features):
     has_label = np.arange(60) % 10 > 0
@@ -66,6 +68,7 @@ def test_a_group_that_is_held_out_whole_gets_no_cluster():
     check_clusters(simulate(X=X, y=Y, groups=np.where(is_peer, IDS, -1)))
 
 
+@pytest.mark.medium
 def test_the_clusters_of_equal_rows_show_neither_the_order_of_the_lines_nor_the_labels():
     by_label = np.argsort(Y)
     tables = [(EQUAL_ROWS, Y, IDS), (EQUAL_ROWS[by_label], Y[by_label], IDS[by_label]), (EQUAL_ROWS, Y[::-1], IDS)]
@@ -88,6 +91,7 @@ def test_a_series_is_matched_by_position_with_a_warning_if_its_index_disagrees()
         check_clusters(simulate(X=FRAME, y=Y, groups=pd.Series(GROUPS, index=shuffled.index)))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("function", [simulate, release_labels])
 @pytest.mark.parametrize("groups", [Y, np.char.add(Y, (IDS > 0).astype(str))], ids=["the classes", "parts of them"])
 def test_groups_that_reveal_the_label_get_a_warning(function, groups):

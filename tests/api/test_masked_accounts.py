@@ -17,6 +17,7 @@ def test_a_simulated_sum_has_the_account_of_its_result(mechanism, engine):
     assert spent.epsilon(done.delta, view="learner+3") == pytest.approx(done.local_epsilon, rel=1e-4)
 
 
+@pytest.mark.medium
 def test_under_masks_the_learner_learns_as_much_as_a_reader_of_the_models():
     done = federate(data="masked-updates", settings={"updates.sampling_rate": 1.0, "updates.rounds": 2})
     alone, models, few, more = (

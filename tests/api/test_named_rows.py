@@ -31,6 +31,7 @@ def peer(row, at, name="one", **more):
     return take_part(row, 0, learner=at.address, key=f"{name}.key", **{"classes": [0, 1], **usual, **more})
 
 
+@pytest.mark.medium
 async def test_rows_in_another_order_are_matched_and_coroutine_functions_get_the_events():
     seen = {"learner": [], "peers": []}
 
@@ -47,6 +48,7 @@ async def test_rows_in_another_order_are_matched_and_coroutine_functions_get_the
     assert seen["peers"].count("Ended") == seen["learner"].count("Accepted") == 3
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("updates", [False, True])
 async def test_a_refusal_names_its_cause_and_spends_nothing(updates):
     cases = [

@@ -50,6 +50,7 @@ def test_an_array_gets_the_scores_of_its_frame_and_encoded_rows_still_work(colum
     assert done.predict_proba(done.noisy.features) == pytest.approx(done.model.predict_proba(done.noisy.features))
 
 
+@pytest.mark.medium
 def test_an_array_that_can_be_read_in_both_ways_gets_a_warning():
     done = simulate(X=TABLE[["age", "smoker"]], y=Y, seed=0)
     with pytest.warns(UserWarning, match="read as encoded features"):
@@ -65,6 +66,7 @@ def test_the_mean_of_encoded_rows_is_still_read_as_encoded(columns):
     assert done.predict_proba(mean) == pytest.approx(done.model.predict_proba(mean))
 
 
+@pytest.mark.medium
 def test_private_updates_read_an_array_like_their_frame():
     assert np.array_equal(model_of("federate").predict_proba(X.to_numpy()), model_of("federate").predict_proba(X))
 
@@ -75,6 +77,7 @@ def test_private_updates_warn_of_a_recoded_column_but_not_of_a_rare_category():
         model_of("federate").predict(X.assign(sex=(X.sex == "male").astype(int)))
 
 
+@pytest.mark.medium
 def test_an_explainer_can_clear_the_names_and_a_library_can_probe_with_zeros():
     model = copy.deepcopy(model_of("as_classifier"))
     model.feature_names_in_ = None
@@ -107,6 +110,7 @@ def test_a_column_that_had_gaps_gets_a_warning_only_if_it_has_become_empty(kind)
         model_of(kind).predict(X.assign(marker=np.nan))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("gap", [None, np.nan, pd.NA, pd.NaT, "", " ", "n/a"], ids=repr)
 def test_the_score_leaves_out_rows_without_a_label(kind, gap):

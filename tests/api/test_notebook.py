@@ -27,6 +27,7 @@ def test_every_argument_is_a_keyword_with_a_type(function):
         assert parameter.annotation is not inspect.Parameter.empty
 
 
+@pytest.mark.medium
 def test_a_round_runs_on_a_users_rows():
     features, labels = rows()
     done = p2p_labeldp.simulate(X=features, y=labels, epsilon=2.0)

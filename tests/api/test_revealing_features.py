@@ -27,6 +27,7 @@ def test_a_label_left_in_the_features_gets_a_warning_at_the_callers_line(functio
     assert "reveals" not in repr(getattr(done, "result", ""))  # the check reads true labels
 
 
+@pytest.mark.medium
 def test_a_label_left_in_the_table_of_a_configuration_gets_a_warning(tmp_path):
     pd.DataFrame({"age": AGES, "treated": LABELS, "ill": LABELS}).to_csv(tmp_path / "t.csv", index=False)
     (tmp_path / "t.toml").write_text(f"[data]\ncsv = '{tmp_path / 't.csv'}'\nlabel = 'ill'\n")
@@ -48,6 +49,7 @@ def test_measurements_get_no_warning(recwarn):
     assert not recwarn
 
 
+@pytest.mark.medium
 def test_repeated_rows_of_an_array_get_a_note():
     notes = simulate(X=np.tile(WEIGHTS[:50], 2)[:, None], y=LABELS).result.notes
     assert any(note.startswith("50 rows have the features of an earlier row") for note in notes)

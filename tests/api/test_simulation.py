@@ -34,6 +34,7 @@ def test_labels_of_any_type_are_scored_and_predicted(kind):
     assert as_text.score(features, labels) == done.score(features, labels)
 
 
+@pytest.mark.medium
 def test_columns_of_a_frame_are_found_by_name():
     features, positive = rows()
     frame = pd.DataFrame({"age": features[:, 0], "weight": features[:, 1], "colour": np.where(positive, "red", "blue")})
@@ -57,6 +58,7 @@ def test_a_round_has_an_account_to_which_others_can_be_added():
     assert done.accountant.epsilon() > done.epsilon
 
 
+@pytest.mark.medium
 def test_a_generator_is_a_seed():
     features, positive = rows()
     first, second = (
@@ -88,6 +90,7 @@ def test_a_notebook_shows_only_the_main_table_of_a_measurement():
     assert "<strong>Passed:</strong>" in page
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("has_pandas", [True, False])
 def test_a_notebook_shows_the_verdict_the_held_out_rows_and_the_seed(monkeypatch, has_pandas):
     features, positive = rows()
@@ -124,12 +127,14 @@ def test_errors_name_the_arguments_of_the_function(function, arguments, line):
     assert "--" not in str(caught.value)
 
 
+@pytest.mark.medium
 def test_classes_can_be_numbers():
     features, positive = rows()
     done = simulate(X=features, y=positive.astype(int), classes=[0, 1, 2], clusters=2, labels="as given")
     assert done.classes_.tolist() == [0, 1, 2]
 
 
+@pytest.mark.medium
 def test_notes_speak_of_arguments_and_not_of_options():
     features, positive = rows()
     notes = simulate(X=features, y=positive, clusters=2).result.notes
@@ -181,6 +186,7 @@ def test_the_score_accepts_the_spellings_that_training_merges():
     assert done.score(features, np.where(positive, "Yes", "no.")) == done.score(features, labels)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("kind", [int, float, bool])
 def test_predictions_that_cannot_equal_the_labels_get_a_warning(kind):
     features, positive = rows()
@@ -191,6 +197,7 @@ def test_predictions_that_cannot_equal_the_labels_get_a_warning(kind):
     assert [one.filename for one in caught] == [__file__]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("classes", [["no", "yes"], ["no", "never", "yes"]])
 def test_scores_are_given_for_a_frame_with_texts_and_gaps(classes):
     features, positive = rows()

@@ -72,6 +72,7 @@ def test_peers_in_a_thread_join_the_command_which_has_no_label(capsys):
     assert (again.outcome, again.reason, again.spent, again.epsilon) == ("refused", "label_spent", True, None)
 
 
+@pytest.mark.medium
 def test_the_command_shard_joins_a_round_of_masked_counts_in_a_thread(capsys):
     frame, at = pd.DataFrame(ROWS, columns=["age", "dose"]), f"127.0.0.1:{free_ports(1)[0]}"
     main(["keygen", "k"])

@@ -63,6 +63,7 @@ def test_mechanism_with_too_few_flips_exceeds_its_stated_epsilon():
     assert result.verdict is ConformanceVerdict.FAIL
 
 
+@pytest.mark.medium
 def test_whole_rounds_detect_more_faults():
     for mechanism, verdict in (
         (broken.Simulator, ConformanceVerdict.PASS),
@@ -130,6 +131,7 @@ def test_numbers_out_of_range_are_refused_by_name_before_any_round(wrong):
         audit(never, **claim | wrong)
 
 
+@pytest.mark.medium
 def test_auditing_never_imports_accounting():
     modules = [module.name for module in pkgutil.iter_modules(auditing.__path__)]
     assert "distinguisher" in modules

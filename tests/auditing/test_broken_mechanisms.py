@@ -68,6 +68,7 @@ def ones_verdict(mechanism, rounds, seed):
     return conformance(OnesSample(cluster_size=SIZE, ones=0, counts=counts), flip_probability=FLIP)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("mechanism", "rounds"),
     [(broken.FlipTooSmall, 8000), (broken.FreshFlipForEachAsker, 1000), (broken.Permutation, 1000)],

@@ -110,6 +110,7 @@ def test_unknown_values_are_ignored():
     assert "mate_uniformity" in result.p_values
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("classes", [3, 5])
 def test_more_than_two_classes_have_their_own_distribution(classes):
     labels = np.random.default_rng(2).integers(0, classes, size=(500, 12))

@@ -67,6 +67,7 @@ def test_randomized_response_meets_all_requirements(classes):
     assert "claim: holds" in str(report)
 
 
+@pytest.mark.medium
 def test_algorithm_2_meets_all_requirements_and_shows_its_rounds():
     report = contract.check(Algorithm2(), cluster_size=8, seed=1)
     assert not report.broken
@@ -94,6 +95,7 @@ def test_epsilon_below_that_of_the_channel_fails_two_requirements():
     assert broken_clauses(Overclaims()) == {"channel_epsilon", "claim"}
 
 
+@pytest.mark.medium
 def test_wrong_epsilon_is_detected_without_a_channel():
     class Opaque(Overclaims):
         channel = None
@@ -104,6 +106,7 @@ def test_wrong_epsilon_is_detected_without_a_channel():
     assert broken_clauses(opaque) == set()
 
 
+@pytest.mark.medium
 def test_large_enough_delta_makes_the_guarantee_true():
     mechanism = Overclaims()
     mechanism.delta = float(np.maximum(mechanism.channel[0] - math.e * mechanism.channel[1], 0).sum())
@@ -112,6 +115,7 @@ def test_large_enough_delta_makes_the_guarantee_true():
     assert "channel_epsilon" in broken_clauses(mechanism)
 
 
+@pytest.mark.medium
 def test_mechanism_that_reveals_a_neighbours_label_is_detected_only_on_clusters():
     class Copies(Response):
         channel = None
@@ -164,6 +168,7 @@ def lie_that_may_be_the_truth(self, labels, rng):
     return np.where(rng.random(labels.shape) < self.keep, labels, rng.integers(0, self.classes, size=labels.shape))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("sample", "clause"),
     [
@@ -181,6 +186,7 @@ def test_each_violated_requirement_is_named(sample, clause):
     assert clause in broken_clauses(variant(sample=sample))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "channel",
     [
@@ -216,6 +222,7 @@ def test_epsilon_that_is_no_number_is_refused():
             contract.check(mechanism, cluster_size=2, seed=1)
 
 
+@pytest.mark.medium
 def test_measured_epsilon_of_one_label_is_near_the_exact_one_and_below_it():
     # 20 audits exceed the exact epsilon with probability at most 5e-8 each, so one of them does with 1e-6.
     for seed in range(20):
@@ -224,6 +231,7 @@ def test_measured_epsilon_of_one_label_is_near_the_exact_one_and_below_it():
         assert 0.8 < bound.epsilon_lower <= 1.0
 
 
+@pytest.mark.medium
 def test_any_mechanism_can_be_audited():
     source = Source(mechanism=Algorithm2(), cluster_size=20, rng=np.random.default_rng(1))
     claim = {"cluster_size": 20, "flip_probability": 0.1, "trials": 20_000}

@@ -52,6 +52,7 @@ def test_larger_of_two_bounds_halves_the_error_of_each():
     assert both.epsilon_lower < lower_bound(tally(), delta=0.01, confidence=0.95).epsilon_lower
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "seen",
     [
@@ -71,6 +72,7 @@ def test_every_count_gives_a_finite_bound_of_at_least_0(seen, delta, confidence)
     assert value >= 0.0
 
 
+@pytest.mark.medium
 def test_coverage_is_at_least_the_confidence():
     # Randomized response with epsilon = 1 exactly, 4,000 audits at 90 %. More than 10 % plus 4.9 standard deviations of
     # them exceed 1 with probability below 1e-6.

@@ -74,6 +74,7 @@ def test_multinomial_fit_of_several_tables_accounts_for_their_number():
     assert p_values.multinomial(np.array([odd, [20, 20, 20, 20]]), law) == pytest.approx(2 * alone)
 
 
+@pytest.mark.medium
 def test_fit_is_valid_for_samples_with_different_distributions():
     laws = binomial_distribution(4, 0.3), binomial_distribution(3, 0.8)
     chances, values = [], []

@@ -33,6 +33,7 @@ def views(labels, size, flip):
     return found
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("size", "pool"), [(3, 1), (3, 2), (5, 3), (5, 4)])
 def test_both_epsilons_have_the_stated_delta_in_an_enumeration(size, pool):
     pairs = [
@@ -79,6 +80,7 @@ def test_real_peers_that_leave_give_the_ideal_experiment(adversary):
     assert found.epsilon_measured_low < found.epsilon < found.epsilon_measured_high
 
 
+@pytest.mark.medium
 def test_members_that_report_their_own_label_instead_of_abstaining_fail(monkeypatch):
     honest = PoolSource.sample
 

@@ -55,6 +55,7 @@ def test_population_engine_conforms_and_its_permutation_does_not(size, flip):
     assert audit(permuted.ones, **claim).conformance.failed[0].startswith("ones_at")
 
 
+@pytest.mark.medium
 def test_more_than_two_classes_conform():
     engine = Engine(12, 0.3, seed=4, classes=5)
     labels = np.random.default_rng(1).integers(0, 5, size=(2000, 12)).astype(np.uint8)

@@ -65,6 +65,7 @@ def test_events_alone_distinguish_faulty_and_correct_mechanisms(mechanism, faile
     assert failed in conformance(*bad, flip_probability=0.1).failed
 
 
+@pytest.mark.medium
 def test_flip_rate_is_measured_on_selected_members():
     shown = played(broken.Simulator, 400, 16, 4)
     rounds = rounds_of_facts(*facts_of(shown), labels=dict.fromkeys(range(64), 0))

@@ -27,6 +27,7 @@ def test_json_object_has_the_documented_keys_in_order(capsys):
     assert [stated["view"] for stated in record["views"]] == ["learner", "learner+1", "learner+all", "mates"]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("size", "flip", "exchange", "epsilon", "profile"),
     [
@@ -64,6 +65,7 @@ def test_numbers_equal_reference_values_and_profile_keeps_the_given_order(
     assert view(record, "mates")["epsilon"] == 0.0
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("size", "flip", "epsilon"),
     [(100, 0.25, 0.2385), (100, 0.1, 0.7299), (100, 0.01, 1.4015), (1000, 0.01, 0.9801), (10_000, 0.1, 0.0887)],
@@ -74,6 +76,7 @@ def test_epsilon_falls_with_the_cluster_size(capsys, size, flip, epsilon):
     assert [stated["view"] for stated in record["views"]] == ["learner", "learner+all", "mates"]
 
 
+@pytest.mark.medium
 def test_rounds_without_fresh_flips_count_as_more_reports(capsys):
     record = resampling(capsys, 4, 0.1, "--rounds", "2", "--epsilon", "1")
     assert record["epsilon"] == pytest.approx(1.479522917203392, abs=1e-8)
@@ -82,6 +85,7 @@ def test_rounds_without_fresh_flips_count_as_more_reports(capsys):
     assert (record["worst_ones"], record["direction"]) == (0, "add")
 
 
+@pytest.mark.medium
 def test_a_smaller_epsilon_with_a_colluding_member_is_explained(capsys):
     assert main(["account", "resampling", "--cluster-size", "100", "--flip", "0.1"]) == 0
     assert "their smaller epsilon comes with a larger delta" in capsys.readouterr().out
@@ -107,6 +111,7 @@ def test_fresh_rounds_compose_and_each_adds_its_local_epsilon(capsys):
     assert resampling(capsys, 100, 0.1, "--fresh", "--colluders", "0")["epsilon"] == once["epsilon"]
 
 
+@pytest.mark.medium
 def test_coalition_has_its_own_delta_unless_one_is_given(capsys):
     at_its_own = view(resampling(capsys, 20, 0.1, "--colluders", "2"), "learner+2")
     assert at_its_own["delta"] == pytest.approx((1 - 0.95**2) * 0.9 + 0.0025)
@@ -123,6 +128,7 @@ def test_coalition_epsilon_equals_enumeration(capsys):
     assert view(record, "learner+1")["epsilon"] == pytest.approx(1.0, abs=3e-6)
 
 
+@pytest.mark.medium
 def test_more_than_two_classes_give_a_bound_without_a_worst_label_count(capsys):
     record = resampling(capsys, 10, 0.1, "--classes", "3", "--epsilon", "1")
     assert record["local_epsilon"] == pytest.approx(math.log(0.9 * 2 / 0.1))
@@ -133,6 +139,7 @@ def test_more_than_two_classes_give_a_bound_without_a_worst_label_count(capsys):
     assert resampling(capsys, 10, 0.6, "--classes", "3")["epsilon"] < 1  # more than 1/2 is possible with three classes
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("arguments", "epsilon"),
     [
@@ -149,6 +156,7 @@ def test_extreme_values_are_accepted(capsys, arguments, epsilon):
     assert found == "inf" if epsilon == math.inf else found == pytest.approx(epsilon, abs=1e-8)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("size", [2, 100, 1000])
 def test_tiny_delta_is_not_zero_and_large_epsilon_does_not_overflow(capsys, size):
     record = resampling(capsys, size, 0.1, "--delta", "1e-300", "--epsilon", "800", "--epsilon", "0")
@@ -164,6 +172,7 @@ def test_smallest_flip_probability_causes_no_warning(capsys):
     assert [point["delta"] for point in record["profile"]] == [0.0, pytest.approx(1 - 0.8**5, abs=1e-9)]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("size", [10, 1_000_000])
 def test_tiny_flip_probability_gives_a_large_finite_epsilon(capsys, size):
     record = resampling(capsys, size, 1e-12)
@@ -222,6 +231,7 @@ def test_bad_input_is_one_line_and_status_2(capsys, more, line):
     assert complaint(capsys, *replacing(CLUSTER, more)).startswith(line)
 
 
+@pytest.mark.medium
 def test_table_has_the_same_numbers_rounded_up(capsys):
     assert main([*CLUSTER, "--epsilon", "0.5"]) == 0
     out = capsys.readouterr().out

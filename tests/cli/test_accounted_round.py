@@ -41,6 +41,7 @@ def test_without_these_options_the_output_says_that_all_members_take_part(capsys
     assert "proved for a cluster in which all members take part" in capsys.readouterr().out
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("command", "line"),
     [

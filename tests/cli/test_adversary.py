@@ -68,6 +68,7 @@ def test_tolerated_loss_of_a_half_gets_a_note_on_the_majority(more, noted, capsy
     assert ("more than half of its members" in capsys.readouterr().err) == noted
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("limits", "status", "note"),
     [
@@ -83,6 +84,7 @@ def test_manifest_check_says_what_other_rules_would_change(learner_id, limits, s
     assert note in capsys.readouterr().err
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("settings", "trusts"), [([], False), ([CURIOUS], True), ([CURIOUS, "mechanism.flip_probability=0.1"], False)]
 )
@@ -101,6 +103,7 @@ def test_exchange_grows_with_the_calls_and_the_report_phase_has_four_pauses():
     )
 
 
+@pytest.mark.medium
 def test_deployed_exchange_has_time_for_the_calls_and_no_more():
     chosen = planning.configured("digits", peers=736, settings=["clusters.count=12"])
     plan = planning.make(chosen, peers=736, hosts=list("abcdefgh"), learner="l", examples=None, settings=[], cores=2)

@@ -136,6 +136,7 @@ def listed_commands(command, words=()):
             yield from listed_commands(below, (*words, name))
 
 
+@pytest.mark.medium
 def test_help_of_every_command_has_an_example(capsys):
     commands = list(listed_commands(typer.main.get_command(app)))
     assert {(), ("run",), ("account", "dp-sgd")} <= set(commands)

@@ -46,6 +46,7 @@ def test_bound_is_positive_and_below_the_exact_epsilon(capsys, size, flip):
     assert exact / 2 < found["epsilon_lower"] <= exact
 
 
+@pytest.mark.medium
 def test_same_seed_repeats_an_audit_and_another_seed_does_not(capsys):
     asked = ["--cluster-size", "10", "--flip", "0.1", "--trials", "1000"]
     first = audited(capsys, *asked, "--seed", "5")
@@ -53,6 +54,7 @@ def test_same_seed_repeats_an_audit_and_another_seed_does_not(capsys):
     assert audited(capsys, *asked, "--seed", "6") != first
 
 
+@pytest.mark.medium
 def test_engine_with_another_distribution_fails_the_verdict(capsys, monkeypatch):
     real = population_source.PopulationSource
     monkeypatch.setattr(population_source, "PopulationSource", lambda **given: real(**given, exchange="permute"))
@@ -84,6 +86,7 @@ def test_cluster_of_one_is_audited_at_a_given_delta(capsys):
     assert 1 < found["epsilon_lower"] < 2.2
 
 
+@pytest.mark.medium
 def test_table_has_the_same_numbers_rounded_down(capsys):
     asked = ["--cluster-size", "10", "--flip", "0.1", "--trials", "2000", "--steps", "0"]
     lower = audited(capsys, *asked)["epsilon_lower"]
@@ -120,6 +123,7 @@ def test_without_options_the_measured_epsilon_stands_beside_the_exact_one(capsys
     assert "finding" not in lines
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("more", "line"),
     [

@@ -27,11 +27,13 @@ def listed_options(text):
     return re.findall(r"^  (--[a-z-]+)", text.partition("\nArguments:\n")[2], flags=re.MULTILINE)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("words", ["", "run", "peer", "measure", "deploy", "deploy compose", "account dp-sgd"])
 def test_h_prints_the_help(capsys, words):
     assert help_of(capsys, *words.split(), "-h") == help_of(capsys, *words.split(), "--help")
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("name", ["run", "learner", "peer", "measure"])
 def test_an_example_follows_the_first_line(capsys, name):
     paragraphs = help_of(capsys, name, "--help").split("\n\n")
@@ -39,6 +41,7 @@ def test_an_example_follows_the_first_line(capsys, name):
     assert set(re.findall(r"--[a-z-]+", paragraphs[2])) <= set(options_of(name))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("name", ["run", "learner", "peer"])
 def test_every_option_is_listed_once_and_the_headings_name_no_other(capsys, name):
     text = help_of(capsys, name, "--help")

@@ -64,6 +64,7 @@ def test_learner_runs_the_manifest_of_a_table_without_labels(monkeypatch, capsys
     assert json.loads(Path("out/guarantee.json").read_text())["statement"]["round"] == shown["round"]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("arguments", "text"),
     [

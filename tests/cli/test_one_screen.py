@@ -64,6 +64,7 @@ LOCAL = "the local epsilon, which holds whatever all others do"
 CURIOUS = ("learner alone, if it follows the protocol", "does not watch the network", "the members reach each other")
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("options", "caveats"),
     [
@@ -98,6 +99,7 @@ def test_a_run_without_privacy_says_so_and_rates_nothing(capsys):
     assert "strong" not in said
 
 
+@pytest.mark.medium
 def test_a_figure_from_the_true_labels_is_marked_and_stays_out_of_stdout(capsys):
     assert main(f"run {TABLE} --engine population".split()) == 0
     out, err = capsys.readouterr()
@@ -135,6 +137,7 @@ FACTS_OF_RUN = {
 """Where each fact about a round stands, and some of its words."""
 
 
+@pytest.mark.medium
 def test_each_fact_of_a_run_is_in_the_short_or_the_verbose_answer(capsys):
     forms = {"short": answer(capsys, f"run {SIXTY} --engine virtual")}
     forms["verbose"] = answer(capsys, f"run {SIXTY} --engine virtual --verbose")
@@ -144,6 +147,7 @@ def test_each_fact_of_a_run_is_in_the_short_or_the_verbose_answer(capsys):
     assert found == {fact: form for fact, (form, _) in FACTS_OF_RUN.items()}
 
 
+@pytest.mark.medium
 def test_notes_on_columns_and_the_figures_of_risks_are_behind_verbose(capsys):
     details = ("the median fills 10 gaps", "suggestion, made without looking at labels", "calibration slope", "flagged")
     for option in ("", "--verbose"):
@@ -153,6 +157,7 @@ def test_notes_on_columns_and_the_figures_of_risks_are_behind_verbose(capsys):
         assert ("medians fill the gaps of 6 columns" in said) != bool(option)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("options", "caveats"),
     [

@@ -59,6 +59,7 @@ def warns(lines):
     return sum("the learner alone chooses how much is revealed" in line and "--max-epsilon" in line for line in lines)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("command", ["peer --quiet", "manifest --json"])
 @pytest.mark.parametrize(
     ("limits", "warnings"),
@@ -91,6 +92,7 @@ def told(*states, label_budget=None, **parameters):
     return played.first_peer_events(Guaranteed)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("command", ["peer", "shard"])
 @pytest.mark.parametrize(
     ("adversary", "condition"), [("malicious", "adds no members of its own"), (RULE_OF_0_2_0, "follows the protocol")]

@@ -17,6 +17,7 @@ def accounted(capsys, size, flip, *more):
     return printed(capsys, "account", "resampling", "--cluster-size", size, "--flip", flip, "--colluders", 0, *more)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("size", "flip"), [(50, 0.0357), (100, 0.0235), (200, 0.0147), (500, 0.0075)])
 def test_smallest_flip_for_epsilon_1_has_the_documented_keys(capsys, size, flip):
     plan = planned(capsys, "--cluster-size", str(size), "--epsilon", "1")
@@ -35,6 +36,7 @@ def test_epsilon_is_within_the_target_but_not_with_a_smaller_flip(capsys, size, 
     assert accounted(capsys, size, plan["flip"] * (1 - 2e-4))["epsilon"] > target
 
 
+@pytest.mark.medium
 def test_target_that_needs_the_most_noise_is_binding(capsys):
     local = planned(capsys, "--cluster-size", "100", "--epsilon", "1", "--local-epsilon", "2")
     assert local["binding"] == "local"
@@ -68,6 +70,7 @@ def test_extreme_targets_are_accepted(capsys, target):
     assert plan["epsilon"] <= float(target)
 
 
+@pytest.mark.medium
 def test_flip_probability_gives_the_smallest_cluster(capsys):
     plan = planned(capsys, "--flip", "0.1", "--epsilon", "0.5")
     assert list(plan) == ["cluster_size", "epsilon", "binding"]
@@ -82,6 +85,7 @@ def test_table_has_the_same_numbers(capsys):
     assert "determined by the target against the learner alone" in out
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("arguments", "line"),
     [
@@ -116,6 +120,7 @@ def test_bad_input_is_one_line_and_status_2(capsys, arguments, line):
     assert complaint(capsys, "plan", *arguments).startswith(line)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("colluders", "adversary"), [(0, "alone"), (1, "and 1 member that follows the protocol")])
 def test_each_epsilon_stands_beside_its_adversary(capsys, colluders, adversary):
     assert main(["plan", "--cluster-size", "10", "--epsilon", "1", "--colluders", str(colluders)]) == 0

@@ -48,6 +48,7 @@ def scored(capsys, run, path, text, *options):
     return list(csv.reader(io.StringIO(said.out), delimiter=separator)), said.err
 
 
+@pytest.mark.medium
 def test_rows_keep_their_cells_and_get_a_prediction(capsys, run, tmp_path):
     (names, *rows), said = scored(capsys, run, tmp_path / "new.csv", table(["age", "sex", "crp", "ward"], NEW))
     assert names == ["age", "sex", "crp", "ward", "predicted state", "score ill", "score well"]

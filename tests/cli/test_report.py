@@ -43,6 +43,7 @@ def test_report_is_written_to_the_run(one, capsys):
     assert not list(one.glob(".*"))
 
 
+@pytest.mark.medium
 def test_json_has_path_and_warnings(one, capsys):
     status, out, _ = asked(capsys, one, "--json", "--out", one / "page.html")
     answer = json.loads(out)

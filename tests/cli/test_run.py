@@ -62,6 +62,7 @@ def test_stdout_has_only_the_json_object(capsys, engine):
     assert said["bytes"] is None
 
 
+@pytest.mark.medium
 def test_all_engines_give_the_same_reports(capsys):
     by_engine = [result(capsys, "--set", "output.reports=true", engine=engine) for engine in ("population", "virtual")]
     for key in ("reports", "accuracy", "clusters", "views", "outcomes", "config_hash"):
@@ -80,6 +81,7 @@ def test_epsilon_without_flips_is_infinite_in_words(capsys):
     )
 
 
+@pytest.mark.medium
 def test_flip_probability_and_target_epsilon_replace_each_other(capsys):
     flip, target = ("--set", "mechanism.flip_probability=0.25"), ("--set", "mechanism.target_epsilon=0.5")
     assert {c["flip_probability"] for c in result(capsys, *ONE_CLUSTER, *target, *flip)["clusters"]} == {0.25}
@@ -142,6 +144,7 @@ def test_progress_goes_to_stderr_unless_it_is_turned_off(capsys):
     assert told(capsys, "--quiet").err == ""
 
 
+@pytest.mark.medium
 def test_directory_has_the_whole_run(capsys, tmp_path):
     said = result(capsys, "--out", str(tmp_path / "run"), engine="virtual")
     assert json.loads((tmp_path / "run" / "result.json").read_text()) == said
@@ -155,6 +158,7 @@ def test_directory_has_the_whole_run(capsys, tmp_path):
     ]  # fmt: skip
 
 
+@pytest.mark.medium
 def test_other_models_can_be_trained_on_saved_reports(capsys, tmp_path):
     from sklearn.ensemble import RandomForestClassifier
     from sklearn.naive_bayes import GaussianNB
@@ -165,6 +169,7 @@ def test_other_models_can_be_trained_on_saved_reports(capsys, tmp_path):
         assert model.fit(table[:, :-2], table[:, -1]).score(table[:, :-2], table[:, -1]) > said["accuracy"]["majority"]
 
 
+@pytest.mark.medium
 def test_name_and_path_work_in_another_directory(capsys, tmp_path, monkeypatch):
     (tmp_path / "mine.toml").write_text('[data]\nname = "digits"\npeers = 50\n[clusters]\ncount = 2\n')
     monkeypatch.chdir(tmp_path)
@@ -173,6 +178,7 @@ def test_name_and_path_work_in_another_directory(capsys, tmp_path, monkeypatch):
         assert json.loads(capsys.readouterr().out)["peers"] == peers
 
 
+@pytest.mark.medium
 def test_central_mechanisms_run_from_the_command_line(capsys):
     said = result(capsys, "--set", "mechanism.kind=cluster_rr")
     assert [view["view"] for view in said["views"]] == ["learner", "learner+all", "curator"]

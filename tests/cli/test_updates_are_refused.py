@@ -63,6 +63,7 @@ def test_the_plan_of_a_round_of_labels_refuses():
         plan.make(config.load("updates"), peers=455, hosts=["a"], learner="b", examples=None, settings=(), cores=1)
 
 
+@pytest.mark.medium
 def test_a_local_run_goes_on_with_a_warning(capsys):
     assert main(["run", "defaults.toml", "--engine", "population", "--set", "clusters.count=2"]) == 0
     assert "warning: only `federate` uses the settings of private updates" in capsys.readouterr().err

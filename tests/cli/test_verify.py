@@ -31,6 +31,7 @@ def asked(capsys, *arguments):
     return status, out.partition("\nVerdict")[0], err
 
 
+@pytest.mark.medium
 def test_the_short_answer_has_the_guarantee_and_every_check_that_did_not_pass(one, capsys):
     assert main(["verify", str(one)]) == 0
     checks, verdict = capsys.readouterr().out.split("\n\n")
@@ -57,6 +58,7 @@ def test_each_check_has_one_line(one, capsys):
     assert out.startswith("signature       not checked  unsigned: run on an in-memory network")
 
 
+@pytest.mark.medium
 def test_one_cluster_is_written_in_the_singular(one, tmp_path, capsys):
     alone = tmp_path / "alone"
     small = ["--set", "data.peers=20", "--set", "clusters.count=1", "--quiet"]

@@ -66,6 +66,7 @@ def test_files_that_no_check_reads_are_named(run, verified):
     assert verified(run)["other files"] == ("not checked", "the statement does not cover report.html")
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("options", "private"), [("", True), ("--seed 1", False), ("--set mechanism.flip_probability=0", False)]
 )
@@ -91,6 +92,7 @@ def receipt_line(rounds, folder, verified):
     return text, result["clusters"][0]["local_epsilon"]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("adversary", "condition"),
     [("malicious", "even if it breaks the protocol"), (RULE_OF_0_2_0, "if it follows the protocol")],
@@ -100,6 +102,7 @@ def test_the_line_of_a_receipt_gives_the_guarantee_of_a_single_release(tmp_path,
     assert f"1 at 0.112 against this learner alone, {condition}; local epsilon {local:.6g} at" in text
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("earlier", "total"), [([{}], "2 releases"), ([{}, SUM | {"target_epsilon": 0.5}], "3 releases")]
 )
@@ -110,6 +113,7 @@ def test_the_line_of_a_receipt_covers_all_releases_of_its_label(tmp_path, verifi
     assert "epsilon 1 " not in text
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("kind", "adversaries"),
     [

@@ -22,6 +22,7 @@ def lines(capsys, run, party):
     return [json.loads(line) for line in capsys.readouterr().out.splitlines()]
 
 
+@pytest.mark.medium
 def test_learner_sees_the_features_and_labels_of_the_saved_run(kept, capsys):
     reports = [line for line in lines(capsys, kept, "learner") if line["saw"] == "report"]
     rows = [line.split(",") for line in (kept / "noisy.csv").read_text().splitlines()[1:]]

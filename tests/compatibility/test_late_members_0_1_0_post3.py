@@ -49,6 +49,7 @@ def test_a_statement_verifies_with_the_corrected_epsilon_beside_the_stated_one()
     assert "only if the learner follows the protocol" in said["rule"]
 
 
+@pytest.mark.medium
 def test_the_same_numbers_fail_in_a_statement_of_this_version(tmp_path):
     assert "epsilons" in failed_checks(changed(tmp_path, lambda stated: stated["versions"].update(p2p_labeldp="0.2.0")))
 
@@ -71,6 +72,7 @@ def _earlier_learner(monkeypatch):
     monkeypatch.setattr(planning, "plan_roster", lambda *args, **more: plan(*args, **more | {"rule": "0.1.0"}))
 
 
+@pytest.mark.medium
 @pytest.mark.usefixtures("_earlier_learner")
 @pytest.mark.parametrize(
     ("limit", "end"),
@@ -85,6 +87,7 @@ def test_a_peer_accepts_an_earlier_roster_unless_its_true_epsilon_is_above_the_p
     assert roster.met_target(accepted, opened) is None  # so a peer prints the epsilon that it computes
 
 
+@pytest.mark.medium
 @pytest.mark.usefixtures("_earlier_learner")
 def test_a_round_with_earlier_rosters_states_their_true_epsilon_and_verifies(tmp_path):
     done = experiment.run(config.load("breast-cancer"), engine="population", seed=0)

@@ -261,6 +261,7 @@ def test_conditions_still_refuse_their_first_key_that_is_set():
         config.Conditions(delay=0.5).refuse()
 
 
+@pytest.mark.medium
 def test_the_lines_about_losses_keep_both_their_names():
     from p2p_labeldp.reports import losses, summary
 

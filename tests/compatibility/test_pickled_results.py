@@ -57,6 +57,7 @@ def copies_of(result):
     return [copy.copy(result), copy.deepcopy(result), pickle.loads(pickle.dumps(result))]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("version", "name"), RESULTS)
 def test_a_result_is_printed_copied_and_pickled_again(version, name):
     result = unpickled(version, name)
@@ -69,6 +70,7 @@ def test_a_result_is_printed_copied_and_pickled_again(version, name):
         assert len(result.frame())
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("version", "name"), MODELS)
 def test_a_model_and_its_copies_predict_what_it_did(version, name):
     model = unpickled(version, name)

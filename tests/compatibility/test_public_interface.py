@@ -114,6 +114,7 @@ def internal(names, promised):
     return sorted(name for name in names - promised if not inspect.ismodule(pkgutil.resolve_name(name)))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("path", MANUAL, ids=lambda path: path.name)
 def test_the_manual_tells_users_to_use_only_public_or_released_names(path, promised):
     in_prose = set(re.findall(r"`(p2p_labeldp(?:\.\w+)+)[`(]", path.read_text(encoding="utf-8")))

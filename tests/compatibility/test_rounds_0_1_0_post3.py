@@ -34,6 +34,7 @@ def said(capsys, line):
     return json.loads(capsys.readouterr().out)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("run", "signature"), [("run", "not checked"), ("signed", "ok")])
 def test_a_run_verifies_and_its_model_is_not_checked(capsys, run, signature):
     verdict = said(capsys, f"verify {run}")

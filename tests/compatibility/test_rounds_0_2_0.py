@@ -26,6 +26,7 @@ def _stored(tmp_path, monkeypatch):
     work_in_copy_of(Path(__file__).with_name("stored-0.2.0"), tmp_path, monkeypatch)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("run", ["run", "masked-run", "signed"])
 def test_a_run_verifies_and_gets_a_report_page(capsys, run):
     assert verified_statuses(capsys, f"verify {run}")["epsilons"] == "ok"

@@ -42,17 +42,20 @@ def test_a_manifest_is_shown(capsys):
     assert (shown["classes"], shown["target_epsilon"]) == (["no", "yes"], 1.0)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("state", ["flipped.state", "interrupted-pool/0.state"])
 @pytest.mark.parametrize("parameters", [{"target_epsilon": 2.0}, SUM])
 def test_a_released_label_stays_spent(state, parameters):
     assert DeployedRound(**parameters).play(Path(state)) == "label_spent"
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("phase", ["pool", "reports"])
 def test_an_interrupted_round_is_finished(phase):
     assert len(resume_round(f"interrupted-{phase}", since=18.0).learner.reports) == 3
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("_stored", ["0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"], indirect=True)
 def test_a_round_is_finished_after_its_rosters_were_stored():
     assert len(resume_round("interrupted-rosters", since=18.0).learner.reports) == 3

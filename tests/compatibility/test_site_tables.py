@@ -28,6 +28,7 @@ def join(monkeypatch, tmp_path, capsys):
     return run
 
 
+@pytest.mark.medium
 def test_hidden_rows_stay_in_the_round(join):
     hiding(Path("t.xlsx"), [("age", "diagnosis"), *((age, "yes") for age in AGES)], rows=[2])
     status, screen = join("t.xlsx")
@@ -45,6 +46,7 @@ def test_moved_names_are_refused_if_the_labels_would_be_sent_as_a_feature(join):
     assert join("t.csv")[0] == 2
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "text",
     [

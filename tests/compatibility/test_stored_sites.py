@@ -108,6 +108,7 @@ async def test_a_site_that_has_only_applied_gets_new_ids_and_is_admitted_again(s
     await study.crash("Graz")
 
 
+@pytest.mark.medium
 def test_join_shows_what_holds_and_compares_its_limit_with_that(study, monkeypatch, capsys):
     async def take_part(*_arguments, **_options):
         return Ending(Exit.REPORTED, "reported")
@@ -123,6 +124,7 @@ def test_join_shows_what_holds_and_compares_its_limit_with_that(study, monkeypat
     assert main([*join, "--max-epsilon=0.1"]) == 5
 
 
+@pytest.mark.medium
 @five_sites.on_own_clock
 async def test_sites_refuse_the_earlier_flip_probability_in_a_new_invitation(study):
     study.invitation = dataclasses.replace(study.invitation, earlier=False)

@@ -86,6 +86,7 @@ def test_unknown_name_lists_the_known_ones():
         load("breast")
 
 
+@pytest.mark.medium
 def test_name_works_in_any_directory(tmp_path):
     root = str(Path(config.__file__).parents[2])
     code = "from p2p_labeldp.config import load; print(load('breast-cancer').clusters.count)"

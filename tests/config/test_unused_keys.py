@@ -178,6 +178,7 @@ def test_every_key_has_a_scope_and_a_value_here():
     assert all(scope.uses and set(scope.instead) <= set(KEYS) for scope in SCOPES.values())
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("use", uses.ALL, ids=name_of)
 def test_every_key_has_an_effect_or_is_named(use):
     for key in KEYS:
@@ -298,6 +299,7 @@ def test_a_key_with_its_default_value_is_named_too(stops, tmp_path, capsys):
     assert "warning: mechanism.target_epsilon has no effect on private updates" in capsys.readouterr().err
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("line", "dropped", "winner"),
     [

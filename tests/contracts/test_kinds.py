@@ -203,6 +203,7 @@ def test_a_comparison_has_the_table_a_new_file_and_a_users_class(add_file, capsy
     assert "without a corrected loss" in rows["own"]["releases"]
 
 
+@pytest.mark.medium
 def test_a_comparison_leaves_out_feature_sums_that_cannot_run(monkeypatch):
     monkeypatch.setattr("p2p_labeldp.mechanisms.masked_feature_sums.MAX_NUMBERS", 2)
     found = compare(X=X, y=Y, trials=2, seed=0, mechanism=ClusterRR.calibrated(num_classes=2, epsilon=1, floor=0.1))
@@ -265,6 +266,7 @@ def test_a_configuration_cannot_load_code(capsys, tmp_path, kind):
     assert not (tmp_path / "work" / "loaded").exists()
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("name", "line"),
     [
@@ -297,6 +299,7 @@ def test_a_mechanism_that_spends_three_times_its_claim_fails(capsys, name, verdi
     assert [(found.epsilon, found.verdict) for found in (audited, row)] == [(0.5, verdict)] * 2
 
 
+@pytest.mark.medium
 def test_an_object_is_audited_with_its_own_classes():
     found = audit(mechanism=UniformRR.calibrated(num_classes=3, epsilon=2.0), cluster_size=1, trials=400)
     assert 0.5 < found.epsilon_lower < found.epsilon
@@ -312,6 +315,7 @@ def test_peers_do_not_run_a_users_mechanism(capsys):
     assert "--engine population" in printed(capsys, "run", "--mechanism", "mine.py:Mine", status=2)
 
 
+@pytest.mark.medium
 def test_only_a_key_counts_as_proved():
     class Derived(MaskedCounts):
         pass

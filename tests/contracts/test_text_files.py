@@ -85,6 +85,7 @@ def test_damaged_files_give_a_value_or_one_line(tmp_path, name):
     assert not any("\n" in one for one in refusals)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("name", READERS)
 def test_long_and_deep_files_are_refused_in_linear_time(tmp_path, name):
     """All take less than a second of CPU time. A quadratic step takes minutes."""

@@ -359,6 +359,7 @@ def test_a_response_does_not_pass_as_a_request():
 TEXT = st.text(st.characters(max_codepoint=255), max_size=300)
 
 
+@pytest.mark.medium
 @given(st.dictionaries(st.sampled_from(FIELDS), TEXT, min_size=1), st.booleans())
 def test_arbitrary_fields_are_refused_with_the_right_error(arbitrary_fields, keeps_other_fields):
     request = request_headers()
@@ -373,6 +374,7 @@ def test_arbitrary_fields_are_refused_with_the_right_error(arbitrary_fields, kee
         claimed_sender(arbitrary_fields)
 
 
+@pytest.mark.medium
 @given(st.data())
 def test_arbitrary_parameters_are_refused_with_the_right_error(data):
     headers = request_headers()

@@ -205,6 +205,7 @@ def test_another_number_of_features_is_refused():
             fitted.assign(bad)
 
 
+@pytest.mark.medium
 def test_assigning_does_not_import_scikit_learn():
     code = (
         "import sys; from p2p_labeldp.data.clustering import Clustering as C;"
@@ -234,6 +235,7 @@ def test_the_first_clustering_of_a_process_has_one_thread_too():
     assert subprocess.check_output([sys.executable, "-c", FIRST_CLUSTERING], env=environment, text=True) == "{1}\n"
 
 
+@pytest.mark.medium
 def test_every_training_row_of_every_seed_lies_in_a_cluster_of_at_least_the_minimum():
     rows = blobs([4, 9, 2, 40, 7])
     for seed, minimum in itertools.product(range(5), (2, 5, 10, 30)):

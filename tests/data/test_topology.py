@@ -37,6 +37,7 @@ def test_kinds_are_those_of_the_configuration():
     assert typing.get_args(config.TopologyKind) == topology.KINDS
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("kind", ["random_regular", "ring", "small_world", "star"])
 @pytest.mark.parametrize("size", [2, 3, 4, 5, 8, 101])
 @pytest.mark.parametrize("degree", [2, 3, 4, 6, 7, 50, 1000])

@@ -85,6 +85,7 @@ def test_peers_accept_the_deployed_round_and_refuse_one_with_less_noise(deployed
         assert main(["manifest", "check", file, "--learner", keys_of(key)[1], "--size", "40", *limits]) == status
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("settings", "colluders"),
     [
@@ -156,6 +157,7 @@ def test_examples_of_the_user_are_deployed(deployed, tmp_path):
     assert held != given  # ports are public; equal with probability 1/20!
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("platform", "arguments", "message"),
     [
@@ -237,6 +239,7 @@ def learner_of(out):
     return container["args"], {paths[name]: text for name, text in config_map["data"].items()}
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("given", "expected"),
     [
@@ -322,6 +325,7 @@ def test_the_learner_of_a_table_gets_the_same_whatever_the_labels_are(deployed, 
     assert (parameters.classes, parameters.target_epsilon) == (("ill", "well"), 2.0)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("arguments", "sizes"), [([], [30] * 8), (["--peers", "24"], [1] * 24), (["--set=data.peers=24"], [3] * 8)]
 )

@@ -31,6 +31,7 @@ def test_a_number_is_the_label_if_it_names_a_class(label, classes):
     assert (example.features, example.label) == ((61.0, 38.5), 1)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("text", "words"),
     [

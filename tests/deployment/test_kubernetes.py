@@ -61,6 +61,7 @@ def validate(document):
     kubernetes_validate.validate(document, kubernetes_validate.latest_version(), strict=True)
 
 
+@pytest.mark.medium
 def test_the_files_match_the_schema_of_the_api(objects):
     for document in (*objects, *read(SITE)):
         validate(document)

@@ -37,6 +37,7 @@ def learner_command():
     return yaml.safe_load(Path("round/compose.yaml").read_bytes())["services"]["learner"]["command"]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("choice", "known_peers"), [("", 16), ("--set topology.kind=random_regular", 60)])
 def test_peers_start_from_seeds_unless_the_user_has_chosen_a_topology(deploy, choice, known_peers):
     deploy(f"compose {IRIS} {choice}")
@@ -52,6 +53,7 @@ def test_it_says_the_calls_the_memory_and_the_time(deploy):
     assert re.findall("warning: (.*?),", said) == ["with one cluster"]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("cores", "minutes", "deadline"), [(1.0, 60, 3556), (4.0, 16, 902), (64.0, 8, 459)])
 def test_time_deadline_and_warning_follow_the_cost_of_a_call_and_the_usable_cores(
     deploy, monkeypatch, cores, minutes, deadline
@@ -68,6 +70,7 @@ def test_kubernetes_warns_if_a_core_for_each_shard_is_not_enough(deploy, monkeyp
     assert "even with a core for each shard" in deploy(f"k8s {IRIS}")
 
 
+@pytest.mark.medium
 def test_too_many_peers_for_the_memory_get_a_warning_with_a_number_that_fits(deploy):
     warning = deploy("compose breast-cancer --memory 900").splitlines()[-1]
     assert "does not fit into the 900 MiB" in warning
@@ -81,6 +84,7 @@ def test_only_large_clusters_need_further_memory():
     assert needs.large_clusters_mib([1150]) == pytest.approx(3450)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("is_closed", [True, False])
 def test_the_learner_of_a_deployment_has_no_instructions_for_owners(deploy, monkeypatch, capsys, is_closed):
     async def only_announce(_prepared, setup, *_, **__):

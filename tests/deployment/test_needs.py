@@ -40,6 +40,7 @@ def services():
     return yaml.safe_load(Path("round/compose.yaml").read_text())["services"]
 
 
+@pytest.mark.medium
 def test_the_default_fits_a_hard_limit_of_20000_files_and_doctor_names_the_same_number(deploy, capsys):
     assert not any(line.startswith("warning") for line in deploy("compose", "breast-cancer"))
     (files,) = {service["ulimits"]["nofile"]["hard"] for service in services().values()}
@@ -58,6 +59,7 @@ def test_the_learner_of_8000_peers_fits_an_ordinary_node():
     assert needs.learner_mib(8000) < 1024
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("shards", "limit", "warned"), [(31, 1024, False), (32, 1024, True), (32, 4096, False)])
 def test_more_containers_than_linux_has_neighbours_get_a_warning(deploy, monkeypatch, shards, limit, warned):
     Path("setting").write_text(f"{limit}\n")

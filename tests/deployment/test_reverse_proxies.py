@@ -43,6 +43,7 @@ def ports(request, tmp_path):
         proxy.kill()
 
 
+@pytest.mark.medium
 async def test_the_longest_signed_message_and_its_reply_pass(ports):
     keys, body = Keys(bytes(32)), bytes(1 << 20)
     server = HttpServer(keys.signing_key, lambda _sender, body: asyncio.sleep(0, body))

@@ -35,6 +35,7 @@ def clusters_by_port(prepared, made):
     return np.array([clustering.assign([peer.example.features for peer in peers]) for peers in by_port])
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("own_examples", [False, True])
 def test_the_shards_have_the_same_number_of_each_clusters_members_up_to_one(prepared, own_examples):
     rows = prepared.study.features[np.arange(PEERS) // 2]  # their clusters differ from those of the configured rows
@@ -46,6 +47,7 @@ def test_the_shards_have_the_same_number_of_each_clusters_members_up_to_one(prep
     assert np.ptp(counts, axis=0).max() <= 1
 
 
+@pytest.mark.medium
 def test_the_place_of_an_example_is_random_and_does_not_depend_on_labels(prepared, monkeypatch):
     def places(labels):
         names = [prepared.study.terms.classes[label] for label in labels]
@@ -64,6 +66,7 @@ def deploy(tmp_path, *arguments):
     return main(["deploy", "k8s", "breast-cancer", "--peers=25", "--out", str(tmp_path / "out"), *settings, *arguments])
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("shards", "loss", "note"),
     [
@@ -78,6 +81,7 @@ def test_too_few_shards_for_the_tolerated_loss_are_named_in_one_line(tmp_path, c
     assert [bool(re.search(note, line)) for line in lines] == ([True] if note else [])
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("shards", "spare", "nodes"), [(5, 1, 5), (8, 1, 8), (12, 2, 6), (25, 6, 5)])
 def test_kubernetes_says_how_many_shards_may_share_a_node(tmp_path, capsys, shards, spare, nodes):
     """The cluster can lose 6 of its 25 members, and two of eight shards have up to 7."""

@@ -146,6 +146,7 @@ def test_manifest_that_the_learner_cannot_use_is_refused_and_its_key_kept(
     assert Path(f"{file}.round-key").read_bytes() == kept
 
 
+@pytest.mark.medium
 def test_round_key_is_kept_if_the_learner_cannot_listen(signed, capsys):
     _, key, file = signed
     with socket.create_server(("127.0.0.1", 0)) as taken:

@@ -73,6 +73,7 @@ def twelve(round_of, request):
     return round_of(seed=3, sizes=(PEERS,), adversary=request.param)
 
 
+@pytest.mark.medium
 def test_1_after_a_restart_of_all_peers_one_with_an_older_clock_is_known_within_two_gossip_periods(twelve):
     assert all(restarted(twelve, loses=()))
 
@@ -143,6 +144,7 @@ async def test_4_a_message_is_processed_once_even_after_more_messages_than_the_c
 # -- 5: a POST that is sent twice -----------------------------------------------------------------------------------
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("adversary", ["curious", "malicious"])
 def test_5_after_a_lost_answer_a_repeated_call_gives_the_same_reports(round_of, adversary):
     run, lost = round_of(seed=5, sizes=(12,), adversary=adversary), set()
@@ -352,6 +354,7 @@ def cpu_seconds(pid):
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
+@pytest.mark.medium
 def test_10_a_finished_round_is_not_marked_as_incomplete(twelve):
     assert RestartingRound(twelve).play().collected.complete
     lives = RestartingRound(twelve)

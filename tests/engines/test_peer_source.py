@@ -21,6 +21,7 @@ def source(**more):
     )
 
 
+@pytest.mark.medium
 def test_rows_are_the_clusters_of_whole_rounds_in_order():
     begun = []
     peers = source(playing=lambda number, of: begun.append((number, of)))
@@ -79,6 +80,7 @@ def test_a_wrong_flip_probability_is_detected():
     assert "flip_rate" in audit_of_rounds(shown, flip_probability=0.4).conformance.failed
 
 
+@pytest.mark.medium
 def test_the_bound_counts_whole_rounds_of_the_two_neighbours():
     shown = source().draw_rounds(labels=none_one_or_all(16, 8))
     assert (

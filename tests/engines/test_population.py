@@ -167,6 +167,7 @@ def test_the_frequency_of_flips_is_right_in_every_cluster():
             assert stats.binomtest(int(count), 50_000, f).pvalue > FAILURE / 8
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("size", [2, 3, 7, 20, 64])
 def test_selected_members_are_uniform_over_the_cluster(size):
     count = 200_000 // size
@@ -197,6 +198,7 @@ def law(size, ones, f, exchange):
     return sum(p * stats.binom.pmf(t, size, m / size) for m, p in enumerate(flipped_ones))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("exchange", population.EXCHANGES)
 @pytest.mark.parametrize("ones", [0, 3, 8])
 def test_the_number_of_reported_ones_has_the_exact_distribution_of_its_exchange(exchange, ones):
@@ -228,6 +230,7 @@ def test_the_exchange_permute_gives_a_uniform_permutation_of_each_cluster():
 # --- the streaming form --------------------------------------------------------------------------------------------
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("exchange", population.EXCHANGES)
 @pytest.mark.parametrize("size", [1, 2, 10, 63, 64, 65, 200, 333])
 @pytest.mark.parametrize("own_labels", [True, False])
@@ -260,6 +263,7 @@ def test_a_population_can_be_computed_in_parts():
     assert np.concatenate([block for part in parts for block in part]).tolist() == whole.tolist()
 
 
+@pytest.mark.medium
 def test_the_memory_of_count_ones_does_not_grow_with_the_population():
     def peak(clusters):
         tracemalloc.start()

@@ -77,6 +77,7 @@ def test_a_fresh_process_repeats_the_trace(round_of, hashes):
     assert [done.stdout.strip()] == hashes()
 
 
+@pytest.mark.medium
 def test_all_peers_of_a_round_report(round_of):
     local = round_of(seed=3)
     played = virtual.play(local)

@@ -129,6 +129,7 @@ def test_a_result_says_if_the_proof_does_not_cover_its_conditions(settings, outs
     assert ("outside-proof" in [caution.code for caution in result_warnings.due(result)]) is outside
 
 
+@pytest.mark.medium
 def test_requests_and_replies_are_lost_and_delayed_as_configured(round_of, monkeypatch):
     """Of over 1,000 messages. Each tolerance is more than five standard errors, so the test fails for 1 seed in 1e6."""
     lost, latencies = [], []
@@ -198,6 +199,7 @@ def test_simulate_takes_settings_but_none_that_an_argument_would_replace():
         p2p_labeldp.simulate(data="iris", settings={"clusters.count": 2})
 
 
+@pytest.mark.medium
 def test_simulate_takes_conditions_for_a_users_arrays():
     X = np.random.default_rng(0).normal(size=(40, 2))
     done = p2p_labeldp.simulate(X=X, y=X[:, 0] > 0, engine="virtual", seed=0, conditions={"delay": np.float64(0.05)})

@@ -108,11 +108,13 @@ def test_a_given_flip_is_used_in_every_cluster_and_its_epsilon_worked_out_for_th
         assert cluster.epsilon == roster_epsilon(cluster.size, minimum, 0.2, cluster.delta, pool=True)
 
 
+@pytest.mark.medium
 def test_without_flips_every_epsilon_is_infinite():
     done = run_small("mechanism.flip_probability=0", engine="population", seed=0)
     assert all(cluster.epsilon == cluster.local_epsilon == math.inf for cluster in done.result.clusters)
 
 
+@pytest.mark.medium
 def test_a_cluster_below_the_peers_minimum_abstains_on_every_engine():
     arrays, peers = (run_small("policy.minimum_size=12", engine=engine, seed=0) for engine in ("population", "virtual"))
     sizes = [cluster.size for cluster in arrays.result.clusters]
@@ -126,6 +128,7 @@ def test_a_cluster_below_the_peers_minimum_abstains_on_every_engine():
     assert len(arrays.noisy.labels) == 60 - abstaining
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("engine", ["population", "virtual"])
 def test_without_a_report_there_is_no_model(engine):
     done = run_small("policy.minimum_size=60", engine=engine, seed=0)
@@ -150,6 +153,7 @@ def test_a_permutation_with_a_given_flip_carries_the_shuffles_epsilon():
     assert done.views[0].method.startswith("exact: permutation")
 
 
+@pytest.mark.medium
 def test_a_permutation_is_planned_by_the_shuffles_own_epsilon():
     c = small("mechanism.target_epsilon=0.8", "exchange.kind=permute")
     done = run(c, engine="population", seed=0).result
@@ -177,6 +181,7 @@ def test_each_member_is_selected_once_in_a_permutation_but_not_in_resampling():
 # -- adversaries ------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("engine", ["population", "virtual"])
 def test_every_result_has_each_adversarys_guarantee_for_the_worst_cluster(engine):
     done = run_small("output.reports=true", engine=engine, seed=0).result
@@ -229,6 +234,7 @@ def test_seconds_have_the_phases_and_a_total():
     ]
 
 
+@pytest.mark.medium
 def test_given_deadlines_are_the_lengths_of_the_phases_in_the_manifest():
     given = [f"exchange.deadlines.{name}={value}" for name, value in (("join", 30), ("exchange", 7), ("report", 9.5))]
     run = run_small(*given, "network.gossip_period=2", engine="virtual", seed=0)
@@ -277,6 +283,7 @@ def played_in_memory(drop=()):
     return play
 
 
+@pytest.mark.medium
 @pytest.mark.usefixtures("without_processes")
 def test_the_launchers_events_are_passed_on_as_they_arrive(monkeypatch):
     monkeypatch.setattr(launcher, "play", played_in_memory())
@@ -290,6 +297,7 @@ def test_the_launchers_events_are_passed_on_as_they_arrive(monkeypatch):
     assert transcript(done.facts) == transcript(run(small(), engine="population", seed=2).facts)
 
 
+@pytest.mark.medium
 @pytest.mark.usefixtures("without_processes")
 def test_a_peer_without_an_outcome_has_failed(monkeypatch):
     monkeypatch.setattr(launcher, "play", played_in_memory(drop={4, 7}))
@@ -308,6 +316,7 @@ def test_an_interrupt_passes_through(monkeypatch):
 # -- impossible settings ----------------------------------------------------------------------------------------------
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("engine", experiment.ENGINES)
 @pytest.mark.parametrize(
     ("overrides", "line"),
@@ -424,6 +433,7 @@ def test_a_flip_probability_too_large_for_the_number_of_classes_is_refused():
         experiment.prepare(config.load("iris", ["mechanism.flip_probability=0.7"]), engine="population", seed=0)
 
 
+@pytest.mark.medium
 def test_a_run_without_a_seed_keeps_the_total_of_its_traffic_and_no_refused_call(monkeypatch):
     play = virtual.play
     more = [events.Traffic(peer=i, messages=i, bytes=100 * i) for i in (1, 2)]

@@ -77,6 +77,7 @@ def test_a_plain_model_of_a_table_is_shown_saved_verified_and_predicts(model, ca
     assert line in Path("out/report.html").read_text()
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("method", ["plain", "risk"])
 def test_a_table_and_the_same_rows_by_name_get_the_same_model(method):
     chosen = config.load("breast-cancer", [f"learner.method={method}"])
@@ -88,11 +89,13 @@ def test_a_table_and_the_same_rows_by_name_get_the_same_model(method):
     assert training.fit(table, named.noisy).predict_proba(rows) == pytest.approx(named.model.predict_proba(rows))
 
 
+@pytest.mark.medium
 def test_the_default_is_plain_by_name_and_where_risks_are_impossible():
     assert p2p_labeldp.simulate(data="breast-cancer", seed=0).result.learner.method == "plain"
     assert p2p_labeldp.simulate(X=X, y=Y, mechanism="cluster_rr", seed=0).result.learner.method == "plain"
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("how", [{"method": "plain"}, {"settings": {"learner.method": "plain"}}])
 def test_simulate_takes_the_method_as_an_argument_or_a_setting(how):
     done = p2p_labeldp.simulate(X=X, y=Y, seed=0, **how)
@@ -123,6 +126,7 @@ def test_the_file_for_a_deployed_learner_keeps_the_method():
     assert not training.has_risks(public_round.read("a.public.json").prepared())
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("command", "why"),
     [

@@ -81,6 +81,7 @@ def waiting_cluster(adversary="malicious", selections=NEXT):
     ).play(200)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("selections", [NEXT, SELF])
 def test_the_progress_counts_answered_calls_only_where_all_call_all(selections):
     present = SIZE - 3

@@ -83,6 +83,7 @@ def test_a_round_that_was_signed_without_the_number_goes_on_without_it():
         learner._check_same_parameters(insisting.deployed_terms, earlier)
 
 
+@pytest.mark.medium
 def test_the_engines_add_the_same_larger_noise():
     def result(engine, *more):
         settings = [MASKED, "data.peers=12", "clusters.count=1", "mechanism.target_epsilon=0.05", *more]
@@ -110,6 +111,7 @@ def test_a_manifest_shows_the_number_and_is_checked_for_a_group_that_can_have_a_
     assert [main([*check, f"--colluders={number}"]) for number in (23, 24)] == [0, 1]
 
 
+@pytest.mark.medium
 def test_the_signed_guarantee_of_a_learner_has_the_number_of_its_manifest(tmp_path, monkeypatch):
     """Five peers are expected and a share of 0.3 is tolerated. That is two members, but one of the smallest roster."""
     monkeypatch.chdir(tmp_path)

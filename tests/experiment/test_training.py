@@ -76,6 +76,7 @@ def test_terms_find_a_u_shape_that_a_straight_line_misses(table):
     assert min(low, high) > 2 * middle
 
 
+@pytest.mark.medium
 def test_the_labels_of_feature_sums_are_drawn_from_the_risks(table):
     assert np.mean(run(table, "masked_feature_sums").noisy.labels == 0) == pytest.approx(ILL.mean(), abs=0.02)
 
@@ -146,6 +147,7 @@ def test_shuffled_labels_are_of_no_use_and_the_advice_names_each_other_trust(tab
     assert "--mechanism resampling" not in " ".join(verdict.advice)
 
 
+@pytest.mark.medium
 def test_a_mechanism_with_unknown_noise_is_judged_by_its_auc_but_gives_no_risks(table):
     done = run(table, "cluster_rr")
     assert not hasattr(done.model, "calibration_")
@@ -153,6 +155,7 @@ def test_a_mechanism_with_unknown_noise_is_judged_by_its_auc_but_gives_no_risks(
     assert done.result.verdict.risk.observed_to_expected is None
 
 
+@pytest.mark.medium
 def test_built_in_data_keep_their_model():
     done = experiment.run(config.load("breast-cancer"), engine="population", seed=0)
     assert not hasattr(done.model, "calibration_")

@@ -75,6 +75,7 @@ def test_a_model_that_has_memorised_noise_does_not_become_sure():
     assert scores.max(axis=1).mean() < 0.55
 
 
+@pytest.mark.medium
 def test_a_single_cluster_gives_everybody_the_corrected_shares():
     shares = [0.7, 0.2, 0.1, 0.0]
     labels = np.random.default_rng(0).choice(4, 20_000, p=shares)
@@ -110,6 +111,7 @@ def test_every_class_stays_possible_and_the_saved_model_scores_alike(model, repo
         assert saved.arrays["version"] == 2
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("count", "flip"), [(1, 0.2), (2, 0.2), (5, 0.0), (40, 0.75)])
 @pytest.mark.parametrize("scale", [0.0, 1.0])
 def test_hardly_any_information_still_gives_probabilities(count, flip, scale):

@@ -50,6 +50,7 @@ def warned(function, **arguments):
     return found, [one for one in caught if one.category is ConvergenceWarning]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("solver", "arguments"),
     [

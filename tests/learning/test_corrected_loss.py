@@ -80,6 +80,7 @@ def test_single_precision_features_give_nearly_the_same():
     assert single.weights == pytest.approx(double.weights, abs=1e-3)
 
 
+@pytest.mark.medium
 def test_the_corrected_minimiser_approaches_the_clean_one():
     """With 60,000 uniformly redrawn labels, the corrected minimum is much closer to the one for true labels."""
     rows, redraw = 60_000, 0.6

@@ -67,6 +67,7 @@ def test_the_noise_has_the_stated_deviation():
     assert trained[:, :-1].std() == pytest.approx(0.5e-9, rel=5 / math.sqrt(80_000))
 
 
+@pytest.mark.medium
 def test_it_learns_and_one_seed_gives_one_model():
     split = datasets.load("digits", seed=0, test_share=0.2)
     chosen = settings(sampling_probability=0.2, steps=100, learning_rate=2.0, noise_multiplier=1.0)

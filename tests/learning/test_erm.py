@@ -22,6 +22,7 @@ def test_the_table_has_the_names_of_the_configuration():
     assert tuple(erm.MODELS) == typing.get_args(config.ModelName)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("name", erm.MODELS)
 def test_every_model_learns_true_labels(name):
     model = erm.fit(name, SPLIT.train_features, SPLIT.train_labels, label_space=SPLIT.label_space, seed=0)
@@ -36,12 +37,14 @@ def test_one_class_alone_gives_a_constant_prediction(name, only):
     assert set(model.predict(SPLIT.test_features)) == {only}
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("name", erm.MODELS)
 def test_three_rows_are_enough(name):
     model = erm.fit(name, SPLIT.train_features[:3], np.array([0, 1, 1]), label_space=TWO, seed=0)
     assert set(model.predict(SPLIT.test_features)) <= {0, 1}
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("name", erm.MODELS)
 def test_noise_constant_features_and_wide_scales_give_no_warning(name):
     random = np.random.default_rng(0)
@@ -109,6 +112,7 @@ def test_data_that_cannot_be_fitted_are_refused_in_one_line(name, features, labe
     assert str(caught.value).startswith(line)
 
 
+@pytest.mark.medium
 def test_importing_the_learner_does_not_import_scikit_learn():
     code = "import sys, p2p_labeldp.learning.erm; sys.exit('sklearn' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0

@@ -16,6 +16,7 @@ def shares(rows, variance):
     return squares / squares.sum()
 
 
+@pytest.mark.medium
 def test_many_rows_whiten_the_terms_that_vary():
     assert shares(200_000, 15.0) == pytest.approx([1 / 3, 1 / 3, 1 / 3, 0], abs=0.01)
 

@@ -45,6 +45,7 @@ def test_risks_in_the_reverse_order_are_not_advised_for_ranking():
     assert not found.caution
 
 
+@pytest.mark.medium
 def test_run_and_predict_both_say_it(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("p2p_labeldp.results.risk_figures._slope", lambda *_: Estimate(0.6, 0.55, 0.65))

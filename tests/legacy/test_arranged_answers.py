@@ -134,6 +134,7 @@ def test_without_probes_it_reports_its_own_label_and_no_other(round_of, arrangem
     assert not any(reports(arrangement(a_study(round_of, seed))) for seed in others[:3])
 
 
+@pytest.mark.medium
 def test_in_an_honest_round_the_peer_reports_with_any_selected_member(round_of):
     for seed in (*OWN[:2], *range(3)):
         assert set(honest(a_study(round_of, seed)).play().ends().values()) == {(Outcome.REPORTED, None)}

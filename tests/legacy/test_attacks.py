@@ -111,6 +111,7 @@ def garbled(local_run, sealed_label):
     return scene.play()
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("box", [b"", b"garbage", bytes(96), bytes(256)])
 def test_an_invalid_sealed_label_ends_the_round_only_for_its_recipient(local_run, box):
     scene = garbled(local_run, box)

@@ -51,6 +51,7 @@ def undisturbed(tolerant):
     return scene, member, scene.peers_that_selected(member)
 
 
+@pytest.mark.medium
 def test_only_peers_that_selected_a_crashed_member_abstain(tolerant, undisturbed):
     _, member, askers = undisturbed
     scene = Scene(tolerant)
@@ -73,6 +74,7 @@ def test_peers_whose_selected_member_crashes_before_the_closing_phase_abstain(to
     assert {ends[i] for i in range(20) if i not in askers | {member}} == {REPORTED}
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("until", [float("inf"), 24.0])
 def test_a_peer_whose_selected_member_is_silent_abstains_and_asks_no_other(tolerant, undisturbed, until):
     usual, member, askers = undisturbed
@@ -86,6 +88,7 @@ def test_a_peer_whose_selected_member_is_silent_abstains_and_asks_no_other(toler
     assert all(len(whom) == 1 for whom in asked(scene).values())
 
 
+@pytest.mark.medium
 def test_a_member_that_is_silent_for_a_while_still_answers_repeated_requests(round_of):
     """A request without a reply is repeated after its timeout."""
     run = round_of(seed=1, sizes=(20,), deadlines=Deadlines(join=16.0, exchange=56.0, closing=64.0, report=70.0))
@@ -96,6 +99,7 @@ def test_a_member_that_is_silent_for_a_while_still_answers_repeated_requests(rou
     assert scene.selections() == members
 
 
+@pytest.mark.medium
 def test_if_only_one_member_answers_no_peer_reports(round_of):
     run = round_of(seed=1, sizes=(20,))
     hearing = Scene(run).play().most_selected_member()
@@ -109,6 +113,7 @@ def test_if_only_one_member_answers_no_peer_reports(round_of):
     assert holding > 1  # a peer that selected the answering member held an answer, but did not report it
 
 
+@pytest.mark.medium
 def test_peers_report_if_the_losses_are_within_the_tolerated_share(round_of):
     run = round_of(seed=2, sizes=(40,), tolerated_loss=0.15)
     scene = Scene(run)
@@ -141,6 +146,7 @@ def test_with_15_percent_tolerated_loss_peers_report_although_5_percent_crash(ro
     }  # no second member
 
 
+@pytest.mark.medium
 def test_all_peers_abstain_below_the_holding_minimum(round_of):
     run = round_of(seed=2, sizes=(40,), tolerated_loss=0.05)
     scene = Scene(run)

@@ -22,6 +22,7 @@ from p2p_labeldp.protocol.messages import Answer, Ask, Begin, Probe, RosterReply
 scene = partial(early_endings.scene, adversary=RULE_OF_0_2_0)
 
 
+@pytest.mark.medium
 def test_a_peer_that_is_stopped_in_the_closing_phase_still_finds_the_others():
     def stopped(_message, now):
         return first < now < first + 3
@@ -125,6 +126,7 @@ def _timetable(played):
     return timetable.open_timetable(begin.timetable, keys=played.keys[0], opened=opened)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("defence", [True, False])
 def test_closing_ends_early_only_with_the_ready_records_of_all(defence, monkeypatch):
     """One member never signs one. Without the defence, h members are enough."""

@@ -26,6 +26,7 @@ def reply_to(member, part):
 # -- answering ------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("label", [0, 1])
 def test_all_members_get_the_same_flipped_label(label):
     labels_of_all_seeds = set()
@@ -169,6 +170,7 @@ def test_every_state_and_event_is_legal_or_raises_and_changes_nothing(state, eve
     take_step(event, part)
 
 
+@pytest.mark.medium
 @given(st.lists(st.sampled_from([*STEPS, "answer"]), max_size=12))
 def test_any_sequence_of_events_is_legal_or_raises_and_changes_nothing(events):
     part = legacy_exchange()

@@ -57,6 +57,7 @@ def kept_waiting(study, until):
     return scene, late, {i for i, member in members.items() if member == late and i != late}
 
 
+@pytest.mark.medium
 def test_a_peer_that_accepts_its_roster_too_late_is_not_ready_and_peers_that_selected_it_abstain(study):
     scene, late, askers = kept_waiting(study, LAST + 0.2)
     assert late not in {event.peer for event in scene.facts(Ready)}
@@ -68,6 +69,7 @@ def test_a_peer_that_accepts_its_roster_too_late_is_not_ready_and_peers_that_sel
     assert {ends[i] for i in range(20) if i not in askers | {late}} == {REPORTED}
 
 
+@pytest.mark.medium
 def test_without_this_rule_some_of_the_peers_that_selected_it_report(study, monkeypatch):
     """Control."""
     monkeypatch.setattr(Part, "able", property(lambda _: True, lambda *_: None), raising=False)
@@ -76,6 +78,7 @@ def test_without_this_rule_some_of_the_peers_that_selected_it_report(study, monk
     assert REPORTED in {scene.ends()[i] for i in askers}
 
 
+@pytest.mark.medium
 def test_a_peer_that_accepts_its_roster_while_all_can_repeat_their_requests_is_ready(study):
     scene, _, askers = kept_waiting(study, LAST - 1.0)
     assert scene.ends() == dict.fromkeys(range(20), REPORTED)
@@ -131,11 +134,13 @@ def test_a_restarted_peer_that_missed_the_end_of_the_exchange_is_not_ready():
     assert stopped(since=DEADLINES.exchange - 1.0, until=DEADLINES.closing - 0.1, driver=driver).persisted(Ready)
 
 
+@pytest.mark.medium
 def test_neither_a_suspended_member_nor_the_peers_that_it_answered_report():
     """Although the others hold enough answers."""
     assert reported_askers() == (0, 0)
 
 
+@pytest.mark.medium
 def test_without_this_rule_some_peers_that_selected_a_suspended_member_report(monkeypatch):
     """Control. Probes are off too, because they also detect a suspension."""
     monkeypatch.setattr(Part, "able", property(lambda _: True, lambda *_: None), raising=False)

@@ -57,6 +57,7 @@ def test_a_peer_probes_five_other_members_together_with_its_label_request():
     assert address(1) not in probed(driver)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("selected", [1, 7])
 def test_the_probed_members_are_uniform_among_those_that_get_no_label_request(selected):
     me, mate = peer_ids([1, selected])
@@ -69,6 +70,7 @@ def test_the_probed_members_are_uniform_among_those_that_get_no_label_request(se
     assert all(abs(count - 2000 * 5 / len(others)) < 130 for count in counts)
 
 
+@pytest.mark.medium
 def test_the_label_request_has_a_uniform_place_among_the_calls():
     places = []
     for seed in range(120):
@@ -154,6 +156,7 @@ def test_a_probe_without_a_reply_is_sent_again_to_the_same_member():
     assert len(later) <= 4 * BEATS / 2
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("sender", [2, 9])
 @pytest.mark.parametrize("digest", [LEGACY_ROSTER.digest, bytes(32)])
 @pytest.mark.parametrize("round_id", [OPENED.round_id, bytes(32)])

@@ -357,6 +357,7 @@ def reports_of(h):
     return play
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("h", [1, 2, 3, 4])
 def test_the_probability_of_reports_equals_a_full_enumeration_for_every_pattern_of_failures(h):
     play = reports_of(h)

@@ -129,6 +129,7 @@ async def test_a_learner_with_a_full_disk_signs_no_receipt_and_gets_all_reports_
     assert reports == 3
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_sites_refuse_a_flip_probability_that_is_too_small_for_all_attempts():
     once = new_invitation(released=True, attempts=1, sites=json.dumps(THREE), start=START_WITH_THREE).flip_probability

@@ -59,6 +59,7 @@ def test_calibration_is_that_of_closed_forms(epsilon_noise, epsilon_redraw, floo
     assert built.correction == 0
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("epsilon", [1e-6, 0.1, 1, 8, 100, 700])
 @pytest.mark.parametrize("num_classes", [2, 3, 10, 256])
 @pytest.mark.parametrize("share", [0.1, 0.5, 0.9])
@@ -86,6 +87,7 @@ def law(built, counts, reach):
     return found
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("size", "sigma", "loss"),
     [
@@ -107,6 +109,7 @@ def test_one_over_sigma_is_violated_and_two_over_sigma_is_not(size, sigma, loss)
     assert 1 / float(Fraction(sigma)) < violated <= built.epsilon_noise == 2 / float(Fraction(sigma))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("counts", [(1, 0), (2, 1), (3, 0), (0, 4)])
 @pytest.mark.parametrize(("redraw", "floor"), [(1.0, 0.0), (0.9, 0.05), (0.5, 0.2), (0.8, 0.5)])
 def test_no_output_exceeds_the_guarantee_by_enumeration(counts, redraw, floor):
@@ -166,6 +169,7 @@ def test_the_audit_sees_a_single_count_at_one_over_sigma():
     assert 0.7 < found <= built.epsilon == 1.0
 
 
+@pytest.mark.medium
 def test_any_noise_keeps_the_minimum_probability(monkeypatch):
     built = ClusterRR.calibrated(num_classes=10, epsilon=1, floor=0.01)
     rng = random.Random(3)

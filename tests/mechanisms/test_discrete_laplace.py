@@ -45,6 +45,7 @@ def test_draws_follow_the_stated_distribution(scale):
     assert chisquare([*found, trials - sum(found)], [*expected, tail]).pvalue > 1e-6
 
 
+@pytest.mark.medium
 def test_the_test_detects_a_wrong_scale():
     rng, trials = random.Random(1), 20_000
     seen = Counter(discrete_laplace.draw(Fraction(21, 10), rng) for _ in range(trials))

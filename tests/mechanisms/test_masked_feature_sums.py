@@ -30,6 +30,7 @@ def test_sums_have_the_noise_of_all_members():
     assert noise.var() == pytest.approx(50 * mechanism.share_variance, rel=7 * np.sqrt(2 / noise.size))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("classes", [2, 4])
 def test_a_model_learns_from_the_sums_also_with_constant_and_repeated_features(classes):
     features = np.random.default_rng(0).normal(size=(2000, 6))

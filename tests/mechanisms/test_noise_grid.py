@@ -19,6 +19,7 @@ def test_every_release_is_a_public_number_times_an_integer():
         assert np.abs(steps - np.rint(steps)).max() <= 2.0**-52 * np.abs(steps).max()
 
 
+@pytest.mark.medium
 @settings(max_examples=200)
 @given(steps=st.floats(-(2.0**61), 2.0**61), standard_deviation=st.floats(1e-30, 1e30))
 def test_rounding_to_the_grid_never_makes_a_number_larger(steps, standard_deviation):

@@ -36,6 +36,7 @@ def test_thresholds_are_exact_to_the_last_bit(scale, shares, length, first):
     assert found[-2:] == [2**64 - 2, 2**64 - 1]
 
 
+@pytest.mark.medium
 def test_every_word_gives_the_value_whose_interval_it_is_in():
     """Words of three bits reach every branch: undecided words, equal thresholds, and the end of the table."""
     scale, shares, words = Fraction(2), 3, 4
@@ -103,6 +104,7 @@ def test_sums_of_fewer_or_more_shares_have_the_exact_distribution(scale, shares,
     assert noise[len(noise) // 2 + value] == pytest.approx(exact, rel=1e-11)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("classes", "scale", "shares", "honest", "epsilon", "delta"),
     [

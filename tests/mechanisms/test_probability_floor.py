@@ -13,6 +13,7 @@ from p2p_labeldp.mechanisms.probability_floor import floor_of, floored, uniform
 COUNTS = st.lists(st.integers(-(10**12), 10**12), min_size=2, max_size=12)
 
 
+@pytest.mark.medium
 @given(COUNTS, st.integers(0, 10**9), st.fractions(0, 1))
 def test_adversarial_noise_keeps_the_floor_and_the_sum(counts, size, share):
     floor = share / len(counts)

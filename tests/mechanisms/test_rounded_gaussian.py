@@ -43,6 +43,7 @@ def assert_exact(sampler, positions):
         np.testing.assert_allclose(in_doubles[:reaching], exact[:reaching], rtol=1e-11, atol=1e-11)
 
 
+@pytest.mark.medium
 def test_every_probability_of_the_small_sampler_is_exact():
     assert_exact(SMALL, range(SMALL.reach))
 
@@ -57,6 +58,7 @@ def test_probabilities_are_exact_at_layer_edges_and_random_positions():
     assert_exact(sampler, positions[(positions >= 0) & (positions < sampler.reach)])
 
 
+@pytest.mark.medium
 def test_draws_follow_the_rounded_gaussian():
     drawn = SMALL.draw(4_000_000, words_of(1))
     cuts = np.arange(-110, 111, 4)

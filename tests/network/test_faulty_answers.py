@@ -145,6 +145,7 @@ async def test_without_the_check_the_same_response_counts(tmp_path, monkeypatch,
     assert ends == [REPORTED] * 3
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_without_a_fault_all_peers_report(tmp_path, monkeypatch):
     ends, _, _ = await spoilt(tmp_path, monkeypatch, lambda _server, response, _elsewhere: None)

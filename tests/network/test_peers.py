@@ -81,6 +81,7 @@ async def test_a_label_is_released_once_and_a_peer_without_its_ledger_repeats_th
     assert told_by(tmp_path) == told  # the random choices derive from the secret
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("label", [0, 1])
 @on_own_clock
 async def test_peers_refuse_a_roster_that_exceeds_their_limit(tmp_path, label):
@@ -168,6 +169,7 @@ async def test_peers_log_once_that_the_learner_is_not_reachable(tmp_path, monkey
     assert all(f"127.0.0.1:{nobody} can't be reached" in one for one in said)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("off", "expected"), [(6.0, REPORTED), (-600.0, SKEW), (600.0, SKEW)])
 @on_own_clock
 async def test_a_small_clock_difference_is_accepted_and_a_large_one_fails_with_its_reason(
@@ -178,6 +180,7 @@ async def test_a_small_clock_difference_is_accepted_and_a_large_one_fails_with_i
     assert ends == [expected] * 3
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_if_the_state_cannot_be_written_the_peer_fails_and_its_label_is_not_released(tmp_path, monkeypatch):
     spent = Store.__call__
@@ -196,6 +199,7 @@ async def test_if_the_state_cannot_be_written_the_peer_fails_and_its_label_is_no
     assert collected.reports == ()  # three of three have to hold an answer
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_the_learner_process_has_no_round_key_after_the_round(tmp_path, monkeypatch):
     """While reports arrive, exactly one object has the key."""
@@ -264,6 +268,7 @@ async def test_a_restarted_peer_waits_for_its_learner_only_until_the_end_of_its_
     assert after == 600.0
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("off", [-300.0, 300.0, 200_000.0], ids=["behind", "ahead", "beyond the end of the round"])
 @on_own_clock
 async def test_a_restarted_peer_keeps_its_round_until_its_clock_is_right(tmp_path, monkeypatch, caplog, off):
@@ -293,6 +298,7 @@ async def test_a_restarted_peer_keeps_its_round_until_its_clock_is_right(tmp_pat
     assert caplog.text.count("continues when the clock is right") == 1
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("told_to_end", [False, True])
 @on_own_clock
 async def test_a_peer_that_gives_up_its_learner_stores_the_outcome(tmp_path, monkeypatch, told_to_end):
@@ -335,6 +341,7 @@ async def test_one_peer_of_a_process_requests_the_round_before_the_others(fails)
     assert [type(end) for end in ended] == [TimeoutError if fails else type(None), type(None), type(None)]
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_all_report_although_one_peer_has_only_a_wrong_contact(tmp_path, monkeypatch):
     usual, wrong = parties, Address(bytes(32), "127.0.0.1", *free_ports(1))

@@ -107,6 +107,7 @@ async def test_a_learner_that_knows_no_call_back_gets_its_reports_and_hidden_pee
     assert REPORTED not in ends
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_a_peer_looks_up_all_members_before_it_calls_one(tmp_path, monkeypatch):
     looked_up = []

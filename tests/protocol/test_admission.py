@@ -199,6 +199,7 @@ def test_peers_refuse_a_roster_with_a_member_that_is_not_enrolled(round_of, monk
     assert {event.peer for event in scene.facts(Committed)} <= {INTRUDER}
 
 
+@pytest.mark.medium
 def test_a_round_with_valid_enrolments_ends_like_an_open_one(round_of):
     open_to_all = Scene(round_of(seed=5, sizes=(12,))).play()
     assert run_with_intruder(round_of, "valid").ends() == open_to_all.ends()

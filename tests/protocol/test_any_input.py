@@ -484,6 +484,7 @@ def test_a_learner_that_accepts_a_report_before_the_certificate_is_found(monkeyp
         run_state_machine_as_test(MaliciousCollector, settings=LONGER)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "change",
     [

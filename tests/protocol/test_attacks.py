@@ -71,6 +71,7 @@ WRONG_LENGTHS = {
 }
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("forge", [send_another_members, send_zeros])
 def test_a_label_that_the_learner_cannot_open_ends_the_round_only_for_its_recipient(local_run, monkeypatch, forge):
     scene = round_with_forged_labels(local_run, monkeypatch, forge)
@@ -78,6 +79,7 @@ def test_a_label_that_the_learner_cannot_open_ends_the_round_only_for_its_recipi
     assert count_rejections(scene)["bad_box"] == 1
 
 
+@pytest.mark.medium
 def test_without_the_recipient_in_the_seal_a_label_for_another_member_is_accepted(local_run, monkeypatch):
     weaken_answer_binding(monkeypatch, omit=["recipient"])
     scene = round_with_forged_labels(local_run, monkeypatch, send_another_members)
@@ -114,6 +116,7 @@ def test_a_recorded_reply_to_a_call_counts_only_in_its_own_round(local_run, nonc
     assert scene.ends() == all_report_except_victim(end)
 
 
+@pytest.mark.medium
 def test_a_call_that_another_peer_repeats_as_its_own_gets_no_answer(local_run):
     replies = {}
 
@@ -133,6 +136,7 @@ def test_a_call_that_another_peer_repeats_as_its_own_gets_no_answer(local_run):
     assert replies["stranger"] == Refusal("not_in_roster")
 
 
+@pytest.mark.medium
 def test_a_request_that_arrives_twice_counts_once(local_run):
     """An HTTP client can repeat a request."""
     first_replies = []

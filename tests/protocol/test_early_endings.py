@@ -52,6 +52,7 @@ def test_with_a_quorum_all_report_earlier_the_same_labels_of_the_same_members(se
     assert last_end(without_quorum) > WITHOUT_TIMETABLE[adversary]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("adversary", RULES)
 def test_a_round_without_its_quorum_follows_the_manifest(adversary):
     played = scene(quorum=PEERS + 1, adversary=adversary).play()
@@ -68,6 +69,7 @@ def test_if_all_peers_lose_the_learners_messages_all_report_by_the_manifest(lost
     assert WITHOUT_TIMETABLE[adversary] < last_end(played.network.facts) < LATEST.report + 1
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("adversary", TIMED)
 def test_a_peer_that_loses_the_timetable_gets_it_from_a_member(adversary):
     played = scene(adversary=adversary, change_peer=lose_all(Begin, to=[3, 7, 11])).play()
@@ -75,6 +77,7 @@ def test_a_peer_that_loses_the_timetable_gets_it_from_a_member(adversary):
     assert last_end(played.network.facts) < LATEST.join
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("adversary", RULES)
 def test_a_peer_that_loses_its_roster_costs_the_others_no_report(adversary):
     played = scene(
@@ -144,6 +147,7 @@ def test_on_loopback_only_a_deployment_with_quick_rosters_has_a_shorter_exchange
     assert length == pytest.approx(seconds)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("adversary", "after_exchange"), [("curious", events.Reported), (RULE_OF_0_2_0, events.Ready)])
 @pytest.mark.parametrize(
     ("third_host", "is_short"), [("::1", True), ("localhost", True), ("192.0.2.1", False), ("p", False)]
@@ -161,6 +165,7 @@ def test_one_member_on_another_computer_keeps_the_room_for_lost_calls(
     assert (end.at - start.at < timetable.LEAST_EXCHANGE_SECONDS) is is_short
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("limit", [3, PEERS])
 def test_the_learner_limits_its_pending_messages_and_still_reaches_every_member(limit, monkeypatch):
     monkeypatch.setattr(early_endings, "MAX_PENDING", limit)

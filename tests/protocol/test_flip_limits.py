@@ -82,6 +82,7 @@ STRICT = [
 ]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("policy", STRICT)
 def test_a_limit_that_the_earlier_flips_met_is_met_with_fewer_flips_than_those(policy):
     flip, reports = round_result(policies={2: policy})
@@ -90,12 +91,14 @@ def test_a_limit_that_the_earlier_flips_met_is_met_with_fewer_flips_than_those(p
     assert local_epsilon(flip, 10) == pytest.approx(policy.colluder_epsilon or policy.local_epsilon, abs=1e-4)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("policy", STRICT)
 def test_such_a_member_would_refuse_a_learner_that_ignores_limits(policy, monkeypatch):
     monkeypatch.setattr(flip_limits, "choose_flip_probability", lambda plan, *_: plan.flip_probability)
     assert round_result(policies={2: policy}).reports < SIZE
 
 
+@pytest.mark.medium
 def test_the_learner_remembers_the_limits_after_a_restart():
     introductions = []
 
@@ -122,6 +125,7 @@ def test_a_peer_that_distrusts_a_curious_learner_has_its_limit_on_the_local_epsi
     assert local_epsilon(chosen_flip(FlipLimits(epsilon=1.5), plan=curious), 10) == pytest.approx(1.5, abs=1e-4)
 
 
+@pytest.mark.medium
 def test_a_limit_on_colluders_that_only_the_earlier_flips_meet_gets_them():
     earlier_bound = earlier_rosters.roster(SIZE, MIN_POOL_SIZE, 10, Rule.MALICIOUS, 1)
     limit = local_epsilon(earlier_flip(), 10) - 0.02

@@ -85,6 +85,7 @@ def equivocate(scene):
     return [further_record(scene, port=2)]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("recipients", [[0], HONEST_PEERS])
 def test_an_equivocating_peer_is_excluded_everywhere_and_the_others_report(local_round, recipients):
     """This holds even if only one peer gets the second record: members that have one of the two get the other."""
@@ -95,6 +96,7 @@ def test_an_equivocating_peer_is_excluded_everywhere_and_the_others_report(local
     assert parties_that_logged("two different records", scene) >= {"learner", *HONEST_PEERS}
 
 
+@pytest.mark.medium
 def test_without_the_check_for_equivocation_the_signer_stays_in_the_roster(local_round, monkeypatch):
     monkeypatch.setattr(GossipSet, "_check_history", lambda *_: None)
     scene = run_attack(local_round, equivocate)
@@ -128,6 +130,7 @@ def test_a_peer_with_records_in_two_clusters_is_in_neither_roster(round_of):
     assert witnesses.intersection(scene.members_of(1))
 
 
+@pytest.mark.medium
 def test_without_the_comparison_of_clusters_it_is_in_both_rosters(round_of, monkeypatch):
     def add_without_comparison(self, entry):
         records = self._clusters.setdefault(entry.content.cluster, GossipSet())
@@ -140,6 +143,7 @@ def test_without_the_comparison_of_clusters_it_is_in_both_rosters(round_of, monk
     assert scene.ids[ATTACKER] in roster_members(scene, cluster=1)
 
 
+@pytest.mark.medium
 def test_without_the_learners_proofs_members_that_know_one_record_refuse_the_roster(round_of, monkeypatch):
     """This is why the roster comes with the proofs."""
     always_empty = property(fget=lambda _: {}, fset=lambda *_: None)
@@ -161,6 +165,7 @@ def known_hosts_of_the_attacker(scene):
     return {entry.content.host for entry in entries if entry is not None}
 
 
+@pytest.mark.medium
 def test_a_record_with_an_older_sequence_number_is_refused(local_round):
     scene = run_attack(local_round, replay_an_older_record)
     assert known_hosts_of_the_attacker(scene) == {"after"}
@@ -169,6 +174,7 @@ def test_a_record_with_an_older_sequence_number_is_refused(local_round):
     assert honest_endings(scene) == {REPORTED}
 
 
+@pytest.mark.medium
 def test_without_the_comparison_of_sequence_numbers_an_older_record_is_accepted(local_round, monkeypatch):
     add = GossipSet.add
 
@@ -225,6 +231,7 @@ def test_a_forged_record_is_refused_and_logged_without_an_exception(local_round,
     assert not undisturbed.facts(Rejected)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("fault", DECODABLE_FAULTS)
 def test_without_the_checks_of_records_a_forged_one_counts(local_round, monkeypatch, fault):
     open_record = directory.open_record
@@ -244,6 +251,7 @@ def test_without_the_checks_of_records_a_forged_one_counts(local_round, monkeypa
     assert all(NOBODY.peer_id in peer.directory.mates for peer in scene.peers.values())
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("fault", FAULTS)
 def test_if_refusals_are_not_caught_a_forged_record_stops_its_recipient(local_round, monkeypatch, fault):
     monkeypatch.setattr(directory, "ProtocolError", ZeroDivisionError)

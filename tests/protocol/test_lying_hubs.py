@@ -62,6 +62,7 @@ def test_a_hub_that_sends_few_records_does_not_prevent_reports(round_of, max_rec
     assert count_honest_reports(local_round, max_records=max_records) == HONEST_PEERS
 
 
+@pytest.mark.medium
 def test_without_a_limit_on_visits_such_a_hub_prevents_reports(round_of, monkeypatch):
     """Control, under the rule of 0.2.0: there, members also get the ready records from their hub."""
     monkeypatch.setattr(closing_gossip, "HUB_VISITS", dict.fromkeys(Topic, 100))

@@ -235,11 +235,13 @@ def assert_same_refusal_with_either_label(scenario):
     assert effects_by_label[0] == effects_by_label[1], "the effects depend on the label"
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_a_refusal_does_not_depend_on_the_label(name):
     assert_same_refusal_with_either_label(SCENARIOS[name])
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("adversary", ["curious", RULE_OF_0_2_0])
 def test_the_refusal_of_a_roster_does_not_depend_on_the_label_under_the_other_rules(adversary):
     for scenario in roster_scenarios(adversary).values():
@@ -287,6 +289,7 @@ def refusal_patterns(module):
             yield "".join(".*" if part is None else re.escape(part) for part in parts)
 
 
+@pytest.mark.medium
 def test_every_refusal_message_is_compared():
     rejections = [rejection for scenario in SCENARIOS.values() for rejection in scenario(label=0).rejections]
 

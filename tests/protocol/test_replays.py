@@ -53,6 +53,7 @@ def test_messages_of_another_round_are_refused_and_change_nothing(local_run):
     assert transcript(scene.network.facts) == transcript(undisturbed.network.facts)
 
 
+@pytest.mark.medium
 def test_messages_repeated_in_their_own_round_are_answered_and_change_nothing(local_run):
     """Control. The messages are those of the same run, because another run seals its reports with other bytes."""
     replies = []
@@ -144,6 +145,7 @@ def deliver_report_late(local_run):
     return scene.play(), reply
 
 
+@pytest.mark.medium
 def test_a_report_after_the_round_is_not_accepted(local_run):
     scene, reply = deliver_report_late(local_run)
     assert reply == Refusal("too_late")
@@ -151,6 +153,7 @@ def test_a_report_after_the_round_is_not_accepted(local_run):
     assert scene.ends()[VICTIM] == Ending(Outcome.FAILED, Reason.NO_RECEIPT)
 
 
+@pytest.mark.medium
 def test_without_the_check_of_phases_a_late_report_is_accepted(local_run, monkeypatch):
     monkeypatch.setattr(Collector, "close", lambda *_: None)
     scene, reply = deliver_report_late(local_run)

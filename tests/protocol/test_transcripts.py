@@ -10,6 +10,7 @@ def recorded(play):
     return path_of(play).read_text(encoding="utf-8")
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("play", ROUNDS)
 def test_a_round_goes_as_its_transcript_says(play):
     assert transcribe(play) == recorded(play), "if you meant to change the protocol, run `make generated`"

@@ -163,6 +163,7 @@ def with_other_labels(local):
     return dataclasses.replace(local, labels=labels)
 
 
+@pytest.mark.medium
 def test_permuted_labels_do_not_change_the_view_of_members_or_an_observer(local):
     before, after = played(local), played(with_other_labels(local))
     for party in (MATES, "observer"):
@@ -200,6 +201,7 @@ def drawing_others(monkeypatch):
     monkeypatch.setattr(exchange.resampling, "mate_index", lambda word, size: (drawn(word, size) + 1) % size)
 
 
+@pytest.mark.medium
 def test_other_selected_members_do_not_change_the_view_of_the_learner(local, monkeypatch):
     """No label, time or length changes, so the view cannot reveal who requested a label from whom."""
     local = one_label(local)

@@ -26,6 +26,7 @@ def with_leaving():
     return simulated(leaving=0.15)
 
 
+@pytest.mark.medium
 def test_terminal_python_and_dashboard_have_the_same_lines(with_leaving):
     result = with_leaving.result
     lines = losses.of_bad_network(result)

@@ -34,6 +34,7 @@ def test_the_figure_has_measured_exact_shuffler_and_local_epsilon():
         assert one.collections[0].get_segments()[0][:, 1] == pytest.approx(ends)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("bound", "is_visible"), [(0.0, False), (0.01, False), (0.2, True)])
 def test_the_legend_has_lower_bounds_only_if_one_is_visible(bound, is_visible):
     figure = bands_against_size([replace(ESTIMATED, measured=bound)], title="t")

@@ -49,6 +49,7 @@ def test_the_scale_has_three_steps_and_a_large_delta_is_never_strong(epsilon, de
     assert epsilon_scale.rating(epsilon, delta) == word
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("epsilon", [0.5, 2.0, 3.0, 3.1, 4.9, 6.0])
 def test_page_terminal_dashboard_and_warning_agree_on_the_rating(epsilon):
     result, word = resampled(epsilon, local=8.0), epsilon_scale.rating(epsilon)
@@ -97,6 +98,7 @@ def test_limits_of_the_method_are_listed_but_only_warnings_are_highlighted():
     assert text.count("What to do:") == 1
 
 
+@pytest.mark.medium
 def test_resampling_gets_its_epsilon_at_one_in_n_in_place_of_a_warning():
     small = cluster(size=20, delta=1 / 400, epsilon=0.3, adversary="curious")
     result = changed(peers=4000, clusters=[small], views=[view("learner", 0.3, 1 / 400)], mechanism="resampling")

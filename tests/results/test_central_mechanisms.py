@@ -63,6 +63,7 @@ def test_the_mechanism_none_gives_the_non_private_model():
     assert result.accuracy.private == result.accuracy.non_private
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("kind", ["masked_counts", "uniform_rr", "cluster_rr"])
 def test_only_the_same_seed_gives_the_same_release(kind):
     first, again, other = (run(small(kind), engine="population", seed=seed).noisy for seed in (3, 3, 4))
@@ -129,6 +130,7 @@ def test_absent_classes_do_not_change_the_classes(tiny, kind):
     assert done.result.accuracy.private > 0.5  # eight classes
 
 
+@pytest.mark.medium
 def test_ten_classes_are_planned_by_their_certified_bound(tiny):
     chosen = images("resampling", "mechanism.target_epsilon=8")
     done = run(chosen, engine="population", seed=0, data_directory=str(tiny))

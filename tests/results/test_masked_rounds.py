@@ -50,6 +50,7 @@ def test_a_changed_result_fails(tmp_path, key, field, check):
     assert failed(tmp_path) == [check]
 
 
+@pytest.mark.medium
 def test_only_the_learner_sees_sums_and_no_party_sees_a_label(tmp_path):
     result = saved(tmp_path)
     recorded, features = adversary_view.read_run(tmp_path)
@@ -59,12 +60,14 @@ def test_only_the_learner_sees_sums_and_no_party_sees_a_label(tmp_path):
         assert not any("label" in line for line in lines)
 
 
+@pytest.mark.medium
 def test_feature_sums_state_their_delta_and_verify(tmp_path):
     result = saved(tmp_path, "mechanism.kind=masked_feature_sums", "mechanism.delta=1e-4", engine="population")
     assert {view.delta for view in result.views} == {1e-4}
     assert not failed(tmp_path)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("setting", "engine", "said"),
     [

@@ -11,6 +11,7 @@ from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.results import privacy_curves
 
 
+@pytest.mark.medium
 def test_curves_agree_with_the_accountant():
     for at in (0.0, 0.5, 1.0, 2.0):
         assert privacy_curves.pure(math.log(4), at) == pytest.approx(local_delta(0.2, at))

@@ -25,6 +25,7 @@ def test_without_rosters_there_are_no_views():
     assert round_guarantees.of_views([], [], CONFIG, 2) == []
 
 
+@pytest.mark.medium
 def test_a_single_cluster_keeps_its_method():
     views = promised(roster(20, 0.06))
     assert views["learner"].method == "exact: resampling, 19 or more of 20 holding an answer"
@@ -34,6 +35,7 @@ def test_a_single_cluster_keeps_its_method():
     assert both["learner"].epsilon == views["learner"].epsilon
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("size", [20, 40])
 def test_quick_coalition_bounds_are_at_least_the_searched_value(monkeypatch, size):
     flip = planning.plan_roster(size, 1.0, 0.05, rule="0.2.0").flip_probability
@@ -66,6 +68,7 @@ def test_without_flips_only_members_alone_have_epsilon_0(size):
     assert views["learner+1"].epsilon > 1
 
 
+@pytest.mark.medium
 def test_a_permutation_gets_the_smallest_flip_with_five_digits():
     for size, target in ((2, 1.0), (20, 0.5), (500, 1.0)):
         plan = round_guarantees.plan_permutation(size, target)

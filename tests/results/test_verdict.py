@@ -78,6 +78,7 @@ def ranked(risks, cases):
     return verdict_of((risks > 0.1).astype(int), cases.astype(int), label_space=space, commonest=0, flip=0, risk=risk)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("cases", "auc", "usefulness"),
     [

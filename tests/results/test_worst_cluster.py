@@ -33,6 +33,7 @@ def epsilon_of(plan, delta):
     return roster_epsilon(plan.size, plan.holding_minimum, plan.flip_probability, delta, rule="malicious")
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("peers", [100, 1000, 10**6])
 def test_it_is_the_largest_epsilon_of_all_rosters(peers):
     expected = max(epsilon_of(plan, 1 / peers) for plan in PLANS)

@@ -125,6 +125,7 @@ class Learner:
         return wire.encode(ManifestReply(b"", 1.0))
 
 
+@pytest.mark.medium
 async def test_a_silent_request_for_the_manifest_is_repeated_while_earlier_tries_stay_open(monkeypatch):
     monkeypatch.setattr(retries, "silence", lambda _tries: 0.01)
     monkeypatch.setattr("p2p_labeldp.network.manifest_request.SILENT_SECONDS", 0.0)

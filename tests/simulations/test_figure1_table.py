@@ -19,6 +19,7 @@ def shape(table):
     return Shape(table[1])
 
 
+@pytest.mark.medium
 def test_all_claims_hold_but_not_if_two_curves_are_exchanged(table, shape):
     assert list(figure1.failures(shape)) == []
     exchange = {"cluster_rr": "uniform_rr", "uniform_rr": "cluster_rr"}

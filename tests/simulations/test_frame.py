@@ -27,6 +27,7 @@ def test_quick_run_does_not_overwrite_the_full_one(tmp_path):
     assert [path.name for path in (tmp_path / "new").iterdir()] == ["tiny_quick.csv"]
 
 
+@pytest.mark.medium
 def test_same_figure_gives_the_same_bytes(tmp_path):
     written = []
     for _ in range(2):
@@ -37,6 +38,7 @@ def test_same_figure_gives_the_same_bytes(tmp_path):
     assert [path.name for path in (tmp_path / "new").iterdir()] == ["tiny.svg"]
 
 
+@pytest.mark.medium
 def test_common_legend_has_each_name_once(tmp_path):
     with simulation(tmp_path).figure(1, 2, size=(4, 2)) as (figure, axes):
         for axis, names in zip(axes, (("b", "a"), ("a", "c")), strict=True):

@@ -40,6 +40,7 @@ def test_invalid_distributions_are_refused(laws, clusters):
         heterogeneity(laws, np.array(clusters, dtype=int))
 
 
+@pytest.mark.medium
 def test_every_printed_number_is_marked_as_not_private(monkeypatch, capsys):
     monkeypatch.setattr(sys, "argv", ["heterogeneity.py", "--data", "digits-10", "--clusters", "1", "10", "100"])
     assert script.main() == 0

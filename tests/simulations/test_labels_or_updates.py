@@ -76,6 +76,7 @@ def test_all_reports_of_a_person_together_use_epsilon(plan):
         assert spent == pytest.approx(epsilon, rel=1e-9)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("plan", PLANS, ids=str)
 def test_no_person_reports_more_often_than_planned(plan, monkeypatch):
     """Each person's gradient can be recognised by its features, so the test counts how often each one arrives."""

@@ -49,6 +49,7 @@ def test_errors_of_magnitudes_are_those_of_the_table(name, kind):
         assert variance == pytest.approx(float(row["error"]), rel=1e-8)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("kind", ["absolute", "relative"])
 def test_errors_of_updates_are_those_of_the_table_at_the_best_split(kind):
     name = {"absolute": "Separated (ScalarDP)", "relative": "Separated (ScalarRelDP)"}[kind]

@@ -45,6 +45,7 @@ def test_difference_between_moments_and_exact_draws_is_detected(table):
     assert any("exact draws have" in line for line in script.failures(altered))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("level", PREDICTED)
 def test_formula_equals_its_closed_form_without_a_signal(level):
     """For theta* = 0, every gradient has norm 1/2, and H = I/(4d)."""
@@ -104,6 +105,7 @@ def test_both_modes_have_the_exact_second_moment(mode, level):
     assert spread(mode, "d/8")[0] != pytest.approx(exact, rel=0.0225)  # the control: another eps1 has another value
 
 
+@pytest.mark.medium
 def test_gradient_at_the_mle_is_0():
     rng = np.random.default_rng(7)
     x = rng.standard_normal((20_000, DIMENSION)).astype(np.float32)

@@ -187,6 +187,7 @@ class TestWords:
         assert (len(clients), len(measuring)) == (36, 3)
         assert {**clients, **measuring} == new
 
+    @pytest.mark.medium
     def test_pretrained_model_predicts_the_next_word(self):
         known = refit_words.vocabulary(TINY_BOOK, 6)
         public = refit_words.texts(TINY_BOOK.values(), known)

@@ -43,6 +43,7 @@ def needs_of(script):
     return [needs("the module resource")] if imports & {"resource", *MEASURING} else []
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("script", [pytest.param(one, marks=needs_of(one), id=one.name) for one in SCRIPTS])
 def test_script_imports_and_prints_its_help(script, monkeypatch, capsys):
     monkeypatch.syspath_prepend(script.parent)
@@ -70,6 +71,7 @@ def test_a_script_without_its_data_says_so_in_one_line(command, tmp_path, monkey
     assert capsys.readouterr().err.splitlines()[-1].startswith(f"{name}: ")
 
 
+@pytest.mark.medium
 def test_scripts_use_only_names_that_the_package_has():
     missing = {path.name: missing_names(path.read_text(encoding="utf-8")) for path in SCRIPTS + SHARED}
     assert {name: names for name, names in missing.items() if names} == {}

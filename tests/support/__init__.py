@@ -11,8 +11,9 @@ bugs/        planted bugs, which show that a check can fail
 suites/      tests that several implementations must pass
 soak/        programs that run many rounds with faults
 
-``public_names.py`` lists the public interface, for the tests in ``compatibility/``. ``quick_tests.py`` finds
-the tests of a file, for ``make check``.
+``depth.py`` gives a sweep its two depths. ``public_names.py`` lists the public interface, for the tests in
+``compatibility/``. ``quick_tests.py`` finds the tests of a file, for ``make check``. ``few_dots.py`` and
+``file_times.py`` show the progress and the times of a run.
 
 Fixtures are in the ``conftest.py`` files, where pytest finds them without an import.
 """

@@ -22,6 +22,7 @@ def run_tour(selection, folder):
     return subprocess.run(command, env=os.environ | settings, capture_output=True, text=True, check=False)
 
 
+@pytest.mark.medium
 def test_files_and_locks_work_under_the_stand_in(tmp_path):
     done = run_tour(ON_FILES, tmp_path)
     assert done.returncode == 0, done.stdout + done.stderr

@@ -216,6 +216,7 @@ def test_the_digits_of_a_tiny_flip_are_kept(monkeypatch, reports):
     assert bounded == pytest.approx(full, rel=1e-9)
 
 
+@pytest.mark.medium
 def test_branch_and_bound_gives_a_tight_bound_for_random_clusters(monkeypatch):
     rng = random.Random(5)
     questions = []

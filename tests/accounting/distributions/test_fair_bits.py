@@ -22,6 +22,7 @@ def test_the_bound_is_above_the_exact_epsilon_of_a_shuffle_and_of_a_round(size, 
     assert one_round < shuffled < bound < 2.5 * math.sqrt(1 - flip) * one_round
 
 
+@pytest.mark.medium
 def test_deltas_are_above_the_exact_ones_and_vanish_at_the_local_epsilon():
     size = 2000
     flip = 0.1

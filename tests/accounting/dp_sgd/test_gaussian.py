@@ -36,6 +36,7 @@ def test_epsilon_inverts_delta_from_above(mu, delta):
         assert reference(mu, epsilon * (1 - 1e-8) - 1e-12) > delta * (1 - 1e-9)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("mu", [1e6, 1e8, 1e10, 1e12, 1e150])
 @pytest.mark.parametrize("delta", [0.4, 1e-9])
 def test_epsilon_is_not_underestimated_for_very_little_noise(mu, delta):

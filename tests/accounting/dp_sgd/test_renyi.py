@@ -11,6 +11,7 @@ from p2p_labeldp.accounting.dp_sgd import gaussian, renyi
 CASES = [(1.0, 0.01, 1000, 1e-5), (3.4, 0.1, 100, 1e-9), (5.0, 0.1, 5000, 1e-6)]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("noise", "rate", "steps", "delta"), CASES)
 def test_epsilon_equals_that_of_dp_accounting_where_its_orders_suffice(noise, rate, steps, delta):
     event = dp_accounting.PoissonSampledDpEvent(rate, dp_accounting.GaussianDpEvent(noise))

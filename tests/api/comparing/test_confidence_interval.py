@@ -25,6 +25,7 @@ def test_the_interval_is_within_zero_and_one_and_needs_two_trials():
         interval([0.7], held_out=50, trained_on=50)
 
 
+@pytest.mark.medium
 def test_trials_that_share_rows_need_the_wider_interval():
     """Each trial uses half of a table of 60 bits, which are 1 with probability 0.7.
 

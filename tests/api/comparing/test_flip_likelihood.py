@@ -9,6 +9,7 @@ from p2p_labeldp.api.comparing import flip_likelihood
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 
 
+@pytest.mark.medium
 def test_the_fit_undoes_the_flips():
     """The tolerance is 7 standard errors, so chance fails below 1e-6. Ignoring the flips would give 0.50 for 0.8."""
     shares = np.array([[0.8, 0.1, 0.1], [0.1, 0.3, 0.6]])

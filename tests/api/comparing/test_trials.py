@@ -68,6 +68,7 @@ def test_a_demanded_fit_holds_for_both_sides_and_the_verdict_says_so(setting):
     assert "Flipping alone may do better" in found.against_flipping.summary
 
 
+@pytest.mark.medium
 def test_python_says_against_whom_the_best_mechanism_protects(found):
     winner = dataclasses.replace(found.rows[0], accuracy=1.0, auc=None, local_epsilon=3.5)
     text = repr(dataclasses.replace(found, rows=(winner, *found.rows[1:]), against_flipping=None))

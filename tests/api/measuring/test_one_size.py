@@ -22,6 +22,7 @@ def asked(*overrides, trials=4000, **rest):
 FIXED = "mechanism.flip_probability=0.1"
 
 
+@pytest.mark.medium
 def test_the_upper_bounds_are_those_of_the_accountant():
     row = measure(asked(FIXED, trials=100, accuracy=False), 20)
     assert (row.cluster_size, row.flip_probability, row.delta) == (20, 0.1, 1 / 400)
@@ -45,6 +46,7 @@ def test_the_exact_epsilon_is_the_tabulated_one(size, expected):
     )  # fails with probability below 0.01
 
 
+@pytest.mark.medium
 def test_the_lower_bound_is_measured_on_rounds_and_grows_with_them():
     few, many = (measure(asked(FIXED, trials=trials, accuracy=False), 10) for trials in (400, 40_000))
     assert few.epsilon_lower < many.epsilon_lower < many.epsilon  # 0.01 a bound, the seed is fixed
@@ -52,6 +54,7 @@ def test_the_lower_bound_is_measured_on_rounds_and_grows_with_them():
     assert (many.verdict, many.trials, many.confidence) == ("pass", 40_000, 0.99)
 
 
+@pytest.mark.medium
 def test_a_broken_engine_does_not_conform(monkeypatch):
     play = population.play
     monkeypatch.setattr(population, "play", lambda *args, **rest: play(*args, **{**rest, "exchange": "permute"}))
@@ -60,6 +63,7 @@ def test_a_broken_engine_does_not_conform(monkeypatch):
     assert measure(asked(FIXED, accuracy=False), 20).verdict == "pass"
 
 
+@pytest.mark.medium
 def test_the_flip_is_the_given_one_or_planned_for_each_size():
     assert planned_flip(asked(FIXED).config, 50) == 0.1
     by_target = asked("mechanism.target_epsilon=1", trials=100, accuracy=False)

@@ -121,6 +121,7 @@ def audited(capsys, reference, *more):
     return json.loads(capsys.readouterr().out)
 
 
+@pytest.mark.medium
 def test_a_correct_mechanism_passes_and_faulty_ones_are_detected(capsys, mine):
     right = audited(capsys, mine("Right"))
     assert right["verdict"] == "pass"
@@ -189,6 +190,7 @@ def test_rows_describe_the_mechanism_and_changed_code_is_measured_again(capsys, 
     assert len(saved.read_bytes().splitlines()) == 4
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("reference", "line"),
     [

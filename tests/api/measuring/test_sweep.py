@@ -36,6 +36,7 @@ def swept(path, question=QUESTION, sizes=SIZES, **rest):
         return sweep(question, sizes=sizes, kept=kept, **rest)
 
 
+@pytest.mark.medium
 def test_rows_come_by_size_and_the_smallest_is_measured_first(tmp_path, measured):
     rows = swept(tmp_path)
     assert [row.cluster_size for row in rows] == [3, 5, 8]
@@ -56,6 +57,7 @@ def test_several_workers_get_the_largest_size_first(tmp_path, monkeypatch):
     assert given == [8, 5, 3]
 
 
+@pytest.mark.medium
 def test_saved_rows_are_not_measured_again(tmp_path, measured):
     first = swept(tmp_path, sizes=[3, 5])
     announced = []
@@ -93,6 +95,7 @@ def test_a_row_of_another_version_is_measured_again(tmp_path, measured):
     assert measured == [3, 3]
 
 
+@pytest.mark.medium
 def test_an_interrupted_sweep_keeps_what_it_has(tmp_path, measured):
     def interrupt(row):
         if row.cluster_size == 5:

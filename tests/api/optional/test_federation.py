@@ -34,6 +34,7 @@ def test_own_rows_have_no_seed_and_a_built_in_data_set_keeps_seed_0():
     assert federate(X=X, y=Y, settings=QUICK, seed=0).result.seed == federate(settings=QUICK).result.seed == 0
 
 
+@pytest.mark.medium
 def test_with_public_rows_every_row_is_protected():
     model = federate(X=X[50:], y=Y[50:], public=(X[:50], Y[:50]), classes=[7, 3], settings=QUICK)
     assert (model.result.peers, model.result.unprotected, model.classes_.tolist()) == (550, 50, [7, 3])
@@ -75,6 +76,7 @@ def test_bad_input(arguments, complaint):
         federate(**arguments)
 
 
+@pytest.mark.medium
 def test_epsilon_is_the_central_one():
     assert federate(X=X, y=Y, epsilon=np.float64(1), settings=QUICK).result.central.target_epsilon == 1
     with pytest.raises(ConfigurationError, match=r"^epsilon: -1"):
@@ -98,6 +100,7 @@ def test_a_saved_model_is_loaded_with_its_guarantees(tmp_path, y):
         assert (tmp_path / "second" / file.name).read_bytes() == file.read_bytes()
 
 
+@pytest.mark.medium
 def test_what_is_no_whole_model_is_refused_and_load_names_the_way(tmp_path):
     with pytest.raises(ConfigurationError, match=r"^directory: .* holds no run of private updates"):
         FederatedModel.load(tmp_path)

@@ -26,6 +26,7 @@ def measured(name, seed=0, rows=8, size=64, flip=0.1, confidence=0.99):
     return by_flip_rate(rounds, words, delta=size**-2, confidence=confidence)
 
 
+@pytest.mark.medium
 def test_the_interval_allows_for_flips_that_were_too_rare_to_be_seen(monkeypatch):
     assert measured("Correct").epsilon_measured_low < 0.7932 < measured("Correct").epsilon_measured_high
     monkeypatch.setattr(

@@ -35,6 +35,7 @@ def sampling(function):
     return type("Own", (Correct,), {"sample": lambda self, labels, rng: function(labels, rng)})()
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("size", [2, 8, 33, 300])
 @pytest.mark.parametrize("flip", [0.001, 0.02, 0.3, 0.5])
 def test_the_expected_attack_reaches_the_epsilon_of_the_accountant(size, flip):
@@ -120,6 +121,7 @@ def test_draws_are_replayed_whatever_the_mechanism_does_to_them_and_can_be_taken
 OTHER = np.random.default_rng(1)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("mechanism", "more", "reason"),
     [

@@ -24,6 +24,7 @@ def check_names_and_keys(classes):
         assert answer(classes, name) == answer(classes, key) == (name, lines)
 
 
+@pytest.mark.medium
 def test_each_name_and_each_key_gives_its_class_and_the_same_screen():
     names = ("0", "1", "2", "01", "1.0", "-1", "1.5", "2+", "1-2", "a", "A", "b", "no", "\u0661", "\uff12", "'1'", ".")
     for classes in permutations(names, 2):

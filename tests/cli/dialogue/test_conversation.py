@@ -226,6 +226,7 @@ def test_only_a_round_of_one_cluster_advises_to_skip_the_public_questions(accoun
     assert len(terminal.prompts) == 5
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("form", ["{}.", "<{}>", "“{}”,", "[{}]", "(`{}`)"])
 @pytest.mark.parametrize("place", ["learner:443", "https://learner/", "https://[::1]"])
 def test_signs_around_a_pasted_address_are_dropped(account, monkeypatch, form, place):
@@ -271,6 +272,7 @@ def withdraw(answers):
     return conversation.run_dialogue(terminal, address=None, tls_authority=None, leave=True), terminal
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("is_released", "words"), [(False, "has not been used"), (True, "counts as given")])
 def test_a_withdrawal_is_confirmed_and_frees_no_answer(account, monkeypatch, is_released, words):
     assert "nothing to leave" in withdraw(LEAVE)[1].screen

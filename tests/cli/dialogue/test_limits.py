@@ -23,6 +23,7 @@ def test_the_usual_limits_reach_the_peer(account):
     assert not policy.trust_learner
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("typed", ["", "yes", "1", "8.9", "nan", "inf", "-9"])
 def test_a_larger_epsilon_is_refused_unless_the_person_types_it(account, typed):
     account.round = question(target_epsilon=9.0)

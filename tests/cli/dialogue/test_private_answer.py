@@ -89,6 +89,7 @@ def test_a_kept_no_and_a_flipped_yes_leave_the_same_screen_and_the_same_files(ac
     assert kept_yes[1] != kept_no[1]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("mistyped", ["maybe", "3", "0", "2 ill", "12", "9" * 5000, ""])
 def test_a_mistyped_answer_is_asked_again_and_never_shown(account, mistyped):
     account.others_come = False

@@ -18,6 +18,7 @@ def columns_on_screen(line):
     return sum(2 if unicodedata.east_asian_width(character) in "WF" else 1 for character in line)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("filler", FILLERS, ids=ascii)
 @pytest.mark.parametrize("count", [1, 35, 200])
 def test_every_line_with_the_organisers_text_begins_with_public_and_fits(filler, count):

@@ -38,6 +38,7 @@ def test_output_has_three_guarantees_under_fixed_names(capsys):
     assert record["reconstruction"]["total_epsilon"] == local["epsilon"]
 
 
+@pytest.mark.medium
 def test_budget_limits_the_local_and_the_reconstruction_guarantee(capsys):
     record = json.loads(call(capsys, "--sigma", 1, "--budget", 25, "--json")[1])
     assert (record["local"]["participations"], record["local"]["epsilon"]) == (2, 20.0)
@@ -45,6 +46,7 @@ def test_budget_limits_the_local_and_the_reconstruction_guarantee(capsys):
     assert record["central"]["honest_sigma"] is None
 
 
+@pytest.mark.medium
 def test_projection_that_shrinks_reports_causes_a_warning(capsys):
     status, out, err = call(capsys, "--sigma", 1, "--projection", 2, "--json")
     assert status == 0
@@ -62,6 +64,7 @@ def test_table_names_two_guarantees_and_the_assumption_of_reconstruction(capsys)
     assert "no guarantee for real updates" in out
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("arguments", "option"),
     [

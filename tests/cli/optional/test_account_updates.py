@@ -30,6 +30,7 @@ def test_theorem_1_calibration_is_never_better_than_the_exact_one(capsys):
     assert theorem1["variance"] > printed(capsys, *asked)["variance"]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("dimension", [1, 4_000_000])
 @pytest.mark.parametrize("epsilon", ["1e-6", "1e5"])
 @pytest.mark.parametrize("mechanism", ["privunit2", "privunit-inf"])
@@ -56,6 +57,7 @@ def test_scalar_mechanisms_print_scale_and_offset(capsys):
     assert relative["keep_probability"] == pytest.approx(0.7869860421615985, rel=1e-9)
 
 
+@pytest.mark.medium
 def test_reconstruction_bounds_success_and_finds_the_epsilon_for_a_bound(capsys):
     sphere = ["account", "reconstruction", "--dimension", "500", "--alpha", "1"]
     record = printed(capsys, *sphere, "--epsilon", "50")

@@ -16,6 +16,7 @@ def faults(capsys, *arguments):
     return status, out.out, out.err
 
 
+@pytest.mark.medium
 def test_same_seed_gives_the_same_trace(capsys):
     status, out, _ = faults(capsys, "--seed", "7", "--faults", "any", "--json")
     record = json.loads(out)
@@ -27,6 +28,7 @@ def test_same_seed_gives_the_same_trace(capsys):
     assert json.loads(faults(capsys, "--seed", "8", "--json")[1])["trace_hash"] != record["trace_hash"]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("scenarios", ["1", "2"])
 def test_json_counts_every_outcome_and_the_text_only_those_that_occurred(capsys, scenarios):
     asked = "--faults", "none", "--scenarios", scenarios
@@ -42,11 +44,13 @@ def test_faults_are_printed_in_words(capsys):
     assert "malicious: the learner, attack other_votes\n" in out
 
 
+@pytest.mark.medium
 def test_the_former_name_of_the_command_gives_the_same_output(capsys):
     assert main(["simulate", "--seed", "7"]) == 0
     assert capsys.readouterr().out == faults(capsys, "--seed", "7")[1]
 
 
+@pytest.mark.medium
 def test_many_seeds_are_searched(capsys):
     status, out, _ = faults(capsys, "--seed", "1", "--faults", "network", "--scenarios", "3", "--json")
     record = json.loads(out)

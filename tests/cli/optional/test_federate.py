@@ -69,6 +69,7 @@ def test_reduced_sigma_causes_a_warning_and_is_printed_with_the_required_one(cap
     assert "the noise is reduced to 0.1; epsilon 2 takes a sigma of " in out
 
 
+@pytest.mark.medium
 def test_epsilon_is_infinite_without_noise(capsys):
     out, _ = call(capsys, "--set", "updates.sigma=0", "--json", "--quiet")
     assert json.loads(out)["central"]["epsilon"] == "inf"
@@ -80,6 +81,7 @@ def test_noise_too_small_for_exact_sums_is_refused(capsys):
     assert "updates.sigma: 1e-170 given; for 20 reports sigma must be above" in capsys.readouterr().err
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("arguments", "complaint"),
     [

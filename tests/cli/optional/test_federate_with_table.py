@@ -109,12 +109,14 @@ def test_a_built_in_data_set_keeps_seed_0_and_can_be_saved(capsys):
     assert checks(capsys, "run")["private"] is False
 
 
+@pytest.mark.medium
 def test_without_a_seed_no_number_comes_from_a_seeded_generator(capsys, monkeypatch):
     """A seed that is drawn at random would have 64 bits, and the state of Philox shows in its output."""
     monkeypatch.setattr(randomness.streams, "philox", lambda *_: pytest.fail("a seeded generator was used"))
     assert result(capsys)["seed"] is None
 
 
+@pytest.mark.medium
 def test_shared_files_have_nothing_that_only_the_learner_may_know(capsys):
     options = ["--set=updates.rounds=2", "--set=updates.sampling_rate=1", "--set=updates.budget=30", "--out=run"]
     out, _ = federate(capsys, *options)
@@ -130,6 +132,7 @@ def test_shared_files_have_nothing_that_only_the_learner_may_know(capsys):
     assert 1.99 < statement["central"]["epsilon"] <= 2
 
 
+@pytest.mark.medium
 def test_the_local_epsilon_is_the_limit_whatever_the_peers_sent():
     quick = ["updates.rounds=5", "updates.sampling_rate=1", "updates.budget=20", "data.peers=5"]
     loaded = config.from_mapping({"data": {"csv": "t.csv", "label": "outcome"}}, quick)
@@ -209,6 +212,7 @@ def test_verify_finds_a_changed_statement(capsys, change, failing):
     assert (found[failing], found["private"]) == ("failed", False)
 
 
+@pytest.mark.medium
 def test_verify_finds_changed_files(capsys):
     federate(capsys, "--out=run")
     for name in FILES - {"guarantee.json"}:
@@ -244,6 +248,7 @@ def test_one_seed_gives_one_model_on_all_engines_and_a_learner_process_signs(cap
     assert checks(capsys, "run")["manifest"] == "failed"  # it does not announce the stated budget
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("line", "complaint"),
     [
@@ -266,6 +271,7 @@ def test_bad_input_is_one_line(capsys, line, complaint):
     assert not Path("run").exists()
 
 
+@pytest.mark.medium
 def test_options_for_rounds_of_labels_are_refused(capsys):
     federate(capsys, "--out=run")
     for line, complaint in (("verify run --receipt a.state", "have no receipts"), ("report run .", "a page for each")):
@@ -288,6 +294,7 @@ def test_the_central_epsilon_names_what_it_compares_with_the_figure_for_a_change
     assert checks(capsys, "run")["central"] == "failed"
 
 
+@pytest.mark.medium
 def test_without_sampling_a_changed_row_costs_as_much_as_a_missing_one_with_half_the_noise(capsys):
     central = result(capsys)["central"]
     halved = result(capsys, f"--set=updates.sigma={central['sigma'] / 2!r}")["central"]
@@ -312,6 +319,7 @@ def test_report_warns_of_a_result_that_verify_rejects(capsys, damage):
     assert "0.100" not in page
 
 
+@pytest.mark.medium
 def test_a_delta_of_one_over_the_number_of_peers_or_more_gets_a_warning(capsys):
     assert "delta" not in federate(capsys).err
     out, err = federate(capsys, "--set=updates.delta=0.01")

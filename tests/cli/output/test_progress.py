@@ -90,6 +90,7 @@ def test_a_round_shows_its_latest_phase_and_counts_each_peer_once(updates, capsy
     assert updates[-1] == ("1 of 4 peers reported", 0.25)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("command", "count"),
     [

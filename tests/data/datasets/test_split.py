@@ -76,6 +76,7 @@ def test_fewer_peers_are_the_first_ones_with_the_same_held_out_rows():
     assert (few.test_features == whole.test_features).all()
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("peers", [2, 3, 7, 1000, 12_345])
 @pytest.mark.parametrize("share", [0.01, 0.2, 1 / 3, 0.58, 0.9])
 def test_synthetic_rows_have_the_requested_number(peers, share):
@@ -117,6 +118,7 @@ def test_classes_of_image_data_sets_are_known_without_files():
         datasets.label_space_of("irises")
 
 
+@pytest.mark.medium
 def test_importing_datasets_does_not_import_scikit_learn():
     code = "import sys, p2p_labeldp.data.datasets; sys.exit('sklearn' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0

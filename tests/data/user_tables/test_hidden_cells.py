@@ -37,6 +37,7 @@ def test_a_hidden_column_is_a_feature_only_if_it_is_kept(tmp_path, kind, corner)
     assert loaded(path, keep=("hiv",)).names == ("age", "hiv=---")
 
 
+@pytest.mark.medium
 @KINDS
 @CORNERS
 def test_hidden_rows_are_a_question_with_two_answers(tmp_path, kind, corner):

@@ -41,6 +41,7 @@ WRITERS = {
 }
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("name", WRITERS)
 @pytest.mark.parametrize("frame", [FRAME, JOINED], ids=["one level", "two levels"])
 def test_no_file_has_its_index_as_a_feature(tmp_path, name, frame):

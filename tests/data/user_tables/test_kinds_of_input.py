@@ -201,6 +201,7 @@ def test_a_last_row_with_too_few_or_many_fields_is_refused(look, line):
         look(cells("good", "poor"), below=[line])
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("kind", ["csv", "xlsx"])
 @pytest.mark.parametrize("title", [("State", "", ""), ("State", "March", ""), ("", "state", ""), ("Ward", "March", "")])
 def test_a_title_is_not_the_header(look, tmp_path, kind, title):

@@ -26,6 +26,7 @@ def sentences(labels, **columns):
     return disclosures(np.column_stack([*columns.values()]).astype(float), names, np.asarray(labels, dtype=np.uint8))
 
 
+@pytest.mark.medium
 def test_the_best_ranges_agree_with_enumeration():
     rng = np.random.default_rng(0)
     for _ in range(40):
@@ -39,6 +40,7 @@ def test_the_best_ranges_agree_with_enumeration():
         assert list(most_right(ranks, labels, 4)) == expected
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("rows", [40, 120, 2000])
 @pytest.mark.parametrize(
     ("limits", "classes"),
@@ -94,6 +96,7 @@ def test_further_ranges_do_not_pick_single_rows_out_of_an_overlap():
     assert "97% of the rows" in result.notes[0]
 
 
+@pytest.mark.medium
 def test_few_random_labels_are_not_fitted_by_one_of_many_columns():
     """The bound is 1e-3 for each of the five tables, so this fails with a probability below 0.005."""
     rng = np.random.default_rng(0)

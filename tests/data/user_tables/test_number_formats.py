@@ -9,6 +9,7 @@ from p2p_labeldp.data.user_tables import number_formats
 from p2p_labeldp.data.user_tables.number_formats import Signs, signs
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("sign", [".", ","])
 @pytest.mark.parametrize("form", ["{:.3f}", "{:+.3f}", "{:.3e}", "{:.3f} kg", "${:.3f}", "{:.4f} %"])
 @pytest.mark.parametrize("spread", [0.1, 30.0])

@@ -38,6 +38,7 @@ def learner_reads(**data):
     return [column.name for column in reading.columns], "\n".join(said)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("name", "form"),
     [

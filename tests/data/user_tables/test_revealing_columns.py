@@ -61,6 +61,7 @@ def test_risk_factors_get_no_warning(labels, columns):
     assert named(labels, **columns) == []
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("name", ["iris", "wine", "breast_cancer", "digits"])
 def test_measurements_that_separate_the_classes_well_get_no_warning(name):
     data = getattr(datasets, f"load_{name}")()

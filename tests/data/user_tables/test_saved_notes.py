@@ -77,6 +77,7 @@ def test_any_order_of_the_rows_is_saved_alike(tmp_path, columns):
         assert saved(tmp_path / "t.csv", [header, *order]) == expected
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("line", ["units;age;state", "the well ones;;", "Subtotal;47;", "NA;NA;NA"])
 def test_the_place_of_a_line_between_the_classes_is_not_saved(tmp_path, line):
     lines = lines_of(["units"])
@@ -102,6 +103,7 @@ def test_the_evidence_for_a_decimal_sign_is_the_same_in_any_order():
         assert len({tuple(map(bool, astuple(signs(order)))) for order in itertools.permutations(some)}) == 1
 
 
+@pytest.mark.medium
 def test_titles_footnotes_and_examples_are_on_the_screen_and_in_no_file(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     header, *rows = lines_of(["units"])

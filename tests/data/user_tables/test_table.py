@@ -131,6 +131,7 @@ def test_decimal_commas_are_recognised(tmp_path, cells, value):
     assert found.features[:, 1].tolist() == [2.75] + [value] * (ROWS - 1)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("cell", "decimal", "value"),
     [

@@ -24,6 +24,7 @@ def warnings_in(capsys):
     return [line for line in capsys.readouterr().err.splitlines() if line.startswith("warning: the reading")]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("options", "reason"),
     [
@@ -44,6 +45,7 @@ def test_a_reading_without_effect_gets_one_warning(capsys, options, reason):
     assert reason in warning
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("read", ["ward:category", "age:number", "age:20=", "age:20=20,5", "ill:category", "ill:1=yes"])
 def test_a_reading_that_applies_gets_none_even_if_repeated(capsys, read):
     assert main([*LOOK, "--read", read, "--read", read]) == 0

@@ -38,6 +38,7 @@ def test_a_matrix_of_words_is_to_be_reduced_and_not_made_dense(call):
     assert "toarray" not in str(refusal.value)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("call", CALLS.values(), ids=CALLS)
 @pytest.mark.parametrize("cells", [list(VECTORS), VECTORS.tolist()], ids=["arrays", "lists"])
 @pytest.mark.parametrize("form", [pd.Series, lambda cells: pd.DataFrame({"vector": cells})], ids=["series", "frame"])

@@ -78,6 +78,7 @@ os.kill(os.getpid(), 9)
 """
 
 
+@pytest.mark.medium
 def test_a_killed_peer_leaves_its_release_on_disk_and_no_lock(open_store, tmp_path):
     environment = {**os.environ, "PYTHONPATH": str(Path(p2p_labeldp.__file__).parents[1])}
     killed = subprocess.run(

@@ -27,6 +27,7 @@ def events_stored_by(party, seed):
     return events
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("party", [LEARNER, 0, 1, 2])
 @pytest.mark.parametrize("seed", [3, 61])
 def test_a_memory_store_equals_the_state_file_after_each_event(seed, party, tmp_path):

@@ -68,6 +68,7 @@ def splitting_attacks(preset, adversary=None, mechanism="resampling"):
     return attacks
 
 
+@pytest.mark.medium
 def test_a_byzantine_learner_tries_all_splitting_attacks_but_only_where_the_rule_claims_to_withstand_them():
     all_attacks = {*splitting.UNDER_EVERY_RULE, splitting.ERASES_STATE, *splitting.ABOUT_POOLS}
     assert splitting_attacks("any", "malicious") == all_attacks

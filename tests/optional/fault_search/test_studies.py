@@ -53,6 +53,7 @@ def test_the_scenarios_have_every_byzantine_behaviour(drawn_faults):
     assert behaviours == {*scenario.OF_THE_LEARNER, *scenario.OF_THE_RELAY}
 
 
+@pytest.mark.medium
 def test_the_scenarios_have_a_crash_at_every_kind_of_write(drawn_faults):
     written_kinds = set()
 
@@ -79,6 +80,7 @@ def test_no_choice_of_a_scenario_comes_from_the_operating_system():
         assert first == second
 
 
+@pytest.mark.medium
 def test_a_seed_gives_the_same_trace(capsys):
     def printed_result():
         assert main(["faults", "--sites", "4", "--seed", "3", "--json"]) == 0
@@ -90,6 +92,7 @@ def test_a_seed_gives_the_same_trace(capsys):
     assert result["adversary"] == "malicious"
 
 
+@pytest.mark.medium
 def test_a_failure_is_printed_with_the_command_that_repeats_it(monkeypatch, capsys):
     BUGS["two_pools"].plant(monkeypatch)
     assert main(["faults", "--sites", "4", "--faults", "split", "--scenarios", "3"]) == 1

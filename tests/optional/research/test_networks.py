@@ -82,6 +82,7 @@ def test_impossible_networks_are_refused(change, field):
         Network(**{"side": 4, "channels": 1, "filters": (3, 2), "dense": (5, 3), **change})
 
 
+@pytest.mark.medium
 def test_the_start_is_public_and_of_the_scale_that_rectifiers_need():
     start = MNIST.initial(0)
     assert start.shape == (3_274_634,)

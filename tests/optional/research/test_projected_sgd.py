@@ -18,6 +18,7 @@ def settings(**more):
     return ProjectedSGD(**{**chosen, **more})
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("num_classes", [2, 3, 10])
 def test_no_step_increases_the_distance_of_two_points(num_classes):
     rng, eta = np.random.default_rng(0), 4 / R**2
@@ -41,6 +42,7 @@ def test_a_clipped_step_with_three_classes_increases_the_distance():
     assert apart[1e9] <= 1
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("batch_size", [1, 4])
 def test_neighbours_gradients_are_within_the_sensitivities_and_come_near(batch_size):
     rng, chosen, furthest = np.random.default_rng(1), settings(batch_size=batch_size), 0.0
@@ -65,6 +67,7 @@ def test_rows_are_shortened_and_never_lengthened():
     assert bounded(rows, 1.0).tolist() == [pytest.approx([0.6, 0.8]), [0.3, 0.4], [0.0, 0.0]]
 
 
+@pytest.mark.medium
 def test_training_stays_in_the_ball_and_repeats_with_its_seed():
     split = datasets.load("digits", seed=0, test_share=0.2)
     features = split.train_features / 16

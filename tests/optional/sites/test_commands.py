@@ -147,6 +147,7 @@ def test_a_site_is_warned_of_a_large_delta_and_can_refuse_it(code, capsys, refus
     assert "--max-delta: 2.0 given" in refusal(*JOIN, "--code", code, "--max-delta=2")
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("change", "why"),
     [

@@ -217,6 +217,7 @@ def test_a_round_starts_with_enough_sites_or_with_the_minimum_at_a_given_time(pr
     assert ("missing        Porto (not seen)" in lobby.problems(now)) == (present < 5)
 
 
+@pytest.mark.medium
 def test_damaged_messages_and_signed_records_give_a_value_or_a_protocol_error(sites):
     rng, reaches = random.Random(0), [signed_reach(sites, name) for name in NAMES]
     status = Status(("line",), 5, opening=signed_opening(line_up_from(sites, reaches), reaches))

@@ -280,6 +280,7 @@ async def test_a_site_does_not_enter_a_void_round_again(frozen, monkeypatch):
     assert not study.tasks["Graz"].done()
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_a_site_that_has_lost_its_vote_does_not_continue(frozen):
     frozen.add("Lyon")
@@ -315,6 +316,7 @@ def test_the_attempts_cost_no_flips():
     assert new_invitation(attempts=5).flip_probability < new_invitation(attempts=5, released=True).flip_probability
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("released", "options", "status", "shown"),
     [

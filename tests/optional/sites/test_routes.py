@@ -68,6 +68,7 @@ async def test_the_requests_probes_and_replies_of_an_earlier_invitation_travel_i
     assert len(sizes[Ask] | sizes[Probe] | sizes[Answer] | sizes[Done]) == len(sizes[Answer]) == 1
 
 
+@pytest.mark.medium
 def test_a_site_answers_a_letter_once_and_only_from_an_admitted_site():
     sites = admitted_sites(new_invitation())
     graz = routes("Graz", sites)
@@ -162,6 +163,7 @@ async def test_a_closed_port_is_distinguished_from_a_firewall():
     assert lyon.direct[GRAZ] is Direct.REFUSED
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_the_relay_serves_only_admitted_sites_and_bounds_what_waits():
     sites = admitted_sites(new_invitation())

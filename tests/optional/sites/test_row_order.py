@@ -24,6 +24,7 @@ def peers_of(study, *ages, label=0):
         return {row.keys.peer_id for row in state.rows}
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_application_and_reports_are_in_the_order_of_the_ids():
     study = LocalStudy(ages=(10.0, 20.0, 30.0, 40.0), max_rows=4, start=START_WITH_THREE)
@@ -38,6 +39,7 @@ async def test_application_and_reports_are_in_the_order_of_the_ids():
         )
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("changed", [(20, 80, 85, 90), (20, 80), (20,), (20, 25, 85), (85, 80, 20)], ids=str)
 def test_two_applications_of_a_site_have_no_id_in_common(changed):
     study = two_clusters()
@@ -50,6 +52,7 @@ def test_a_corrected_cell_keeps_the_application_if_the_row_stays_in_its_cluster(
     assert peers_of(study, 20, 80) == peers_of(study, 22, 80, label=1)
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_an_older_copy_of_the_progress_does_not_let_a_changed_table_remove_spent_ledgers():
     study = LocalStudy(ages=(30.0, 60.0), max_rows=3, start=START_WITH_THREE)

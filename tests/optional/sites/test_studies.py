@@ -141,6 +141,7 @@ async def test_a_site_outside_the_allowed_networks_is_named_and_left_out_with_a_
     assert not released_labels("Oslo")
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_a_forwarded_invitation_gets_an_outsider_neither_a_place_nor_a_name():
     study = LocalStudy(start=START_WITH_THREE)
@@ -154,6 +155,7 @@ async def test_a_forwarded_invitation_gets_an_outsider_neither_a_place_nor_a_nam
     assert await study.statuses(["outsider"]) == [Exit.STOPPED]
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_a_removed_site_is_not_present_and_all_end_with_free_labels_after_the_last_day(monkeypatch):
     monkeypatch.setattr(Study, "last_start", NOON + 2 * PHASE)
@@ -166,6 +168,7 @@ async def test_a_removed_site_is_not_present_and_all_end_with_free_labels_after_
     assert "too few sites were present" in study.tasks["Graz"].result().line
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_sites_refuse_a_flip_probability_that_is_too_small():
     study = LocalStudy(start=START_WITH_THREE)
@@ -175,6 +178,7 @@ async def test_sites_refuse_a_flip_probability_that_is_too_small():
     assert not released_labels("Graz")
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_reported_labels_are_not_released_again():
     study = LocalStudy(ages=(30.0, 60.0), max_rows=2, start=START_WITH_THREE)
@@ -195,6 +199,7 @@ async def test_reported_labels_are_not_released_again():
         site_state.confirmed(Path("Graz"), study.invitation)
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_sites_fetch_their_letters_while_all_their_other_connections_wait(monkeypatch):
     monkeypatch.setattr("p2p_labeldp.optional.sites.services.CONNECTIONS", 1)

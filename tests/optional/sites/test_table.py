@@ -34,6 +34,7 @@ def join(monkeypatch, capsys):
     return run
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("text", "start", "names"),
     [
@@ -82,6 +83,7 @@ def test_a_hidden_column_gets_a_warning_only_if_it_is_sent(join):
     assert (status, "warning: 'age'" in screen, "ward" in screen) == (0, True, False)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("text", "rows"),
     [

@@ -43,6 +43,7 @@ def test_both_engines_train_the_same_model_with_several_local_steps():
     assert here.parameters_digest == there.parameters_digest != done().parameters_digest
 
 
+@pytest.mark.medium
 def test_the_three_ledgers_are_those_of_the_rounds_that_were_run():
     one = prepared("updates.budget=12")
     played = play(one)
@@ -118,6 +119,7 @@ def test_much_privacy_costs_accuracy_and_little_costs_little():
     assert much.accuracy.private < little.accuracy.private - 0.1
 
 
+@pytest.mark.medium
 def test_non_private_rounds_sample_as_the_private_ones_do():
     one = prepared("updates.sampling_rate=1", "updates.epsilon_direction=1000", "updates.epsilon_magnitude=60",
                    "updates.sigma=0", "updates.budget=1e6")  # fmt: skip

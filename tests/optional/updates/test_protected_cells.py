@@ -92,6 +92,7 @@ def test_any_text_in_any_cell(index, column, value):
     assert_only_one_peer_differs(before, split_of(patient_table.text(changed(row, column, value)).encode()), row)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("raw", [b"\xfc", b"\xff\xfe", b"75,5", b"1,2,3", b'a"b'])
 def test_bytes_that_damage_a_line(raw):
     row = min(protected_positions())
@@ -111,6 +112,7 @@ def test_a_decimal_point_among_decimal_commas():
         assert_only_one_peer_differs(before, split_of(data(changed(row, "weight", value))), row)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("value", [True, 1e300, "75,5", "heavy", None, "outcome"])
 def test_a_cell_of_a_workbook(value):
     def split(table):
@@ -158,6 +160,7 @@ def test_given_the_model_every_file_and_line_is_the_same(capsys, monkeypatch, ca
     assert not [one for one in recwarn if issubclass(one.category, RuntimeWarning | UserWarning)]
 
 
+@pytest.mark.medium
 def test_with_real_rounds_only_the_model_and_what_follows_from_it_change(capsys):
     before, row = output_of(patient_table.rows(ROWS), capsys), max(protected_positions())
     assert output_of(patient_table.rows(ROWS), capsys) == before

@@ -32,6 +32,7 @@ def share_above(dimension, cosine):
     return half if cosine >= 0 else 1 - half
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("dimension", [2, 3, 10, 200])
 @pytest.mark.parametrize("epsilon", [0.5, 4.0, 50.0])
 @pytest.mark.parametrize("alpha", [0.2, 0.9, 1.2, math.sqrt(2) - 1e-9, math.sqrt(2), 1.5, 1.99])
@@ -58,6 +59,7 @@ def test_attack_in_one_dimension_is_binary_randomized_response():
     assert abs(attack.success - attack.posterior) < 4.9 * attack.standard_error
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("words", "members", "wrong"), [(3, 1, 0), (6, 3, 0), (6, 3, 1), (7, 2, 1), (5, 2, 2), (4, 0, 0)]
 )

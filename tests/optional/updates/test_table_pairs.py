@@ -53,6 +53,7 @@ def assert_read_right(found):
     assert np.array_equal(found.labels, usual.labels)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("own", FORMS)
 @pytest.mark.parametrize("public", ["points", "commas"])
 def test_each_file_is_read_in_its_own_form(own, public):
@@ -61,6 +62,7 @@ def test_each_file_is_read_in_its_own_form(own, public):
     assert_read_right(split())
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "option", [{"decimal": ","}, {"decimal": "."}, {"separator": ";"}, {"separator": ","}], ids=str
 )
@@ -71,6 +73,7 @@ def test_an_option_applies_to_the_file_that_it_fits(own, public, option):
     assert_read_right(split(**option))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("encoding", ["cp1250", "utf-16"])
 @pytest.mark.parametrize("needs_it", [{"own"}, {"public"}, {"own", "public"}], ids=lambda one: "+".join(sorted(one)))
 def test_an_encoding_applies_to_the_file_that_has_it(encoding, needs_it):
@@ -79,6 +82,7 @@ def test_an_encoding_applies_to_the_file_that_has_it(encoding, needs_it):
     assert_read_right(split(encoding=encoding))
 
 
+@pytest.mark.medium
 def test_a_sheet_applies_to_the_file_that_has_it():
     workbooks.hiding(Path("one.xlsx"), [NAMES, *([row[0], float(row[1]), *row[2:]] for row in ROWS)])
     with zipfile.ZipFile("two.zip", "w") as archive:
@@ -117,6 +121,7 @@ def test_a_protected_cell_changes_no_other_row_and_no_note():
         assert (after.features != before.features).any(axis=1).sum() <= 1
 
 
+@pytest.mark.medium
 @pytest.mark.filterwarnings("ignore:the reading 'case.category' has no effect")
 @pytest.mark.parametrize("has_it", ["own", "public"])
 @pytest.mark.parametrize(
@@ -183,6 +188,7 @@ def test_look_offers_the_run_if_the_tables_match(capsys):
     assert "p2p-labeldp federate own.csv --label ill --public-table public.csv --engine population" in said
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("column", "recoded", "said"),
     [

@@ -60,6 +60,7 @@ def test_peers_are_not_in_the_order_of_a_sorted_table():
     assert np.count_nonzero(np.diff(labels)) > 40
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "data",
     [

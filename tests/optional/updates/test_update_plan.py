@@ -70,6 +70,7 @@ def test_the_peers_are_enrolled_agree_to_updates_only_and_have_the_limits_of_the
     assert "--bind" not in yaml.safe_load(Path("run/compose.yaml").read_text())["services"]["peers-0"]["command"]
 
 
+@pytest.mark.medium
 def test_pods_of_peers_have_lasting_storage_and_no_port(capsys):
     assert main(["deploy", "k8s", *TABLE]) == 0
     objects = {one["kind"]: one for one in yaml.safe_load_all(Path("run/peers.yaml").read_text())}
@@ -84,6 +85,7 @@ def test_the_printed_wait_outlasts_the_longest_run(capsys):
     assert int(minutes) > 21 * 60  # twenty rounds, and one more to hand out the model
 
 
+@pytest.mark.medium
 def test_a_shard_requests_the_memory_that_it_needs_with_scipy():
     few = ["--peers", "2", "--shards", "2", "--out", "run"]
     assert main(["deploy", "k8s", "updates", *few]) == 0

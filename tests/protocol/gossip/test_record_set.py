@@ -50,6 +50,7 @@ ENTRIES = st.lists(st.builds(entry, st.integers(0, 3), st.integers(0, 4), st.int
 HONEST_ENTRIES = st.lists(st.builds(entry, st.integers(0, 5), st.integers(0, 4)), max_size=24)
 
 
+@pytest.mark.medium
 @given(ENTRIES, st.randoms(use_true_random=False))
 def test_merging_is_commutative(entries, rng):
     shuffled = list(entries)
@@ -57,6 +58,7 @@ def test_merging_is_commutative(entries, rng):
     assert contents(merged(entries)) == contents(merged(shuffled))
 
 
+@pytest.mark.medium
 @given(ENTRIES)
 def test_merging_is_idempotent(entries):
     records = merged(entries)
@@ -83,6 +85,7 @@ def equivocates(signer, entries):
     return len(sequences) < len(distinct)
 
 
+@pytest.mark.medium
 @given(ENTRIES)
 def test_a_set_has_the_newest_record_of_each_signer_without_contradictions(entries):
     oldest_first = sorted(entries, key=lambda record: record.content.sequence)

@@ -51,6 +51,7 @@ def records_from_the_learner(scene):
     return [record for request in requests for record in getattr(request, "records", ())]
 
 
+@pytest.mark.medium
 def test_each_member_but_the_root_gets_the_records_once_and_none_sends_them_more_often_than_it_has_children():
     scene = make_scene().play()
     received_by = Counter(delivery.to for delivery in handed_down(scene))
@@ -68,6 +69,7 @@ def test_every_member_accepts_its_first_roster_because_two_members_have_told_it_
     assert min(len(peer._joining.gossip.told_by) for peer in scene.peers.values()) >= 2
 
 
+@pytest.mark.medium
 def test_members_fetch_a_set_that_is_too_large_to_hand_down(monkeypatch):
     monkeypatch.setattr(tree, "MAX_PUSHED_RECORDS", 5)
     monkeypatch.setattr("p2p_labeldp.protocol.gossip.record_set.MAX_OFFER_RECORDS", 8)
@@ -77,6 +79,7 @@ def test_members_fetch_a_set_that_is_too_large_to_hand_down(monkeypatch):
     assert records_from_the_learner(scene) == []
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("when", [1.2, 2.5, 4.0])
 def test_a_crashed_root_only_delays_gossip(when):
     scene = make_scene()
@@ -87,6 +90,7 @@ def test_a_crashed_root_only_delays_gossip(when):
     assert all_know_each_other(scene, others)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("defence", [True, False])
 def test_a_root_that_keeps_all_records_only_delays_gossip_without_a_learner(defence, monkeypatch):
     if not defence:
@@ -111,6 +115,7 @@ def test_a_root_that_keeps_all_records_only_delays_gossip_without_a_learner(defe
     assert all_know_each_other(scene, others) == defence
 
 
+@pytest.mark.medium
 def test_the_learner_notices_a_root_that_hands_nothing_down_and_the_members_still_find_each_other():
     scene = make_scene()
     root, *others = members_from_the_root(scene)
@@ -126,6 +131,7 @@ def test_the_learner_notices_a_root_that_hands_nothing_down_and_the_members_stil
     assert len(scene.facts(events.Accepted)) == PEERS
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("defence", "known_members"), [(True, 12), (False, 11)])
 def test_witnesses_uncover_a_root_that_hands_down_a_set_without_one_member(defence, known_members, monkeypatch):
     """Only the victim gets the whole set, so that it has no reason to ask anybody but its witness."""

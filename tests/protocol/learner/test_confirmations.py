@@ -45,6 +45,7 @@ def confirmations(learner):
     return [request.message for request in learner.sent(Push)]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("direction", ["to the learner", "from the learner"])
 def test_a_peer_gossips_although_all_its_registrations_or_their_replies_are_lost(direction):
     def is_lost(sender, to, message):

@@ -3,6 +3,7 @@
 import collections
 import random
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -81,6 +82,7 @@ def test_the_memory_for_failed_attempts_is_limited(monkeypatch):
 OPERATIONS = st.sampled_from(["add", "remove", "take", "unheard"])
 
 
+@pytest.mark.medium
 @given(st.lists(st.tuples(OPERATIONS, st.integers(0, 5), st.integers(0, 2))))
 def test_the_counts_per_address_match_the_table(steps):
     table = table_with()

@@ -74,6 +74,7 @@ def test_all_peers_know_their_cluster_from_each_other_when_the_rosters_are_signe
     assert count_reports(scene) == PEERS
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("fan_out", [1, 0])
 def test_members_notice_that_a_roster_leaves_somebody_out_only_after_gossip(fan_out):
     scene = Scene(local_round(), fan_out=fan_out)
@@ -112,6 +113,7 @@ def test_with_a_grace_period_the_learner_asks_every_member():
     assert scene.facts(events.Surveyed)[0].knew_cluster == PEERS
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("lost", "count"), [(Digest, 5), (RosterReply, 1)])
 def test_lost_requests_of_the_learner_change_neither_its_count_nor_who_gets_records(lost, count):
     scene = Scene(local_round(), fan_out=1)
@@ -130,6 +132,7 @@ def test_lost_requests_of_the_learner_change_neither_its_count_nor_who_gets_reco
     assert not peers_sent_records(scene)
 
 
+@pytest.mark.medium
 def test_the_learner_waits_beyond_its_periods_while_further_members_become_complete():
     def let_one_member_finish_in_each_period(party, request, sender, reply):
         if is_survey(scene, sender, request) and scene.network.now < scene.ids.index(party.peer_id):
@@ -142,6 +145,7 @@ def test_the_learner_waits_beyond_its_periods_while_further_members_become_compl
     assert not peers_sent_records(scene)
 
 
+@pytest.mark.medium
 def test_the_time_in_which_all_parties_are_suspended_does_not_end_the_learners_wait():
     scene = patient_scene()
     for party in scene.learner, *scene.ids:
@@ -166,6 +170,7 @@ def test_a_member_that_feigns_progress_cannot_delay_the_rosters_for_ever():
     assert LONGEST_PERIODS < signed_at(scene) < LONGEST_PERIODS + 2
 
 
+@pytest.mark.medium
 def test_a_member_outside_the_sample_counts_only_if_it_accepts_a_roster_without_records():
     undisturbed = Scene(local_round(), fan_out=1).play()
     sample = surveyed_peers(undisturbed)
@@ -181,6 +186,7 @@ def test_a_member_outside_the_sample_counts_only_if_it_accepts_a_roster_without_
     assert count_reports(scene) == PEERS
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("fan_out", "early"), [(1, True), (0, False)])
 def test_a_cluster_whose_records_do_not_fit_into_one_message_ends_early_after_gossip(fan_out, early, monkeypatch):
     monkeypatch.setattr(peer_discovery, "MAX_EARLY_MEMBERS", 20)
@@ -189,6 +195,7 @@ def test_a_cluster_whose_records_do_not_fit_into_one_message_ends_early_after_go
     assert count_reports(scene) == PEERS
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("sizes", "reports"), [(SIZES, PEERS), ((PEERS,), 0)])
 def test_rosters_are_sent_at_the_join_deadline_too_unless_a_member_could_take_them_for_early_ones(sizes, reports):
     def drop_roster_requests(_sender, _to, message):
@@ -201,6 +208,7 @@ def test_rosters_are_sent_at_the_join_deadline_too_unless_a_member_could_take_th
     assert count_reports(scene) == reports
 
 
+@pytest.mark.medium
 def test_a_peer_that_nobody_knows_gets_the_records_from_the_learner_after_a_limited_wait():
     connected = local_round()
     members = Scene(connected).members_of(0)
@@ -221,6 +229,7 @@ def test_a_peer_that_nobody_knows_gets_the_records_from_the_learner_after_a_limi
     assert gossip_spread.of_events(scene.network.facts, fan_out=1).knew_cluster == SIZES[1]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("quorum", [PEERS, 0])
 def test_peers_without_bootstrap_peers_get_addresses_from_the_learner_and_records_from_each_other(quorum):
     unconnected = replace(local_round(quorum=quorum), neighbours=[[]] * PEERS)
@@ -245,6 +254,7 @@ def test_the_learner_names_members_only_to_a_member_of_the_same_cluster():
         assert scene.collector.receive(digest, sender, 2.0) == Refusal("not_yet", retry=True)
 
 
+@pytest.mark.medium
 def test_the_learner_does_not_wait_for_a_member_that_has_crashed():
     scene = Scene(local_round(), fan_out=1)
     scene.lose(3, 3.0)
@@ -253,6 +263,7 @@ def test_the_learner_does_not_wait_for_a_member_that_has_crashed():
     assert scene.facts(events.Surveyed)[0].knew_cluster == PEERS - 1
 
 
+@pytest.mark.medium
 def test_a_member_that_always_claims_to_lack_records_only_delays_the_rosters():
     def let_peer_0_claim_a_difference(party, request, sender, reply):
         if party.peer_id == scene.ids[0] and is_survey(scene, sender, request):

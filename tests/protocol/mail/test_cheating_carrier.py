@@ -341,6 +341,7 @@ def test_a_report_can_hold_any_label_although_the_victims_answer_comes_last():
     assert len(readable_reports(played)) == SIZE
 
 
+@pytest.mark.medium
 def test_peers_that_stored_their_reach_would_report_only_their_own_label_or_the_victims(monkeypatch):
     store_the_reach(monkeypatch)
     played = round_in_which_the_victim_answers_last()

@@ -37,6 +37,7 @@ def assert_roster_is_refused(played):
     assert not played.spent_peers
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("without_port", [6, 5, 4, 1, 0])
 def test_all_report_the_same_whatever_share_has_a_port(without_port):
     played = MailRound(6, without_port).play(60)
@@ -196,6 +197,7 @@ def test_the_learner_refuses_malformed_letters_and_stores_nothing(field):
     assert played.stores[THE_LEARNER].facts() == stored
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("flaw", MALFORMED)
 def test_a_peer_says_once_that_its_letters_are_malformed_and_goes_on(flaw):
     played = MailRound(6)

@@ -33,6 +33,7 @@ def test_the_budget_refuses_a_first_release_without_noise(take_part):
     assert take_part(FLIP | {"flip_probability": 0.0}, label_budget=1e6) == "label_spent"
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("budget", "outcome"), [(1.09, "label_spent"), (1.1, "reported")])
 def test_the_budget_limits_a_flip_in_another_roster_and_counts_it_once(take_part, budget, outcome):
     assert take_part(FLIP) == "reported"
@@ -62,6 +63,7 @@ def test_the_last_of_a_flip_and_two_sums_needs_a_local_limit_for_all_three(take_
     assert outcomes == ["reported", "reported", last_outcome]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("margin", "outcome"), [(-0.01, "policy"), (0.01, "reported")])
 def test_a_flip_in_another_roster_counts_once_with_the_sums_before_it(take_part, margin, outcome):
     generous = {"label_budget": 100.0, "another_roster": True}

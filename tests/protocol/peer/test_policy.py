@@ -36,6 +36,7 @@ from p2p_labeldp.protocol.peer.policy import Policy
 REFUSED = (Outcome.REFUSED, Reason.POLICY)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("adversary", RULES)
 @pytest.mark.parametrize("view", limits())
 def test_a_peer_refuses_a_roster_that_exceeds_a_limit_and_says_why(view, adversary):
@@ -72,6 +73,7 @@ def test_a_larger_flip_probability_than_planned_can_satisfy_a_stricter_limit(adv
     assert peer_given_roster(with_more_noise, policy=policy).machine.state is PeerState.EXCHANGING
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("adversary", RULES)
 def test_a_limit_takes_the_tolerated_losses_into_account(adversary):
     """At the same flip probability, three of five members hide a label less well than all five."""
@@ -108,6 +110,7 @@ def test_for_a_label_that_was_released_before_limits_apply_to_the_local_epsilon(
     assert Policy(epsilon=local_epsilon(flip)).against_roster(**fields, again=True) is None
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("adversary", RULES)
 def test_limits_for_more_classes_use_the_certified_bound(adversary):
     def objection(policy, num_classes=3):
@@ -217,6 +220,7 @@ def count_endings(result):
     return collections.Counter((event.outcome, event.reason) for event in result.facts if isinstance(event, Ended))
 
 
+@pytest.mark.medium
 def test_peers_of_a_local_run_have_its_policy(round_of):
     """The larger cluster needs a smaller flip probability for the same target, and so has a larger local epsilon."""
     local_round = round_of(seed=3, sizes=(5, 23), target_epsilon=1.0)
@@ -235,11 +239,13 @@ def test_peers_of_a_local_run_have_its_policy(round_of):
     assert below_both.collected.reports == ()
 
 
+@pytest.mark.medium
 def test_a_satisfied_policy_changes_nothing(round_of):
     local_round = round_of(seed=3, sizes=(5, 12))
     assert run_with_local_limit(local_round, 9.0).facts == virtual.play(local_round).facts
 
 
+@pytest.mark.medium
 def test_whole_rounds_of_both_labels_are_the_same_when_some_refuse(round_of):
     events_by_label = {}
     for label in (0, 1):

@@ -52,6 +52,7 @@ def test_text_of_the_sender_is_short_and_printable_in_an_error(text):
     assert len(str(caught.value)) < MAX_ABOUT + 50
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("adversary", "last_write", "until"),
     [("malicious", TookPool, DEADLINES.exchange), (RULE_OF_0_2_0, CommittedTo, DEADLINES.closing + 1)],
@@ -169,6 +170,7 @@ def round_with_faulty_member(adversary, faulty_reply, selections=NEXT):
     return Cluster(adversary, selections=selections).change_replies(FAULTY, fail_calls).play()
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("cause", FAULTY_REPLIES)
 @pytest.mark.parametrize("selections", [NEXT, SELF], ids=["next", "self"])
 def test_every_peer_and_the_learner_name_a_member_that_fails_all_calls(cause, selections):

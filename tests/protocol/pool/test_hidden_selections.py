@@ -120,6 +120,7 @@ def recorded_selection_flags(cluster):
     return [call.message.wanted for call in cluster.transmissions(Call)]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("adversary", ADVERSARIES)
 def test_the_key_of_the_round_opens_nothing_in_recorded_calls(adversary):
     cluster = round_with_all_labels_one(adversary)
@@ -129,6 +130,7 @@ def test_the_key_of_the_round_opens_nothing_in_recorded_calls(adversary):
     assert len(set(flags)) == len(flags)  # no ciphertext is repeated
 
 
+@pytest.mark.medium
 def test_without_the_channel_the_same_search_finds_labels_and_selections(monkeypatch):
     empty_tag = bytes(16)
     monkeypatch.setattr(pair_masks, "encrypt", lambda _secret, content, *, info: bytes(content) + empty_tag)
@@ -208,6 +210,7 @@ def records_against_curious_learner(selections):
     return Records(log, cluster.network.messages)
 
 
+@pytest.mark.medium
 def test_against_a_curious_learner_events_and_counts_leave_out_calls():
     records = records_against_curious_learner(NEXT)
     assert records == records_against_curious_learner(SELF)

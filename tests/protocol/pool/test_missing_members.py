@@ -39,6 +39,7 @@ def test_each_peer_reports_the_label_of_its_selected_member(adversary, quorum):
     assert cluster.learner.complete
 
 
+@pytest.mark.medium
 @BOTH_ADVERSARIES
 @pytest.mark.parametrize("quorum", [0, SIZE])
 def test_members_that_leave_cost_only_their_reports_and_those_of_their_labels(adversary, quorum):
@@ -56,6 +57,7 @@ def test_members_that_leave_cost_only_their_reports_and_those_of_their_labels(ad
     assert settled.best_pool == 6
 
 
+@pytest.mark.medium
 @BOTH_ADVERSARIES
 def test_below_the_minimum_nobody_reports_and_the_learner_knows_which_minimum_would_have_done(adversary):
     cluster = Cluster(adversary, crash=crash_after_roster(5, 6, 7)).play()
@@ -159,6 +161,7 @@ def round_with_false_reach(monkeypatch, reach):
     return Cluster(selections=SELF).play()
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("reach", [0x00, 0x80, 0xFC, 0xFE, 0xFF])
 def test_one_lying_member_costs_no_other_report(reach, monkeypatch):
     assert set(range(LAST)) <= set(round_with_false_reach(monkeypatch, reach).reports)
@@ -175,6 +178,7 @@ def test_it_would_cost_all_reports_if_the_pool_were_what_all_members_reach(monke
     assert not round_with_false_reach(monkeypatch, 0x80).reports
 
 
+@pytest.mark.medium
 def test_the_learner_waits_for_slow_members_as_long_as_their_reaches_grow():
     cluster = Cluster()
 
@@ -229,6 +233,7 @@ def test_a_roster_without_an_adversary_has_the_fields_of_the_earlier_version():
     assert not {"adversary", "states"} & msgspec.msgpack.decode(content).keys()
 
 
+@pytest.mark.medium
 @BOTH_ADVERSARIES
 def test_beside_an_older_member_all_report_under_the_earlier_rule_if_nobody_insists(adversary):
     cluster = Cluster(adversary, old=[LAST], policies={0: TRUSTS}).play()
@@ -245,6 +250,7 @@ def test_one_older_member_does_not_cost_the_cluster_if_another_one_insists():
     assert not cluster.has_spent_label(LAST)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("options", [{"adversary": "curious"}, {"adversary": RULE_OF_0_2_0}, {"old": [5, 6, 7]}])
 def test_a_peer_that_does_not_trust_the_learner_keeps_its_label_unless_the_roster_is_against_a_malicious_one(options):
     cluster = Cluster(policies={0: INSISTS, 1: TRUSTS, 2: Policy(epsilon=1.1)}, **options).play()

@@ -76,6 +76,7 @@ def count_cleared_peers(make_certificate):
     return len({report.sender for report in cluster.transmissions(Report)})
 
 
+@pytest.mark.medium
 def test_endorsements_of_five_of_eight_members_clear_everyone():
     assert count_cleared_peers(lambda digest: endorsements(digest, MAJORITY)) == SIZE
 
@@ -131,6 +132,7 @@ def test_a_peer_reports_only_if_it_and_its_selected_member_are_in_the_pool():
     assert reporters(cluster) == set(range(SIZE)) - {LAST, NEXT.index(LAST)}
 
 
+@pytest.mark.medium
 def test_nobody_reports_from_a_pool_below_the_minimum():
     at_minimum = cluster_with_fixed_pool(pool_of_first(MIN_POOL_SIZE), selections=SELF).play()
     assert len(reporters(at_minimum)) == MIN_POOL_SIZE
@@ -139,6 +141,7 @@ def test_nobody_reports_from_a_pool_below_the_minimum():
     assert below_minimum.reason(0) is Reason.NO_POOL
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("fault", ["lost", "garbled"])
 def test_a_peer_that_missed_any_member_of_the_pool_abstains(fault):
     def spoil_answers_for_peer_0(_request, sender, reply):
@@ -150,6 +153,7 @@ def test_a_peer_that_missed_any_member_of_the_pool_abstains(fault):
     assert reporters(cluster) == set(range(1, SIZE))
 
 
+@pytest.mark.medium
 def test_a_sealed_label_of_another_length_is_no_answer_even_to_a_dummy_call(monkeypatch):
     reply = channel.Channel.reply
 
@@ -181,10 +185,12 @@ def count_answers_across_encodings():
     return len(cluster.sent_by(0, CallReply)) + len(cluster.sent_to(0, CallReply))
 
 
+@pytest.mark.medium
 def test_another_encoding_of_the_roster_gets_no_answer():
     assert count_answers_across_encodings() == 0
 
 
+@pytest.mark.medium
 def test_it_would_get_answers_if_neither_calls_nor_their_keys_depended_on_the_roster(monkeypatch):
     monkeypatch.setattr(resampling.Exchange, "refusal", lambda *_: None)
     assert count_answers_across_encodings() == 0  # the keys of the channel depend on the digest too
@@ -279,6 +285,7 @@ def with_another_label(store):
     return without_log(store)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("change", [without_log, with_another_label])
 def test_a_peer_that_has_joined_another_round_since_refuses_its_old_roster(change):
     cluster = restart_after_endorsement(change)
@@ -286,6 +293,7 @@ def test_a_peer_that_has_joined_another_round_since_refuses_its_old_roster(chang
     assert cluster.reason(0) is Reason.LABEL_SPENT
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("change", [without_log, with_another_label])
 def test_without_that_check_it_would_endorse_a_second_pool(change, monkeypatch):
     monkeypatch.setattr(Ledger, "has_roster", lambda *_: False)

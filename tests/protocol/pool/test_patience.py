@@ -63,6 +63,7 @@ def count_requests_in_ten_minutes(cluster):
     return sum(request.sender == 0 and request.at > 200 for request in requests)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("quorum", [0, SIZE])
 @pytest.mark.parametrize(
     ("parties", "moment"),
@@ -89,6 +90,7 @@ def test_without_patience_their_labels_are_spent_for_nothing():
     assert cluster.has_spent_label(0)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("adversary", ADVERSARIES)
 @pytest.mark.parametrize("last_write", [Rostered, Pooled])
 def test_a_learner_that_restarts_much_later_gets_all_reports(adversary, last_write):
@@ -107,6 +109,7 @@ def test_against_a_curious_learner_the_timetable_waits_for_the_members():
     assert len(cluster.reports) == SIZE
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("watches", [True, False])
 def test_a_member_that_missed_its_roster_asks_for_it_by_itself(watches, monkeypatch):
     if not watches:
@@ -122,6 +125,7 @@ def test_a_member_that_missed_its_roster_asks_for_it_by_itself(watches, monkeypa
     assert bool(cluster.events_of(7, Committed)) is watches
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("quorum", "pause"), [(SIZE + 1, 60), (5000, 200), (10**6, 300)])
 def test_the_more_peers_are_expected_the_more_rarely_one_asks_for_its_roster(quorum, pause):
     cluster = Cluster(patience=DAY, quorum=quorum).play(until=400)
@@ -130,6 +134,7 @@ def test_the_more_peers_are_expected_the_more_rarely_one_asks_for_its_roster(quo
     assert second - first == pytest.approx(pause, abs=1)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("announces", [True, False])
 def test_a_member_that_had_all_answers_tells_the_others_that_it_is_back(announces, monkeypatch):
     """Three members get their answers but none of the others' calls, and then freeze."""
@@ -157,6 +162,7 @@ def test_a_cluster_that_can_report_does_not_wait_for_the_dead():
     assert cluster.learner.complete
 
 
+@pytest.mark.medium
 def test_no_small_pool_is_fixed_while_members_are_coming_back():
     """After the first of three has returned, a pool would be possible. The others follow at intervals of 40 s."""
     cuts = []
@@ -168,6 +174,7 @@ def test_no_small_pool_is_fixed_while_members_are_coming_back():
     assert len(cluster.reports) == SIZE
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("adversary", ADVERSARIES)
 @pytest.mark.parametrize(
     ("parties", "moment"), [(MANY, ROSTER_SIGNED), ([THE_LEARNER], ROSTER_ACCEPTED), ([THE_LEARNER], POOL_FIXED)]
@@ -208,6 +215,7 @@ def test_an_operator_who_ends_the_round_releases_the_waiting_peers():
     assert not cluster.learner.whole
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("quorum", [0, SIZE])
 def test_nobody_waits_for_members_that_have_refused_the_roster(quorum):
     strict = dict.fromkeys(MANY, Policy(local_epsilon=0.1))

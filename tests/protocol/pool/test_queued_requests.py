@@ -2,6 +2,7 @@
 
 from collections import Counter
 
+import pytest
 from support.bugs import selection_leaks
 from support.rounds.one_cluster import NEXT, SELF, SIZE, Cluster
 
@@ -57,12 +58,14 @@ class QueueingCluster(Cluster):
         peer.set_alarm(f"queue {send.send_id}", self.network.now + QUEUE_SECONDS, release)
 
 
+@pytest.mark.medium
 def test_no_request_is_repeated_while_it_waits(monkeypatch):
     cluster = QueueingCluster(monkeypatch).play(until=3000)
     assert not cluster.duplicated_kinds
     assert len(cluster.reports) == SIZE
 
 
+@pytest.mark.medium
 def test_without_held_timers_the_requests_to_the_learner_pile_up(monkeypatch):
     monkeypatch.setattr(StateMachine, "hold_alarm", lambda *_: None)
     cluster = QueueingCluster(monkeypatch).play(until=3000)
@@ -76,10 +79,12 @@ def view_depends_on_secrets(monkeypatch):
     return first.view != second.view
 
 
+@pytest.mark.medium
 def test_order_and_pace_of_queued_calls_depend_on_no_selection_and_no_label(monkeypatch):
     assert not view_depends_on_secrets(monkeypatch)
 
 
+@pytest.mark.medium
 def test_the_same_comparison_finds_a_peer_that_calls_its_selected_member_first(monkeypatch):
     selection_leaks.call_the_selected_member_first(monkeypatch)
     assert view_depends_on_secrets(monkeypatch)

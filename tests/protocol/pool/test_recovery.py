@@ -98,6 +98,7 @@ def test_a_peer_that_left_with_its_roster_stays_away():
     assert played.learner.complete
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("restarts", [False, True])
 def test_a_peer_that_has_left_does_not_count_towards_the_quorum(restarts):
     played = WaitingRound()
@@ -179,6 +180,7 @@ def test_a_peer_hardly_repeats_its_registration_to_a_silent_learner():
     assert 4 <= len(pushes) <= 9  # with a retry every half minute, the peers of the demo would swamp a slow learner
 
 
+@pytest.mark.medium
 def test_a_member_that_returns_at_another_address_without_its_roster_is_found():
     played = stalled_round()
     played.move(5)
@@ -187,6 +189,7 @@ def test_a_member_that_returns_at_another_address_without_its_roster_is_found():
     assert played.reporters == ALL
 
 
+@pytest.mark.medium
 def test_members_that_move_one_after_the_other_are_found():
     played = stalled_round()
     for peer in 0, 1, 2:
@@ -200,6 +203,7 @@ def test_members_that_move_one_after_the_other_are_found():
     assert played.reporters == ALL
 
 
+@pytest.mark.medium
 def test_members_that_all_move_at_once_find_each_other():
     played = stalled_round()
     played.kill(*REST)
@@ -209,6 +213,7 @@ def test_members_that_all_move_at_once_find_each_other():
     assert played.reporters == ALL
 
 
+@pytest.mark.medium
 def test_a_member_that_was_down_finds_one_that_has_moved_twice_meanwhile():
     played = stalled_round()
     played.kill(1)
@@ -223,6 +228,7 @@ def test_a_member_that_was_down_finds_one_that_has_moved_twice_meanwhile():
     assert played.reporters == ALL
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("change", [{"port": 9}, {"sequence": 10**9, "sealing_key": bytes(32)}])
 def test_a_member_cannot_spoil_the_roster_with_a_later_record(change):
     played = stalled_round()
@@ -248,6 +254,7 @@ def test_the_learner_fixes_no_poor_pool_while_too_few_members_are_there_to_certi
     assert played.reporters == ALL
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("gives_up_first", [False, True])
 def test_a_restarted_learner_does_not_wait_for_members_that_have_left(gives_up_first):
     played = stalled_round()

@@ -112,6 +112,7 @@ async def counted_calls(monkeypatch):
     return counted_messages - other_messages
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_against_a_curious_learner_no_metric_and_no_log_has_a_call(monkeypatch, caplog):
     with caplog.at_level(logging.DEBUG, logger="p2p_labeldp"):
@@ -119,6 +120,7 @@ async def test_against_a_curious_learner_no_metric_and_no_log_has_a_call(monkeyp
     assert "Call to" not in caplog.text
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_otherwise_the_metrics_would_show_who_was_selected(monkeypatch):
     monkeypatch.setattr(Participant, "hides_calls", False)

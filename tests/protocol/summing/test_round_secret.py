@@ -58,6 +58,7 @@ def test_the_key_repeats_a_masked_vector_during_the_round_but_not_with_the_state
     assert reply == Refusal("refused")  # it cannot even decrypt its secret shares
 
 
+@pytest.mark.medium
 def test_the_same_keys_draw_other_noise_in_the_same_round_and_roster():
     """The noise has a scale of 1,000. So four sums are equal with a probability below 1e-9."""
     rounds = [DeployedRound(**SUM, target_epsilon=0.001)]

@@ -80,6 +80,7 @@ def test_a_seed_gives_the_same_sums_on_the_virtual_and_the_population_engine(mas
     assert len(distinct_counts) > 15
 
 
+@pytest.mark.medium
 def test_peers_add_the_same_noise_as_the_population_engine_whose_epsilon_is_audited(masked_round):
     run = masked_round(classes=10)
     checked_counts(run, virtual.play(run).collected)
@@ -98,6 +99,7 @@ def test_processes_give_the_same_sums(masked_round, classes):
         assert endings(result) == ALL_REPORTED
 
 
+@pytest.mark.medium
 def test_labels_change_neither_times_nor_sizes_of_messages(masked_round):
     def traffic(result):
         return [event for event in result.facts if isinstance(event, Exchanged)]
@@ -108,6 +110,7 @@ def test_labels_change_neither_times_nor_sizes_of_messages(masked_round):
     assert traffic(with_zeros) == traffic(with_ones)
 
 
+@pytest.mark.medium
 def test_counts_that_labels_and_noise_cannot_explain_are_dropped(masked_round, monkeypatch):
     honest_vector = MaskedCounts.vector
 
@@ -139,6 +142,7 @@ def test_peers_keep_their_own_limits(masked_round, too_strict, just_enough):
     assert endings(accepted) == ALL_REPORTED
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("terms", [{"tolerated_loss": 0.6}, {"target_epsilon": 1e-5}, {"target_epsilon": 1e9}])
 def test_an_impossible_manifest_is_refused(masked_round, terms):
     assert endings(virtual.play(masked_round(**terms))) == ALL_REFUSED
@@ -179,6 +183,7 @@ def test_after_a_crash_at_any_stored_event_all_are_summed_and_nothing_is_sent_di
     assert result.outcomes == {"reported": result.peers}
 
 
+@pytest.mark.medium
 def test_a_member_that_is_gone_after_dealing_is_recovered_if_the_loss_is_tolerated():
     gone = crash(0, "TookList", away=None)
     result = result_with(gone, loss=0.25)
@@ -222,6 +227,7 @@ def lose_at_restart(monkeypatch, **lost):
     monkeypatch.setattr(restart, "read", read_with_gaps)
 
 
+@pytest.mark.medium
 def test_a_restarted_peer_sends_no_second_vector_even_if_its_label_was_edited(monkeypatch):
     run = RestartableRun()
     dealers = run.requests[Dealers]
@@ -230,6 +236,7 @@ def test_a_restarted_peer_sends_no_second_vector_even_if_its_label_was_edited(mo
     assert run.reply_after_restart(dealers, label=0) != run.reply_after_restart(dealers, label=1)
 
 
+@pytest.mark.medium
 def test_a_restarted_peer_confirms_no_second_list(monkeypatch):
     run = RestartableRun()
     dealers = run.requests[Dealers]
@@ -240,6 +247,7 @@ def test_a_restarted_peer_confirms_no_second_list(monkeypatch):
     assert run.reply_after_restart(dealers, second).tags
 
 
+@pytest.mark.medium
 def test_a_learner_that_forgot_its_steps_would_sign_a_second_list(monkeypatch):
     peers = result_with().peers
     member_leaves = crash(0, "TookList", away=None)
@@ -311,6 +319,7 @@ def test_a_deployed_peer_has_other_noise_for_each_label_round_and_roster():
     assert len({words(), words(secret=b"t"), words(label_id="b"), words(round_id=b"x"), words(roster=b"x")}) == 5
 
 
+@pytest.mark.medium
 def test_the_progress_of_the_sums_grows_with_each_reply(masked_round, monkeypatch):
     snapshots = []
     answered = SumCollector.answered

@@ -181,6 +181,7 @@ def test_all_events_are_counted():
     assert shown["peer/5"] == [1, "abstained", 5, True]
 
 
+@pytest.mark.medium
 def test_a_long_round_has_few_cells_and_a_short_one_fine_ones():
     for seconds in (2, 86_400):
         reports = [Accepted(peer=peer, at=peer * seconds / 10_000, cluster=0, label=0) for peer in range(10_000)]
@@ -237,6 +238,7 @@ def test_a_late_viewer_gets_the_same_cells_as_an_early_one():
     assert not board.since(seen, 135.0).fresh
 
 
+@pytest.mark.medium
 def test_a_slow_viewer_gets_each_changed_cell_once():
     """So the cost of a slow viewer is limited, however much it missed."""
     few, many = told(the_round()), told(the_round())

@@ -140,6 +140,7 @@ def test_only_addresses_localhost_and_the_own_name_are_answered(header, own, ans
     assert addressed(header, own) is answered
 
 
+@pytest.mark.medium
 async def test_all_viewers_get_changes_and_a_late_one_gets_all_cells():
     async with watched() as (dashboard, session), viewing(session) as first, viewing(session) as second:
         await first.event()

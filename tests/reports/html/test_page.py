@@ -82,6 +82,7 @@ def test_the_page_is_complete_and_loads_no_other_files():
         Page(text.replace("</figure>", "", 1))
 
 
+@pytest.mark.medium
 def test_the_timeline_names_its_clock_and_no_table_contradicts_it():
     text = rendered(kept(changed(clock="simulated", bytes=900, seconds={"join": 6.6, "total": 9.5})))
     assert "simulated seconds since the round opened" in text
@@ -208,6 +209,7 @@ DUE = {
 }
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("code", DUE)
 def test_each_warning_appears_exactly_under_its_condition(code):
     due, not_due = DUE[code]

@@ -52,6 +52,7 @@ def test_wide_letters_take_two_columns(monkeypatch):
     ]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "copied", ["ab" * 32 + "@host:7800", "`docker compose up`", "--read 'a b:c d=' --leave-out id", "99 %"]
 )

@@ -140,6 +140,7 @@ def test_a_false_number_fails_with_the_file_alone(saved, change, check):
     assert check in failed_checks(saved.file)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "change", [{"epsilon": 1e-3}, {"delta": 0.0}, {"method": "exact: believe me"}, {"view": "all"}]
 )

@@ -17,6 +17,7 @@ from p2p_labeldp.results.statement import (
 )
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("honest", "forged", "reason"),
     [

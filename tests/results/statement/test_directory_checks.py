@@ -37,10 +37,12 @@ def with_result(files, **changes):
     return dataclasses.replace(files, result=replace(files.result, **changes))
 
 
+@pytest.mark.medium
 def test_the_files_of_an_honest_round_pass(statement, files):
     assert failures_of(statement, files) == {}
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("name", ["uniform_rr", "masked counts"])
 def test_the_files_of_other_mechanisms_pass(unsigned_run, name):
     assert verify(unsigned_run(name)).holds
@@ -192,6 +194,7 @@ def test_a_label_that_does_not_follow_from_the_noisy_counts_fails(masked_stateme
 MODEL_FILES = ("model.npz", "columns.json")
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("name", MODEL_FILES)
 def test_a_changed_file_of_the_model_fails_and_a_missing_one_is_not_checked(local_round, tmp_path, name):
     saved = local_round.copy_to(tmp_path / "round")

@@ -185,6 +185,7 @@ def test_a_report_without_a_receipt_fails(claims, peer):
     assert claims.failures() == {"receipts": "12 peers have a receipt, but 13 reports were accepted"}
 
 
+@pytest.mark.medium
 def test_each_signed_field_of_a_receipt_is_checked(local_round, other_round):
     claims = Claims(local_round)
     peer, other_member = claims.events.listed[0][:2]

@@ -80,6 +80,7 @@ def test_the_epsilon_of_a_view_may_be_slightly_too_large_but_never_too_small(sta
     assert "views" in failures_of(replace(statement, views=[stronger, *other_views]))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("adversary", ["malicious", None])
 def test_a_correct_epsilon_above_the_target_fails(shared_round, adversary):
     honest = shared_round(Engine.DEPLOYMENT, adversary).statement

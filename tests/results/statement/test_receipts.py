@@ -23,6 +23,7 @@ from p2p_labeldp.results.statement import (
 PROVISO = "if the cluster was as large as stated"
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("file_alone", [True, False])
 def test_a_peer_can_check_that_its_receipt_is_counted(saved, file_alone):
     path = saved.file if file_alone else saved.directory
@@ -72,6 +73,7 @@ def test_a_false_size_fails_with_rosters_and_is_not_checked_without(saved, size)
     assert PROVISO in texts(verdict.checks)["own receipt"]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("adversary", "conditions"),
     [("malicious", f"{PROVISO} and had the stated rule;"), (None, f"if it follows the protocol, {PROVISO};")],

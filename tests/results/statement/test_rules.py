@@ -45,6 +45,7 @@ def copy_with_rule(saved, adversary):
     return save_round(saved.scene, forged_run, saved.directory.with_name("claimed"))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("adversary", RULES)
 def test_only_the_rule_of_the_signed_rosters_verifies(saved, adversary):
     forged = copy_with_rule(saved, adversary)
@@ -121,6 +122,7 @@ ROSTERS = {
 }
 
 
+@pytest.mark.medium
 def test_each_roster_is_accounted_for_under_its_own_rule_and_the_weakest_rule_is_stated():
     without_pool = planning.roster_epsilon(SIZE, MIN_POOL_SIZE, FLIP, DELTA, pool=False)
     with_pool = planning.roster_epsilon(SIZE, MIN_POOL_SIZE, FLIP, DELTA, pool=True)
@@ -131,6 +133,7 @@ def test_each_roster_is_accounted_for_under_its_own_rule_and_the_weakest_rule_is
     assert adversaries.stated_rule(clusters, CONFIG) == str(RULES[None])
 
 
+@pytest.mark.medium
 def test_the_guarantee_against_one_colluder_also_depends_on_the_rule():
     def view_with_one_colluder(adversary):
         rosters = [ROSTERS[adversary]]

@@ -48,6 +48,7 @@ def test_a_run_is_private_only_if_it_passes_and_has_no_seed(local_round, unsigne
     assert not verify(unsigned_run("uniform_rr")).private
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("adversary", ["malicious", pytest.param(None, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("engine", [Engine.PROCESSES, Engine.DEPLOYMENT])
 @pytest.mark.parametrize("lost_peers", [5, PEERS])
@@ -168,6 +169,7 @@ def test_false_outcomes_fail(local_round, tmp_path):
 # Changed files
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("name", "checks"),
     [("evidence.json", {"manifest"}), ("facts.jsonl", {"facts"}), ("guarantee.json", {"facts", "manifest"})],
@@ -199,6 +201,7 @@ def test_a_signed_statement_without_evidence_fails(saved):
     assert failed_checks(saved.directory) == {"receipts"}
 
 
+@pytest.mark.medium
 def test_an_unsigned_statement_with_evidence_fails(saved, unsigned_run, tmp_path):
     directory = shutil.copytree(unsigned_run("virtual"), tmp_path / "unsigned")
     assert not is_refused(directory)

@@ -36,6 +36,7 @@ def local(round_of):
     return with_simulated_clock(local, peers_per_process=PEERS - 1)
 
 
+@pytest.mark.medium
 def test_a_round_says_that_peers_share_processes_and_gives_the_reports_of_the_arrays(tmp_path, capfd):
     assert main([*f"run {SMALL} --out".split(), str(tmp_path / "processes")]) == 0
     assert "on the processes engine, with the simulated clock; the peers share 2 processes" in capfd.readouterr().err

@@ -54,6 +54,7 @@ async def test_a_server_answers_after_reset_connections_and_logs_nothing(start, 
     assert not caplog.messages
 
 
+@pytest.mark.medium
 def test_every_server_starts_in_this_module():
     sources = Path(p2p_labeldp.__file__).parent.rglob("*.py")
     starts = re.compile(r"(?<!listening)(?<!socket)\.create_server\(|start_server\(|TCPSite|SockSite|run_app\(")

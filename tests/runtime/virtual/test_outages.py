@@ -16,6 +16,7 @@ def times_of_losses(links, peer, times):
     return {now for now in times if links.lost(b"learner", peer, now)}
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("start", [0.0, 2e9], ids=["simulated clock", "real clock"])
 def test_scheduled_outages_have_their_share_and_mean_length(start):
     """Of about 1,200 outages. Each tolerance is five standard errors or more: the test fails for 1 seed in 1e6."""

@@ -87,6 +87,7 @@ def test_little_noise_gives_a_large_epsilon():
         assert epsilon > 0.9 * (0.5 / z**2 - 5 / z)  # the loss of a peer that is in, less five deviations
 
 
+@pytest.mark.medium
 def test_an_accountant_refuses_noise_below_its_range():
     little = SMALL.sigma(0.05)
     assert set(SMALL.epsilons(sigma=little, delta=DELTA)) == {"rdp"}
@@ -151,6 +152,7 @@ def test_no_peer_takes_part_more_often_than_the_stated_maximum():
     assert most_participations(sampling_rate=1.0, rounds=7, population=3) == 7
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("magnitude", ["absolute", "relative"])
 def test_the_share_of_clipped_reports_is_the_stated_one(magnitude):
     mechanism = Separated.calibrated(

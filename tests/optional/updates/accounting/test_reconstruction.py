@@ -54,6 +54,7 @@ def test_a_breach_that_cannot_fail_has_prior_one(dimension):
     assert ReconstructionBound(log_prior=0.0, epsilon=1.0).success == 1.0
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("alpha", [0.2, 0.6, 0.95])
 def test_an_estimate_off_the_sphere_does_best_at_the_centre_of_the_chord(alpha):
     """Monte Carlo over the sphere of R^3; fails with probability 1e-6."""
@@ -155,6 +156,7 @@ def test_where_the_bound_is_tight_the_bayes_attack_succeeds_as_the_posterior_say
     assert attack.success - 4.9 * attack.standard_error <= bound.success
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("alpha", [0.3, 0.8, 1.2, 1.6])
 def test_elsewhere_the_bayes_attack_succeeds_as_the_posterior_says_and_stays_below_the_bound(alpha):
     """Fails with probability 1e-6."""
@@ -175,6 +177,7 @@ def test_a_mechanism_that_spends_more_than_it_claims_breaks_the_bound():
     assert attack.success_lower(1 - 1e-6) > bound.success
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("kind", "epsilon"), [(PrivUnitG, 4.0), (PrivUnitInfinity, 4.0), (PrivUnit2, 2.0)])
 @pytest.mark.parametrize("participations", [1, 3])
 def test_every_direction_and_number_of_releases_stays_below_the_bound(kind, epsilon, participations):
@@ -190,6 +193,7 @@ def test_every_direction_and_number_of_releases_stays_below_the_bound(kind, epsi
         assert attack.success < bound.success
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("kind", [PrivUnitInfinity, PrivUnit2, PrivUnitG])
 @pytest.mark.parametrize("participations", [1, 2, 4])
 def test_a_bayes_attacker_of_a_dictionary_stays_below_the_composed_bound(kind, participations):

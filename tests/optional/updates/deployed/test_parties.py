@@ -55,6 +55,7 @@ def names_a_peer(directory, key):
     return any(options.keys_of(key)[1] in file.read_text("latin-1") for file in Path(directory).iterdir())
 
 
+@pytest.mark.medium
 async def test_peers_open_no_port_and_the_learner_saves_a_signed_model(monkeypatch):
     async with learner(out="out", key="learner.key") as run:
         monkeypatch.setattr(HttpServer, "start", lambda *_, **__: pytest.fail("a peer listens"))
@@ -87,6 +88,7 @@ async def test_both_sides_warn_if_peers_have_spent_their_limit_in_an_earlier_run
         assert ("has taken part in an earlier run" in caplog.text) == warned
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("limit", "about"),
     [({"max_epsilon": 5}, "6 of a report above 5"), ({"max_local_epsilon": 5}, "limit of 5 for all")],
@@ -99,6 +101,7 @@ async def test_a_peer_refuses_a_run_above_its_limits(limit, about):
     assert about in refusals(events)
 
 
+@pytest.mark.medium
 async def test_a_peer_with_the_default_limit_accepts_the_default_report_and_no_larger_one():
     def usual(address):
         return take_part(
@@ -112,6 +115,7 @@ async def test_a_peer_with_the_default_limit_accepts_the_default_report_and_no_l
     assert [one.outcome for one in outcomes] == ["reported"] * 2
 
 
+@pytest.mark.medium
 async def test_a_peer_accepts_a_run_with_the_limits_that_the_learner_prints():
     settings = {"updates.epsilon_direction": 1.1, "updates.epsilon_magnitude": 2.2, "updates.rounds": 1}
     async with learner(settings=settings | {"updates.budget": 3.3}) as run:  # 1.1 + 2.2 is 3.3000000000000003
@@ -120,6 +124,7 @@ async def test_a_peer_accepts_a_run_with_the_limits_that_the_learner_prints():
     assert [(one.outcome, one.spent) for one in outcomes] == [("reported", True)] * 2
 
 
+@pytest.mark.medium
 async def test_neither_kind_of_peer_joins_the_other_pipeline():
     events = []
     async with open_round(PUBLIC, classes=CLASSES, epsilon=1, peers=3, listen=ANY_PORT, settings=LABELS) as of_labels:
@@ -141,6 +146,7 @@ async def until(kind, work):
     await asyncio.gather(task, return_exceptions=True)
 
 
+@pytest.mark.medium
 async def test_a_key_stays_with_its_pipeline():
     async with learner() as run:
         await until(Contributed, lambda tell: peer(0, run.address, on_event=tell))
@@ -188,6 +194,7 @@ async def test_a_peer_that_leaves_changes_no_guarantee():
     assert (short.complete, short.central, short.local) == (True, whole.central, whole.local)
 
 
+@pytest.mark.medium
 async def test_only_enrolled_peers_take_part(capsys):
     for name in ("office", "0", "1", "2"):
         main(["keygen", f"{name}.key"])
@@ -203,12 +210,14 @@ async def test_only_enrolled_peers_take_part(capsys):
     assert [one.outcome for one in outcomes] == ["reported"] * 2
 
 
+@pytest.mark.medium
 async def test_a_peer_without_a_total_limit_is_warned():
     async with learner() as run:
         with pytest.warns(UserWarning, match="no limit on the total epsilon"):
             await peer(0, run.address, max_epsilon=1, max_local_epsilon=None)
 
 
+@pytest.mark.medium
 def test_the_commands_peer_and_learner_with_a_public_table(capsys):
     Path("public.csv").write_text("age,ward\n" + "".join(f"{20 + i * 7 % 23},{'ab'[i % 2]}\n" for i in range(40)))
     Path("own.json").write_text(json.dumps({"features": [30, 1], "label": "yes"}))
@@ -234,6 +243,7 @@ def test_the_commands_peer_and_learner_with_a_public_table(capsys):
 PEER = f"peer own.json --key own.key --classes no,yes --learner {'0' * 64}@127.0.0.1:1"
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("line", "said"),
     [

@@ -36,6 +36,7 @@ def test_a_seed_gives_the_same_model_on_both_engines():
     assert models[0] == models[1] != models[2] == models[3]
 
 
+@pytest.mark.medium
 def test_the_shares_of_the_honest_summed_peers_alone_give_the_stated_epsilon():
     run = prepared("updates.sampling_rate=1", engine="population")
     done = experiment.conclude(run, experiment.play(run))
@@ -52,12 +53,14 @@ def test_messages_do_not_show_who_was_sampled():
     assert half == everyone
 
 
+@pytest.mark.medium
 def test_integers_of_an_update_are_never_longer_than_the_noise_allows_for():
     average = prepared().masked
     updates = [*np.random.default_rng(0).normal(size=(100, average.dimension)), 1e300 * np.eye(average.dimension)[0]]
     assert 1020**2 < max(np.square(average.to_integers(update)).sum() for update in updates) <= 1024**2
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("missing", "summed"), [(1, [19] * 3), (2, [])])
 def test_rounds_go_on_without_as_many_peers_as_are_tolerated(missing, summed):
     (learner, peers), network = parties(), VirtualNetwork(rng=random.Random(0))

@@ -20,6 +20,7 @@ from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.runtime.address import Address
 
 
+@pytest.mark.medium
 def test_the_seed_determines_the_model():
     first, again, other = (virtual.play(local_run(seed=seed)) for seed in (5, 5, 6))
     assert first.model == again.model
@@ -42,11 +43,13 @@ def test_the_duration_ends_when_the_last_peer_has_the_model():
     assert played.seconds < TERMS.round_seconds  # after which the last alarm rings, of a round that was long over
 
 
+@pytest.mark.medium
 def test_latency_changes_the_order_of_events_but_not_the_model():
     slow = virtual.play(local_run(), latency=(0.5, 1.5))
     assert slow.model == virtual.play(local_run()).model
 
 
+@pytest.mark.medium
 def test_a_budget_holds_for_each_peer():
     level = 6.0
     played = virtual.play(local_run(budget=2 * level))
@@ -55,6 +58,7 @@ def test_a_budget_holds_for_each_peer():
     assert max(played.model.participations.values()) == 2
 
 
+@pytest.mark.medium
 def test_without_a_seed_no_two_runs_are_the_same():
     first, again = (virtual.play(local_run(seed=None)) for _ in range(2))
     assert first.model.complete
@@ -70,6 +74,7 @@ def test_a_peer_gets_only_its_own_example():
     assert struct.pack(">d", FEATURES[3, 0]) in told
 
 
+@pytest.mark.medium
 def test_a_peer_with_its_ledger_on_disk_is_killed_and_restarted_and_changes_nothing(tmp_path):
     whole = virtual.play(local_run()).model
     for after in range(3):
@@ -114,6 +119,7 @@ def test_bad_data_are_found_before_any_round_by_their_own_peer():
     assert np.isfinite(compute_of(TERMS, model, [[0.5, 0.0, 0.0]], [0])(model.initial(0))).all()
 
 
+@pytest.mark.medium
 def test_a_chosen_scale_does_not_show_which_peers_have_large_features():
     """Values above 0.9 overflow when they are divided by 5e-309. A peer that stayed away would reveal that it has
     one."""

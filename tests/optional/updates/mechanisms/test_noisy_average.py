@@ -81,6 +81,7 @@ def test_clipping_keeps_the_direction_and_takes_any_width():
     assert np.linalg.norm(clip(np.full(10**5, 1e-3), 0.1, 10**5)) == pytest.approx(0.1, rel=1e-12)
 
 
+@pytest.mark.medium
 @settings(max_examples=50)
 @given(st.permutations(range(6)))
 def test_the_order_of_reports_changes_no_bit(order):
@@ -141,6 +142,7 @@ def impossible_digits(release, reports, average):
     return int(impossible.sum()), int((~impossible).sum())
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("noise_multiplier", [1.0, 2.5])
 def test_last_digits_do_not_show_whether_a_report_is_in_the_average(noise_multiplier):
     average = NoisyAverage(dimension=DIMENSION, projection=1.0, expected_cohort=7.0, sigma=noise_multiplier / 7)

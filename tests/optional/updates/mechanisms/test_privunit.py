@@ -60,6 +60,7 @@ def test_in_one_dimension_it_is_binary_randomized_response(epsilon):
     assert mechanism.log_odds == pytest.approx(epsilon, rel=1e-7)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("dimension", [1, 2, 3, 10, 1000, 100_000, 4_000_000])
 @pytest.mark.parametrize("epsilon", [1e-6, 1e-3, 1.0, 50.0, 745.0, 1e4, 1e5])
 @pytest.mark.parametrize("calibration", ["exact", "theorem1"])
@@ -76,6 +77,7 @@ def test_constants_stay_finite_for_every_epsilon_and_dimension(dimension, epsilo
     assert math.isfinite(mechanism.log_odds)  # p may round to 1, its odds do not to infinity
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("dimension", [1, 2, 3, 10, 1000, 4_000_000])
 @pytest.mark.parametrize("epsilon", [1e-6, 0.1, 1.0, 50.0, 1e3, 1e5])
 @pytest.mark.parametrize("calibration", ["exact", "theorem1"])
@@ -135,6 +137,7 @@ def test_the_exact_variance_is_the_sampled_one(dimension, epsilon):
     assert abs(squares.mean() - mechanism.variance) < 4.9 * squares.std() / math.sqrt(n)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("dimension", [1, 2, 3, 10, 1000, 4_000_000])
 @pytest.mark.parametrize("epsilon", [1e-6, 0.1, 1.0, 8.0, 200.0, 1e4])
 def test_the_covariance_is_isotropic_at_the_optimum(dimension, epsilon):
@@ -149,6 +152,7 @@ def test_the_covariance_is_isotropic_at_the_optimum(dimension, epsilon):
         )
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "mechanism",
     [
@@ -185,6 +189,7 @@ def audited_epsilon(mechanism, n, rng):
     return math.log(low / high)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("dimension", "epsilon"), [(1, 1.0), (2, 1.0), (3, 2.0), (20, 3.0)])
 def test_the_local_guarantee_holds_on_samples_and_is_spent(dimension, epsilon):
     mechanism = PrivUnit2.calibrated(dimension=dimension, epsilon=epsilon)

@@ -15,6 +15,7 @@ EPSILONS = [1e-6, 1e-3, 0.1, 1.0, 4.0, 16.0, 50.0, 250.0, 1e3, 1e4, 1e5]
 DIMENSIONS = [1, 2, 3, 5, 10, 100, 1000, 100_000, 4_000_000]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("dimension", DIMENSIONS)
 @pytest.mark.parametrize("epsilon", EPSILONS)
 def test_the_optimum_is_the_fixed_point_of_m(dimension, epsilon):
@@ -32,6 +33,7 @@ def test_no_other_threshold_has_a_greater_m_at_the_same_epsilon(dimension, epsil
         assert log_constant(cap(dimension, log_gap * factor), level) <= best + 1e-15
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("dimension", [d for d in DIMENSIONS if d >= 3])
 @pytest.mark.parametrize("epsilon", EPSILONS)
 def test_theorem1_is_never_better_than_exact_and_never_spends_more(dimension, epsilon):
@@ -77,6 +79,7 @@ def test_theorem1_is_refused_where_it_does_not_hold():
     assert theorem1(3, 1.95)[1] > 0
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("search", [exact, theorem1])
 def test_the_search_looks_at_few_caps(search, monkeypatch):
     """A cap takes about 20 microseconds, so the search stays below 5 ms for every epsilon and dimension."""

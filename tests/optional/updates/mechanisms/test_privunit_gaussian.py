@@ -35,6 +35,7 @@ def test_constants_agree_with_50_digit_arithmetic(epsilon, gamma, p, log_tail, s
     assert mechanism.epsilon_exact <= epsilon
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("epsilon", [1e-6, 1e-3, 1.0, 50.0, 745.0, 1e4, 1e5])
 @pytest.mark.parametrize("dimension", [1, 2, 1000, 4_000_000])
 def test_the_optimum_is_the_fixed_point_and_isotropic_at_every_epsilon_and_dimension(epsilon, dimension):
@@ -65,6 +66,7 @@ def test_it_is_the_limit_of_privunit2_in_many_dimensions(epsilon):
     assert sphere.variance < limit.variance
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "mechanism",
     [
@@ -98,6 +100,7 @@ def test_heights_have_the_two_sided_gaussian_distribution(gamma):
     assert kstest(norm.cdf(t[~high]) / norm.cdf(gamma), "uniform").pvalue > 1e-6
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("claim", "spent", "caught"), [(2.0, 2.0, False), (2.0, 2.6, True)])
 def test_the_local_guarantee_holds_on_samples_and_overspending_is_caught(claim, spent, caught):
     """At confidence 1 - 1e-6, from the event "beyond the threshold along u" under u and under -u."""

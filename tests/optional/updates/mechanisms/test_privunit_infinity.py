@@ -48,6 +48,7 @@ def law(mechanism, signs):
     return np.where(agreements >= k, many, few)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("dimension", range(1, 13))
 @pytest.mark.parametrize("epsilon", [0.3, 1.0, 4.0, 9.0])
 def test_the_enumerated_distribution_is_unbiased_and_within_epsilon(dimension, epsilon):
@@ -92,6 +93,7 @@ def test_no_neighbouring_threshold_is_better(dimension, epsilon):
             assert m <= mechanism.m * (1 + 1e-13)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("dimension", [1, 2, 3, 10, 1000, 100_001, 4_000_000])
 @pytest.mark.parametrize("epsilon", [1e-6, 1.0, 50.0, 745.0, 1e5])
 def test_constants_stay_finite_for_every_epsilon_and_dimension(dimension, epsilon):
@@ -156,6 +158,7 @@ def test_a_large_subset_has_its_size_and_is_balanced_between_the_halves(size):
     assert abs(chosen[:50_000].sum() - size / 2) <= max(0.5, 4.9 * spread)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("dimension", "epsilon"), [(30, 3.0), (200, 12.0)])
 def test_it_is_unbiased_with_its_exact_variance(dimension, epsilon):
     """Largest z-score of the coordinates and of the variance; fails with probability 1e-6."""
@@ -168,6 +171,7 @@ def test_it_is_unbiased_with_its_exact_variance(dimension, epsilon):
     assert abs(squares.mean() - (mechanism.second_moment - u @ u)) < 4.9 * squares.std() / math.sqrt(n)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("claim", "spent", "caught"), [(2.0, 2.0, False), (2.0, 2.6, True)])
 def test_the_local_guarantee_holds_on_samples_and_overspending_is_caught(claim, spent, caught):
     """At confidence 1 - 1e-6, from the event "at least k agreements with u" under u and under -u."""
@@ -187,6 +191,7 @@ def test_the_local_guarantee_holds_on_samples_and_overspending_is_caught(claim, 
     assert (seen > claim) is caught
 
 
+@pytest.mark.medium
 def test_the_largest_dimension_is_drawn():
     mechanism = PrivUnitInfinity.calibrated(dimension=4_000_000, epsilon=100.0)
     z = mechanism.privatise(np.ones(4_000_000, dtype=np.float32), np.random.default_rng(4))

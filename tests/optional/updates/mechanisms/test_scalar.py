@@ -99,6 +99,7 @@ def test_samples_have_the_enumerated_distribution(mechanism):
         assert chisquare(counts, probability * n).pvalue > 1e-6
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("mechanism", MECHANISMS)
 @pytest.mark.parametrize("share", [0.05, 0.62, 1.0])
 def test_it_is_unbiased_with_its_exact_variance_on_samples(mechanism, share):
@@ -110,6 +111,7 @@ def test_it_is_unbiased_with_its_exact_variance_on_samples(mechanism, share):
     assert abs(squares.mean() - mechanism.variance(radius)) < 4.9 * squares.std() / math.sqrt(n)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("claim", "spent", "caught"), [(2.0, 2.0, False), (2.0, 2.6, True)])
 @pytest.mark.parametrize("kind", [ScalarDP, ScalarRelDP])
 def test_the_local_guarantee_holds_on_samples_and_overspending_is_caught(kind, claim, spent, caught):
@@ -153,6 +155,7 @@ def test_small_epsilons_use_the_better_of_one_and_two_levels(epsilon):
     assert ScalarDP.calibrated(epsilon=epsilon, max_radius=1.0).worst_variance() == min(both)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("epsilon", [6.0, 9.0, 12.0, 18.0, 24.0, 30.0])
 def test_the_relative_error_has_the_stated_rates(epsilon):
     """O(r_max^2 e^(-5 eps/6)) below r_max e^(-eps/4), O(r^2 e^(-eps/3)) above."""
@@ -171,6 +174,7 @@ def test_output_norms_in_the_papers_setting_have_the_known_values():
     assert relative.output_norm == pytest.approx(1.1728, abs=5e-5)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("kind", [ScalarDP, ScalarRelDP])
 @pytest.mark.parametrize("epsilon", [1e-6, 1e-3, 1.0, 39.9, 41.0, 745.0, 800.0, 1e5])
 @pytest.mark.parametrize("max_radius", [1e-100, 1.0, 1e100])

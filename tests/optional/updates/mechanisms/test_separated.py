@@ -65,6 +65,7 @@ def test_the_epsilons_of_direction_and_length_add_up(direction):
     assert mechanism.epsilon_exact <= 7.0
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("spent", "caught"), [(0.75, False), (1.2, True)])
 @pytest.mark.parametrize("direction", [PrivUnit2, PrivUnitInfinity])
 @pytest.mark.parametrize("magnitude", [ScalarDP, ScalarRelDP])
@@ -109,6 +110,7 @@ def test_nan_and_infinity_are_refused_before_clipping(direction, bad):
     assert rng.bit_generator.state == before
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("direction", DIRECTIONS)
 @pytest.mark.parametrize("size", [1.7e308, 1e200, 1e30, 3.0])
 def test_updates_beyond_the_largest_magnitude_are_clipped_whatever_their_size(direction, size):

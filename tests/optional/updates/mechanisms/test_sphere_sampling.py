@@ -53,6 +53,7 @@ def test_cosines_are_distributed_as_on_the_sphere_on_their_side_of_the_threshold
     assert kstest(uniform, "uniform").pvalue > 1e-6
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("dimension", [2, 3, 40, 4_000_000])
 @pytest.mark.parametrize("deviations", [0.01, 0.3, 0.6, 0.612, 0.614, 0.7, 1.0, 1.4])
 @pytest.mark.parametrize("off", [False, True])
@@ -94,6 +95,7 @@ def test_a_placed_vector_has_its_length_and_cosine_to_the_last_digits(dimension,
         assert rows @ u == pytest.approx(1.2, rel=1e-10)
 
 
+@pytest.mark.medium
 def test_the_part_across_is_uniform_and_independent_of_the_direction():
     rng, u = np.random.default_rng(5), np.array([0.6, 0.0, 0.8])
     across = np.array([place(euclidean(u, 3), 0.0, 1.0, 1.0, rng) for _ in range(4000)])
@@ -104,6 +106,7 @@ def test_the_part_across_is_uniform_and_independent_of_the_direction():
     assert kstest(angles, "uniform").pvalue > 1e-6
 
 
+@pytest.mark.medium
 def test_without_a_direction_the_vector_is_uniform():
     rng = np.random.default_rng(6)
     single = np.array([place(euclidean(np.zeros(3), 3), 0.6, 0.8, 2.0, rng) for _ in range(4000)])

@@ -56,6 +56,7 @@ def test_a_restart_frees_no_place():
     assert isinstance(poll(again, 3), RoundReply)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("crash_at", [None, 2, 6])
 def test_enrolled_peers_train_and_the_others_end_at_once(crash_at):
     policy = UpdatePolicy(enrolment_key=OFFICE.peer_id)

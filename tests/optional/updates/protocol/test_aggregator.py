@@ -366,6 +366,7 @@ def test_a_learner_killed_at_any_write_trains_the_same_model(crash_at, written):
     assert distinct_openings == openings(DISK_WITHOUT_CRASH)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("written", [True, False])
 @pytest.mark.parametrize("crash_at", range(6))
 def test_a_peer_killed_at_any_write_changes_nothing(crash_at, written):
@@ -391,6 +392,7 @@ def test_a_learner_without_its_checkpoint_trains_another_model():
     assert run.learner.parameters.tobytes() != LEARNER_WITHOUT_CRASH.parameters.tobytes()
 
 
+@pytest.mark.medium
 def test_each_round_has_one_model_and_one_draw_of_noise():
     for crash_at in range(1, 11):
         disk = Disk(crash_at)
@@ -448,6 +450,7 @@ def test_after_a_lost_opening_the_learner_stays_for_peers_whose_trained_model_is
     assert learner.over
 
 
+@pytest.mark.medium
 def test_the_trained_model_is_accurate():
     manifest = manifest_with(sampling_rate=1.0, rounds=40, sigma=0.01, epsilon_direction=30.0, epsilon_magnitude=20.0)
     run = run_all_rounds(manifest, peers=[new_contributor(i, manifest) for i in range(4)], until=500.0)

@@ -172,6 +172,7 @@ def test_any_input_in_any_state_is_legal_or_raises_and_changes_nothing(machine):
     assert machine.visited == set(CASES[machine])
 
 
+@pytest.mark.medium
 def test_an_illegal_input_that_changes_anything_is_found(monkeypatch):
     """Control."""
     careless(monkeypatch)

@@ -136,6 +136,7 @@ def test_every_peer_answers_every_round_although_the_learner_is_away(fault, begi
     assert ended < begins + seconds + 60
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("fault", ["cut off", "peers asleep"])
 def test_a_patient_learner_spends_no_round_while_it_hears_no_peer(fault):
     """The rounds are shorter than the silence that the learner takes for an outage, so the first few pass."""

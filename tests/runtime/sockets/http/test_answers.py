@@ -41,6 +41,7 @@ async def test_a_response_to_another_request_is_not_accepted():
             assert await c.post(ADA, fake, b"ab", timeout=60) == b"answer"
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "respond",
     [

@@ -101,6 +101,7 @@ LINES = (
 CUTS = st.lists(st.integers(0, 900), max_size=6)
 
 
+@pytest.mark.medium
 @settings(max_examples=100, deadline=None)
 @given(st.binary(max_size=300) | st.builds(damaged, st.just(ASKED), st.randoms(), lines=st.just(LINES)), CUTS)
 @example(ASKED, [ASKED.index(b"\r\n\r\n") + 2])

@@ -40,6 +40,7 @@ async def test_size_and_number_of_fields_are_limited(fields, limit, monkeypatch)
 # -- time --------------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("start", [b"", b"POST /p2p"])
 async def test_a_connection_without_a_whole_header_is_closed_after_its_time(start):
     async with listening(read_timeout_seconds=SHORT) as (_, ben):
@@ -54,6 +55,7 @@ async def test_a_connection_without_a_whole_header_is_closed_after_its_time(star
         writer.close()
 
 
+@pytest.mark.medium
 async def test_a_body_has_a_timeout():
     async with listening(read_timeout_seconds=LONG) as (server, ben):
         data, _ = request(ben)
@@ -91,6 +93,7 @@ async def sends_and_does_not_read(server, ben, **options):
     return quiet
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("limited", [True, False])
 async def test_a_client_has_to_read_a_long_response_in_time(limited, monkeypatch):
     if not limited:
@@ -255,6 +258,7 @@ async def test_closing_the_server_does_not_wait_for_idle_connections(monkeypatch
 # -- memory ------------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.medium
 async def test_memory_for_bodies_that_arrive_is_limited(monkeypatch):
     monkeypatch.setattr(http.server, "MAX_BUFFERED_BYTES", 1000)
     async with listening() as (server, ben):

@@ -96,6 +96,7 @@ async def slowest_under_overload(network, hosts, **options):
     return max(network.response_seconds[-4 * len(hosts) // 3 :])
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("far_seconds", [1.2, 2.5, 4.5])
 @pytest.mark.parametrize(
     "hosts",
@@ -143,6 +144,7 @@ async def test_the_window_opens_again_after_hosts_have_become_slower_for_good(ne
     assert window_of(client) == WINDOW
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "hosts",
     [

@@ -28,6 +28,7 @@ if not WINDOWS:
     import resource
 
 
+@pytest.mark.medium
 async def test_a_peer_that_never_answers_is_late():
     over = asyncio.Event()
 

@@ -55,6 +55,7 @@ async def test_one_dead_host_delays_no_request_to_another():
         await process.send(ports("dead"), then=0.7)
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_several_dead_hosts_with_many_ports_delay_others_only_until_the_first_requests_are_overdue():
     process = Process()
@@ -65,6 +66,7 @@ async def test_several_dead_hosts_with_many_ports_delay_others_only_until_the_fi
         assert await process.request(LIVING) == 0
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("dead", [ports("living"), ports(*map(str, range(100)), count=1)], ids=["ports", "hosts"])
 @on_own_clock
 async def test_repeats_to_silent_addresses_delay_nobody_also_on_their_own_host(dead):
@@ -113,6 +115,7 @@ async def test_a_late_refusal_shows_that_a_host_is_alive(error, opened):
     assert process.open.total() == opened
 
 
+@pytest.mark.medium
 @on_own_clock
 async def test_spare_connections_are_limited_and_all_are_returned(monkeypatch):
     monkeypatch.setattr(connection_limit, "_MAX_REMEMBERED_SILENT", 100)

@@ -42,6 +42,7 @@ def test_a_refused_request_takes_no_token():
     assert one.charge(A, 0.5) == 0
 
 
+@pytest.mark.medium
 @given(st.lists(st.floats(0, 3), max_size=60), st.floats(0.1, 20), st.floats(1, 20))
 def test_limiter_equals_a_bucket_that_counts_its_tokens(pauses, per_second, burst):
     one, tokens, now = limiter(per_second, burst), burst, 0.0

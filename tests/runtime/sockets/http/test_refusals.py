@@ -49,6 +49,7 @@ async def test_each_refusal_has_its_word_and_the_handler_does_not_see_the_reques
         assert seen == [b"question"]
 
 
+@pytest.mark.medium
 async def test_a_huge_body_is_refused_before_it_arrives():
     async with listening() as (server, ben):
         data, _ = request(ben, **{"content-length": str(100 << 20)})
@@ -57,6 +58,7 @@ async def test_a_huge_body_is_refused_before_it_arrives():
         assert await ask(ben) == (200, b"noitseuq")
 
 
+@pytest.mark.medium
 async def test_an_endless_chunked_body_is_refused_before_its_first_chunk_is_read():
     async with listening() as (_, ben):
         data, _ = request(ben, b"", drop=["content-length"], extra=["transfer-encoding: chunked"])
@@ -146,6 +148,7 @@ async def test_bytes_that_cannot_become_a_request_are_refused_at_once():
             assert parsed(await send(ben, start))[::2] == (400, b"malformed")
 
 
+@pytest.mark.medium
 async def test_random_bytes_do_not_stop_the_server(caplog):
     chance = random.Random(1)
     async with listening() as (_, ben):

@@ -54,6 +54,7 @@ async def test_a_client_that_waits_for_100_continue_gets_it_before_it_sends_the_
         writer.close()
 
 
+@pytest.mark.medium
 async def test_a_client_that_waits_for_100_continue_is_refused_before_it_sends_the_body():
     async with listening(max_body_bytes=5) as (_, ben):
         data, _ = request(ben, extra=["expect: 100-continue"])
