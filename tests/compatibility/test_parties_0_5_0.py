@@ -6,10 +6,8 @@ That code comes from the history of the repository, so these tests are skipped i
 import io
 import itertools
 import json
-import os
 import shutil
 import subprocess
-import sys
 import tarfile
 from contextlib import ExitStack
 from pathlib import Path
@@ -54,10 +52,7 @@ def play(tmp_path, monkeypatch, released_code):
     logs = (tmp_path / f"logs-{number}" for number in itertools.count())
 
     def start(is_old, *arguments):
-        with monkeypatch.context() as patch:
-            if is_old:
-                patch.setenv("PYTHONPATH", str(released_code))
-            return running.enter_context(Command(*arguments, logs=next(logs), fresh=is_old))
+        return running.enter_context(Command(*arguments, logs=next(logs), release=released_code if is_old else None))
 
     def play(learner, peers, *options, out="out", with_mail=False):
         settings = ["--classes", CLASSES, "--epsilon=1", "--clusters=1", "--set=clusters.minimum_size=3"]
@@ -75,7 +70,6 @@ def play(tmp_path, monkeypatch, released_code):
         return (json.loads(serving.output()) if "reported" in outcomes else None), outcomes
 
     with ExitStack() as running:
-        start(NEW, "--version").output()  # the first command starts the fork server, which must not import the old code
         yield play
 
 
@@ -125,13 +119,11 @@ def test_after_an_upgrade_spent_labels_stay_spent_and_can_be_released_again_with
     ],
 )
 def test_statements_of_the_old_code_verify_and_changed_ones_do_not(settings, released_code, tmp_path):
-    command = ["run", "digits-10", "--engine=population", "--out", tmp_path / "run", "--set=data.peers=330", "--quiet"]
-    old = os.environ | {"PYTHONPATH": str(released_code)}
-    subprocess.run(
-        [sys.executable, "-P", "-m", "p2p_labeldp", *command, *(f"--set={one}" for one in settings)],
-        env=old,
-        check=True,
-    )
+    command = ["run", "digits-10", "--engine=population", f"--out={tmp_path / 'run'}", "--set=data.peers=330"]
+    command += ["--quiet", *(f"--set={one}" for one in settings)]
+    with Command(*command, logs=tmp_path / "logs", release=released_code) as old:
+        old.output()
+        assert old.process.exitcode == 0, old.said()
     assert main(["verify", str(tmp_path / "run")]) == 0
     file = tmp_path / "run" / "guarantee.json"
     stated = file.read_text()

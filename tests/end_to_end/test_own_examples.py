@@ -4,13 +4,12 @@ import asyncio
 import csv
 import json
 import shlex
-import subprocess
 from contextlib import contextmanager
 from pathlib import Path
 
 import pandas as pd
 import pytest
-from support.commands import unhurried
+from support.commands.forked import Command
 from support.network.free_ports import free_ports
 
 from p2p_labeldp import ConfigurationError, take_part
@@ -48,21 +47,15 @@ def _folder(tmp_path, monkeypatch):
 def learner(*settings):
     """Runs the command, and gives the example and the arguments of the command that it prints for the owners."""
     table = ["features.csv", "--label", "ill", "--classes", "no,yes", "--key", "learner.key", "--out", "results"]
-    command = [*unhurried.COMMAND, "learner", *table, "--listen", f"127.0.0.1:{free_ports(1)[0]}", *settings]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
-        try:
-            said = []
-            while not said or not said[-1].startswith("p2p-labeldp peer"):
-                line = process.stderr.readline()
-                assert line, said
-                said.append(line.strip())
-            assert "'pain' is one of 'none', 'other', 'typical', or null if unknown or none of these." in said
-            yield next(line for line in said if line.startswith("{")), shlex.split(said[-1])[1:]
-            out, err = process.communicate()
-            assert process.returncode == 0, err
-            assert "knew their whole cluster" not in out
-        finally:
-            process.kill()
+    listening = "--listen", f"127.0.0.1:{free_ports(1)[0]}"
+    with Command("learner", *table, *listening, *settings, logs=Path("logs").absolute()) as serving:
+        up_to_the_command = serving.says(r"(?sm)\A.*?^ *p2p-labeldp peer.*?\n")[0]
+        said = [line.strip() for line in up_to_the_command.splitlines()]
+        assert "'pain' is one of 'none', 'other', 'typical', or null if unknown or none of these." in said
+        yield next(line for line in said if line.startswith("{")), shlex.split(said[-1])[1:]
+        out = serving.output()
+        assert serving.process.exitcode == 0, serving.said()
+        assert "knew their whole cluster" not in out
 
 
 def visit(command, number, features, *more):

@@ -1,15 +1,12 @@
 """``--dashboard`` works without a value. It is refused for fast engines and for unusable addresses."""
 
-import os
-import re
-import signal
 import socket
-import subprocess
-import sys
 import urllib.request
 from unittest.mock import Mock
 
 import pytest
+from support.commands.at_a_terminal import CTRL_C, Window
+from support.features import needs
 from support.network.free_ports import free_ports
 
 from p2p_labeldp.cli import main
@@ -107,36 +104,18 @@ def test_requests_for_a_users_table_are_drawn_only_in_a_seeded_run(capsys, monke
     assert ("peer/0" in cells) is drawn
 
 
-@pytest.fixture
-def interruptible_children():
-    """Lets Ctrl-C reach new processes. A background job ignores SIGINT, and its children would inherit that."""
-    previous_handler = signal.signal(signal.SIGINT, signal.default_int_handler)
-    yield
-    signal.signal(signal.SIGINT, previous_handler)
-
-
 @pytest.mark.slow
 @pytest.mark.processes
-@pytest.mark.usefixtures("interruptible_children")
+@needs("a Unix shell")
 def test_in_a_terminal_the_page_stays_after_the_result_until_ctrl_c():
-    pty = pytest.importorskip("pty")
-    ours, theirs = pty.openpty()
     small = ["--set=data.peers=6", "--set=clusters.count=1", "--set=clusters.minimum_size=3", "--quiet"]
-    command = [sys.executable, "-m", "p2p_labeldp", "run", "--dashboard", f"127.0.0.1:{free_ports(1)[0]}", *small]
-    with subprocess.Popen(command, stdin=theirs, stdout=theirs, stderr=theirs) as run:
-        os.close(theirs)
-        try:
-            printed = b""
-            while not (stays := re.search(rb"stays at (\S+) until", printed)):
-                printed += os.read(ours, 4096)  # raises an error if the command has ended
-            assert b"6 of 6 peers reported" in printed
-            with urllib.request.urlopen(stays[1].decode() + "events") as events:
-                assert b'"guarantee"' in next(line for line in events if line.startswith(b"data: "))
-            run.send_signal(signal.SIGINT)
-            assert run.wait() == 0
-        finally:
-            run.kill()
-            os.close(ours)
+    with Window("run", "--dashboard", f"127.0.0.1:{free_ports(1)[0]}", *small) as run:
+        run.shows("6 of 6 peers reported")
+        page = run.shows(r"stays at (\S+) until")[1]
+        with urllib.request.urlopen(f"{page}events") as events:
+            assert b'"guarantee"' in next(line for line in events if line.startswith(b"data: "))
+        run.type(CTRL_C)
+        assert run.status() == 0
 
 
 def test_without_a_terminal_the_command_does_not_wait(capsys):

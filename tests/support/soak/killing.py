@@ -13,6 +13,9 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import gc
+import importlib
+import io
 import json
 import os
 import random
@@ -24,7 +27,7 @@ import tempfile
 import time
 from collections import Counter
 from collections.abc import Callable
-from contextlib import closing, suppress
+from contextlib import closing, redirect_stdout, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -56,6 +59,7 @@ PATIENCE_SECONDS = 8.0  # after the last deadline
 KILLS_A_ROUND = 6
 EARLY_SHARE = 0.25  # of the deadlines, about as long as a round with early endings takes
 MAX_FACTS, MAX_AWAY_SECONDS = 10, 1.0
+LAZY_MODULES = ("api.peer_start", "cli.output.peer_ending", "cli.output.peer_guarantee", "network.deployed_peers")
 
 
 @dataclass
@@ -376,6 +380,15 @@ def soak(
     return total
 
 
+def _warm_up() -> None:
+    """Does the imports that each peer would otherwise repeat after its fork. They take half of its CPU time."""
+    for name in LAZY_MODULES:
+        importlib.import_module(f"p2p_labeldp.{name}")
+    with redirect_stdout(io.StringIO()):
+        command(["peer", "--help"])  # typer imports its parsers at the first command
+    gc.freeze()  # otherwise each fork visits, and so copies, all imported objects
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--kills", type=int, default=200)
@@ -393,6 +406,7 @@ def main() -> int:
         if not given.json:
             print(line, flush=True)
 
+    _warm_up()
     rng = random.Random(given.seed)
     length = given.pace * (EARLY_SHARE if given.early_endings else 1.0)
     plans = [plan(rng, length) for _ in range(10 + given.kills)]  # all drawn before the first round
