@@ -16,7 +16,7 @@ from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.keygen import keys_of
 from p2p_labeldp.cli.options.garbage_collection import YOUNG_OBJECTS
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.network import manifest_wait, peers
+from p2p_labeldp.network import learner, manifest_wait, peers
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import admission
 
@@ -33,7 +33,8 @@ def shard_of(**changes):
 
 @pytest.mark.processes
 @pytest.mark.parametrize("closed", [True, False], ids=["closed", "as version 0.3.0 wrote it"])
-def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys, closed):
+def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys, monkeypatch, closed):
+    monkeypatch.setattr(learner, "LINGER_SECONDS", 0.5)  # it would wait 5 s for peers whose receipt was lost
     office = Keys(b"o" * 32)
     at, *ports = free_ports(4)
     key = str(tmp_path / "learner.key")
@@ -59,6 +60,7 @@ def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys, closed):
     file = tmp_path / "shard.json"
     file.write_text(json.dumps(shard_of(learner=address) | {"peers": members}))
     serving = ("learner", "by-hand", "--listen", f"127.0.0.1:{at}", "--bind", "0.0.0.0", "--key", key)
+    serving += ("--set=network.gossip_period=0.2",)  # joining takes three periods
     serving += (f'--set=policy.enrolment_key="{office.peer_id.hex()}"',) * closed
     sharing = ("shard", str(file), "--state", str(tmp_path / "state"), "--bind", "0.0.0.0", "--json")
     with subprocess.Popen([*unhurried.COMMAND, *sharing], stdout=subprocess.PIPE, text=True) as shard:

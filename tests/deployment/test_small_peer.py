@@ -80,10 +80,14 @@ def test_the_environment_has_at_most_160_mb():
 @pytest.mark.processes
 @pytest.mark.parametrize("kind", ["resampling", "masked_counts"])
 def test_a_peer_a_shard_and_take_part_report(small, tmp_path, monkeypatch, capsys, kind):
+    monkeypatch.setattr("p2p_labeldp.network.learner.LINGER_SECONDS", 0.5)  # no receipt is lost here
     monkeypatch.chdir(tmp_path)
     assert main(["examples", "breast-cancer", "--count", "3", "--out", "people"]) == 0
     examples = [Path(f"people/{i}.json").read_text() for i in range(3)]
-    ids = [output(small("-m", "p2p_labeldp", "keygen", f"{i}.key")) for i in range(4)]
+    ids = [output(small("-m", "p2p_labeldp", "keygen", "0.key"))]
+    for i in (1, 2, 3):
+        assert main(["keygen", f"{i}.key"]) == 0
+    ids += capsys.readouterr().out.split()[-3:]
     ports, classes = free_ports(4), ["malignant", "benign"]
     places = [f"127.0.0.1:{port}" for port in ports]
     learner, contacts = f"{ids[3]}@{places[3]}", {"contacts": [f"{ids[0]}@{places[0]}"]}
