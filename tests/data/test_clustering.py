@@ -9,6 +9,7 @@ import sys
 import msgspec
 import numpy as np
 import pytest
+from support import depth
 
 from p2p_labeldp.data import clustering, datasets
 from p2p_labeldp.data.clustering import Clustering
@@ -36,7 +37,7 @@ def test_permuting_labels_changes_nothing():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", depth.cases(range(20), usual=range(3)))
 def test_a_row_has_the_same_cluster_and_distances_alone_and_among_others(seed):
     split = datasets.load("breast-cancer", seed=seed, test_share=0.2)
     fitted = clustering.fit(split.train_features, count=15, minimum_size=20, seed=seed)

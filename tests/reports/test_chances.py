@@ -8,6 +8,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from scipy.stats import multinomial
+from support import depth
 
 from p2p_labeldp import plan_roster
 from p2p_labeldp.accounting.planning import holding_minimum
@@ -43,7 +44,9 @@ def best_test(with_label, without):
 @pytest.mark.slow
 @pytest.mark.parametrize("epsilon", [0.1, 1.0, 2.0])
 @pytest.mark.parametrize("loss", [0.0, 0.25])
-@pytest.mark.parametrize(("size", "classes"), [(3, 2), (5, 2), (8, 2), (9, 2), (12, 2), (4, 3)])
+@pytest.mark.parametrize(
+    ("size", "classes"), depth.cases([(3, 2), (5, 2), (8, 2), (9, 2), (12, 2), (4, 3)], usual=[(3, 2), (8, 2), (4, 3)])
+)
 def test_no_observer_of_a_cluster_does_better_than_stated(size, classes, loss, epsilon):
     flip = plan_roster(size, epsilon, loss, rule="malicious", num_classes=classes).flip_probability
     for staying in range(holding_minimum(size, loss), size + 1):

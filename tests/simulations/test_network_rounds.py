@@ -7,6 +7,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from support import depth
 
 import cifar_cnn
 import mnist_cnn
@@ -71,7 +72,9 @@ def test_committed_table_supports_every_claim(about, path, table):
 def test_noise_rates_and_guarantees_of_the_table_are_those_of_the_accountant(about, table):
     """Without AVX-512, a processor gives sums of privacy losses that differ by one or two in a million."""
     plan = about.PLAN
-    for row in (row for row in table if row.round == 0 and row.noise != NOT_PRIVATE):
+    private = [row for row in table if row.round == 0 and row.noise != NOT_PRIVATE]
+    one_of_each_noise = {row.noise: row for row in private}.values()
+    for row in depth.choose(usual=one_of_each_noise, full=private):
         mechanism = plan.mechanism(row.epsilon_direction)
         projection = safe_projection(mechanism)
         rounds = Rounds(

@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
+from support import depth
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import TableReading, column_description, feature_columns
@@ -256,7 +257,12 @@ ANY_COLUMN = st.builds(
 
 
 @pytest.mark.slow
-@settings(derandomize=True, max_examples=150, deadline=None, suppress_health_check=list(HealthCheck))
+@settings(
+    derandomize=True,
+    max_examples=depth.choose(usual=75, full=150),
+    deadline=None,
+    suppress_health_check=list(HealthCheck),
+)
 @given(ANY_COLUMN, VALUES, st.booleans())
 def test_no_description_makes_the_conversion_fail_for_some_values(column, value, is_raw):
     columns = column_description.decode_and_validate(column_description.encode((column,)))
@@ -287,7 +293,12 @@ COLUMN = st.tuples(st.sampled_from(CELLS), st.booleans()).flatmap(
 
 
 @pytest.mark.slow
-@settings(derandomize=True, max_examples=60, deadline=None, suppress_health_check=list(HealthCheck))
+@settings(
+    derandomize=True,
+    max_examples=depth.choose(usual=20, full=60),
+    deadline=None,
+    suppress_health_check=list(HealthCheck),
+)
 @given(st.lists(COLUMN, min_size=2, max_size=4), st.randoms(use_true_random=False))
 def test_each_row_of_a_table_gets_the_features_that_predict_computes(tmp_path, columns, random):
     names, file = [f"column {letter}" for letter in "abcd"[: len(columns)]], tmp_path / "table.csv"

@@ -6,6 +6,7 @@ from dataclasses import astuple
 
 import msgspec
 import pytest
+from support import depth
 from support.inputs.workbooks import hiding
 
 from p2p_labeldp.cli import main
@@ -70,7 +71,10 @@ def saved(path, lines):
 )
 def test_any_order_of_the_rows_is_saved_alike(tmp_path, columns):
     header, *rows = lines_of(columns)
-    orders = [rows[::-1], *(random.Random(seed).sample(rows, len(rows)) for seed in range(4))]
+    orders = [
+        rows[::-1],
+        *(random.Random(seed).sample(rows, len(rows)) for seed in range(depth.choose(usual=1, full=4))),
+    ]
     expected = saved(tmp_path / "t.csv", [header, *rows])
     assert list(expected[0]) == sorted(expected[0])
     for order in orders:

@@ -4,6 +4,7 @@ import math
 
 import numpy as np
 import pytest
+from support import depth
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.research.projunit import ProjUnit
@@ -28,7 +29,7 @@ def test_c_agrees_with_50_digit_arithmetic(dimension, projected, rotation, gauss
 
 @pytest.mark.slow
 @pytest.mark.parametrize("projection", ["rotation", "gaussian"])
-@pytest.mark.parametrize("epsilon", [1.0, 6.0])
+@pytest.mark.parametrize("epsilon", depth.cases([1.0, 6.0], usual=[6.0]))  # less noise hides less bias
 def test_it_is_unbiased_with_its_exact_variance_over_matrix_and_report(projection, epsilon):
     """Largest z-score; fails with probability 1e-6."""
     mechanism = ProjUnit.calibrated(dimension=12, epsilon=epsilon, projected=4, projection=projection)

@@ -9,6 +9,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from support import depth
 from support.network.free_ports import free_ports
 from support.rounds.five_sites import (
     HOST,
@@ -308,7 +309,7 @@ async def test_a_site_that_has_lost_its_vote_does_not_continue(frozen):
 @pytest.mark.parametrize(("epsilon", "rows", "sizes"), [(0.01, 20, range(45, 101, 3)), (20, 200, (700, 850, 1000))])
 def test_the_flip_probability_covers_large_rosters_at_an_extreme_epsilon(epsilon, rows, sizes):
     made = new_invitation(epsilon=epsilon, max_rows=rows)
-    assert all(guarantee.covers(made, size) for size in sizes)
+    assert all(guarantee.covers(made, size) for size in depth.choose(usual=(sizes[0], sizes[-1]), full=sizes))
 
 
 def test_the_attempts_cost_no_flips():

@@ -2,6 +2,7 @@
 
 import numpy as np
 import pytest
+from support import depth
 
 from p2p_labeldp import config, federate
 from p2p_labeldp.optional.updates import experiment, table_settings
@@ -29,7 +30,8 @@ def offers_more(text):
 
 
 def test_labels_that_are_coded_otherwise_are_named_as_a_likely_cause():
-    model = federate(X=X[300:], y=1 - Y[300:], public=(X[:300], Y[:300]), settings=QUICK, seed=1)
+    protected = slice(300, depth.choose(usual=1100, full=2300))
+    model = federate(X=X[protected], y=1 - Y[protected], public=(X[:300], Y[:300]), settings=QUICK, seed=1)
     [said] = model.result.verdict.advice
     assert "worse than expected" in said
     assert "coded" in said

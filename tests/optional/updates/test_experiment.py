@@ -6,6 +6,7 @@ import math
 import msgspec
 import numpy as np
 import pytest
+from support import depth
 
 from p2p_labeldp import config
 from p2p_labeldp.errors import ConfigurationError
@@ -28,7 +29,7 @@ def done(*changes, **terms):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["updates", "digits-10", "iris"])
+@pytest.mark.parametrize("name", depth.cases(["updates", "digits-10", "iris"], usual=["updates", "iris"]))
 def test_both_engines_train_the_same_model_from_one_seed(name):
     here, there = (done(name=name, engine=engine) for engine in ("population", "virtual"))
     assert here.parameters_digest == there.parameters_digest
@@ -112,7 +113,8 @@ def test_a_projection_that_shrinks_reports_is_warned_of_with_the_share():
 @pytest.mark.slow
 def test_much_privacy_costs_accuracy_and_little_costs_little():
     changes = ["data.peers=400", "updates.budget=none", "updates.learning_rate=1"]
-    little = done(*changes, "updates.epsilon_direction=100", "updates.epsilon_magnitude=20", "updates.sigma=0.001")
+    hardly_any_noise = "updates.sigma=0.0001"  # too little for the slow accountant of privacy loss distributions
+    little = done(*changes, "updates.epsilon_direction=100", "updates.epsilon_magnitude=20", hardly_any_noise)
     assert little.accuracy.private == pytest.approx(little.accuracy.non_private, abs=0.02)
     assert little.accuracy.non_private > little.accuracy.majority + 0.2
     much = done(*changes, "updates.epsilon_direction=0.1", "updates.epsilon_magnitude=0.1")

@@ -12,6 +12,7 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from support import depth
 from support.inputs import patient_table, workbooks
 
 from p2p_labeldp import config, federate, randomness
@@ -73,7 +74,7 @@ def assert_only_one_peer_differs(before, after, row):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("place", [min, max], ids=["first", "last"])
+@pytest.mark.parametrize("place", depth.cases([min, max], usual=[min]), ids=["first", "last"])
 def test_a_cell_changes_its_own_peer_only(place):
     before, row = split_of(patient_table.text(patient_table.rows(ROWS)).encode()), place(protected_positions())
     for column, value in CHANGES:
@@ -81,7 +82,7 @@ def test_a_cell_changes_its_own_peer_only(place):
 
 
 @pytest.mark.slow
-@settings(max_examples=25, database=None)
+@settings(max_examples=depth.choose(usual=8, full=25), database=None)
 @given(
     st.integers(0, 159),
     st.sampled_from(patient_table.NAMES),
@@ -154,7 +155,9 @@ def test_given_the_model_every_file_and_line_is_the_same(capsys, monkeypatch, ca
     monkeypatch.setattr(experiment, "play", play)
     Path("public.csv").write_text(patient_table.text(patient_table.rows(80)), encoding="utf-8")
     before, row = output_of(patient_table.rows(ROWS), capsys, *options), max(protected_positions())
-    for column, value in CHANGES[:: 11 if options else 3]:
+    # test_a_cell_changes_its_own_peer_only has all changes at both depths.
+    step = depth.choose(usual=29, full=11) if options else depth.choose(usual=8, full=3)
+    for column, value in CHANGES[::step]:
         assert output_of(changed(row, column, value), capsys, *options) == before, (column, value)
     assert not caplog.records
     assert not [one for one in recwarn if issubclass(one.category, RuntimeWarning | UserWarning)]

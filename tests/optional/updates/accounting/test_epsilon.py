@@ -5,6 +5,7 @@ from fractions import Fraction
 
 import numpy as np
 import pytest
+from support import depth
 
 from p2p_labeldp.accounting.dp_sgd import gaussian
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError
@@ -40,7 +41,9 @@ def rounds(**changes):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("accountant", ["rdp", "pld"])
-@pytest.mark.parametrize(("epsilon", "steps", "rate", "by_rdp", "by_pld"), TABLE)
+@pytest.mark.parametrize(
+    ("epsilon", "steps", "rate", "by_rdp", "by_pld"), depth.cases(TABLE, usual=[TABLE[0], TABLE[-1]])
+)
 def test_the_papers_targets_require_the_noise_in_the_table(epsilon, steps, rate, by_rdp, by_pld, accountant):
     played = rounds(sampling_rate=rate, rounds=steps)
     z = by_rdp if accountant == "rdp" else by_pld

@@ -6,6 +6,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
+from support import depth
 from support.commands import seeded_updates
 from support.inputs import unique_value_table
 from support.network.free_ports import free_ports
@@ -18,6 +19,9 @@ pytestmark = pytest.mark.processes
 
 SEED = 7
 SETTINGS = ["updates.rounds=8", "updates.round_seconds=300", "updates.poll_seconds=0.25", "data.peers=12"]
+# With sampling, each start of the learner searches for its noise for seconds. At the usual depth, test_launcher.py
+# compares the models of sampled peers in real processes, also with a learner that is killed.
+SETTINGS += depth.choose(usual=["updates.sampling_rate=1"], full=[])
 TABLE = ["t.csv", "--label", "ill", *(f"--set={setting}" for setting in SETTINGS)]
 
 

@@ -268,6 +268,7 @@ def test_bad_input_gets_one_line(capsys, line, said):
     Path("broken.updates.json").write_text("{}")
     main(["keygen", "own.key"])
     capsys.readouterr()
-    assert main(line.split()) == 2
+    no_search_for_noise = ["--set=updates.sampling_rate=1"] if line.startswith("learner updates") else []
+    assert main([*line.split(), *no_search_for_noise]) == 2
     [error] = [one for one in capsys.readouterr().err.splitlines() if not one.startswith("note: ")]
     assert said in error

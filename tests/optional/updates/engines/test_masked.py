@@ -19,7 +19,8 @@ from p2p_labeldp.protocol.messages import Deal, Refusal, RoundReply
 
 
 def prepared(*settings, engine="virtual", seed=0):
-    small = ["data.peers=20", "updates.rounds=3", "updates.sampling_rate=0.5", *settings]
+    """By default every peer is sampled, because the accountant then needs no search."""
+    small = ["data.peers=20", "updates.rounds=3", "updates.sampling_rate=1", *settings]
     return experiment.prepare(config.load("masked-updates", small), engine=engine, seed=seed)
 
 
@@ -31,14 +32,16 @@ def parties():
 @pytest.mark.slow
 def test_a_seed_gives_the_same_model_on_both_engines():
     models = [
-        experiment.play(prepared(engine=e, seed=seed)).model for seed in (0, 1) for e in ("virtual", "population")
+        experiment.play(prepared("updates.sampling_rate=0.5", engine=e, seed=seed)).model
+        for seed in (0, 1)
+        for e in ("virtual", "population")
     ]
     assert models[0] == models[1] != models[2] == models[3]
 
 
 @pytest.mark.medium
 def test_the_shares_of_the_honest_summed_peers_alone_give_the_stated_epsilon():
-    run = prepared("updates.sampling_rate=1", engine="population")
+    run = prepared(engine="population")
     done = experiment.conclude(run, experiment.play(run))
     honest = done.masks.minimum - done.masks.colluders
     mu = 1024 * np.sqrt(3 / (honest * done.masks.share_variance - 4))

@@ -5,6 +5,7 @@ import math
 import numpy as np
 import pytest
 from scipy.stats import beta
+from support import depth
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.updates.mechanisms.output_grid import stretch
@@ -26,6 +27,7 @@ VECTORS = [
 ]
 # At least some hundreds of 40,000 draws are outside the cap. Rarer outcomes would give no mean and no variance.
 SETTINGS = [(1, 1.0), (2, 0.5), (2, 6.0), (3, 1.0), (5, 12.0), (10, 4.0), (50, 8.0), (300, 40.0)]
+SAMPLED_SETTINGS = depth.cases(SETTINGS, usual=SETTINGS[:-1])  # the last one costs more than all others together
 
 
 def unit(dimension, seed=0):
@@ -103,7 +105,7 @@ def test_a_stated_epsilon_below_the_exact_one_is_refused():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("dimension", "epsilon"), SETTINGS)
+@pytest.mark.parametrize(("dimension", "epsilon"), SAMPLED_SETTINGS)
 def test_it_is_unbiased(dimension, epsilon):
     """Largest z-score of the coordinates and of the component along u; fails with probability 1e-6."""
     mechanism = PrivUnit2.calibrated(dimension=dimension, epsilon=epsilon)
@@ -115,7 +117,7 @@ def test_it_is_unbiased(dimension, epsilon):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("dimension", [1, 2, 3, 40])
+@pytest.mark.parametrize("dimension", depth.cases([1, 2, 3, 40], usual=[1, 3]))
 def test_single_and_bulk_draws_have_the_same_distribution(dimension):
     mechanism, u, n = PrivUnit2.calibrated(dimension=dimension, epsilon=3.0), unit(dimension), 6000
     rng = np.random.default_rng(9)
@@ -129,7 +131,7 @@ def test_single_and_bulk_draws_have_the_same_distribution(dimension):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("dimension", "epsilon"), SETTINGS)
+@pytest.mark.parametrize(("dimension", "epsilon"), SAMPLED_SETTINGS)
 def test_the_exact_variance_is_the_sampled_one(dimension, epsilon):
     mechanism = PrivUnit2.calibrated(dimension=dimension, epsilon=epsilon)
     u, n = unit(dimension), 40_000

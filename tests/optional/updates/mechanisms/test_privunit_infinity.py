@@ -7,6 +7,7 @@ import math
 import numpy as np
 import pytest
 from scipy.stats import beta, chisquare
+from support import depth
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.updates.mechanisms import privunit_infinity
@@ -124,7 +125,7 @@ def test_the_search_looks_at_no_more_thresholds_than_a_bisection(monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("dimension", "k"), [(1, 1), (3, 2), (4, 3), (4, 4)])
+@pytest.mark.parametrize(("dimension", "k"), depth.cases([(1, 1), (3, 2), (4, 3), (4, 4)], usual=[(1, 1), (4, 3)]))
 def test_samples_have_the_enumerated_distribution(dimension, k):
     mechanism = PrivUnitInfinity(dimension=dimension, epsilon=1.5, threshold_agreements=k, epsilon_exact=1.5)
     u, n, rng = np.linspace(-1.0, 0.5, dimension), 40_000, np.random.default_rng(dimension)
@@ -141,7 +142,9 @@ def test_samples_have_the_enumerated_distribution(dimension, k):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("d", "size"), [(6, 3), (6, 1), (6, 5), (5, 0), (5, 5)])
+@pytest.mark.parametrize(
+    ("d", "size"), depth.cases([(6, 3), (6, 1), (6, 5), (5, 0), (5, 5)], usual=[(6, 3), (5, 0), (5, 5)])
+)
 def test_a_subset_has_its_size_and_every_one_is_as_likely(d, size):
     n, rng = 20_000, np.random.default_rng(5)
     seen = collections.Counter(tuple(np.flatnonzero(_draw_subset(d, size, rng)).tolist()) for _ in range(n))

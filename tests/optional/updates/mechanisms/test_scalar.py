@@ -5,6 +5,7 @@ import math
 import numpy as np
 import pytest
 from scipy.stats import beta, chisquare
+from support import depth
 from support.exact.scalar_values import ABSOLUTE, RELATIVE
 
 from p2p_labeldp.errors import ConfigurationError
@@ -131,7 +132,7 @@ def test_the_local_guarantee_holds_on_samples_and_overspending_is_caught(kind, c
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("mechanism", MECHANISMS)
+@pytest.mark.parametrize("mechanism", depth.cases(MECHANISMS, usual=[MECHANISMS[1], MECHANISMS[4]]))
 def test_the_worst_variance_is_the_largest_on_a_fine_grid(mechanism):
     grid = np.linspace(0, mechanism.max_radius, 4001)
     largest = max(mechanism.variance(r) for r in grid)

@@ -5,6 +5,7 @@ import math
 import numpy as np
 import pytest
 from scipy.stats import beta
+from support import depth
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.updates.mechanisms.output_grid import stretch
@@ -45,8 +46,9 @@ def test_it_is_unbiased_with_its_exact_second_moment(direction, magnitude, scale
     assert abs(errors.mean() - expected) < 4.9 * errors.std() / math.sqrt(n)
 
 
+# At the usual depth, research/test_report_sum.py checks the moments of single reports with a Euclidean length.
 @pytest.mark.slow
-@pytest.mark.parametrize("direction", DIRECTIONS)
+@pytest.mark.parametrize("direction", depth.cases(DIRECTIONS, usual=[PrivUnitInfinity]))
 def test_single_and_bulk_draws_have_the_same_distribution(direction):
     mechanism, n, rng = separated(direction), 5000, np.random.default_rng(2)
     w = np.array([0.1, -0.5, 0.25, 0.0, 0.8])

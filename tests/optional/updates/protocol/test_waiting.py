@@ -6,6 +6,7 @@ import random
 import msgspec
 import numpy as np
 import pytest
+from support import depth
 from support.rounds.hand_driven_updates import (
     Disk,
     events_in,
@@ -126,10 +127,14 @@ def played(fault, *, begins, seconds, patience=0.0):
     raise AssertionError
 
 
+BEGINNINGS, LENGTHS, FAULTS = (0.25, 2.0, 4.5), (20, 150, 420), ("frozen", "killed", "all killed")
+EACH_PAIR_ONCE = [(BEGINNINGS[i], LENGTHS[j], FAULTS[(i + j) % 3]) for i in range(3) for j in range(3)]
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("fault", ["frozen", "killed", "all killed"])
-@pytest.mark.parametrize("seconds", [20, 150, 420])
-@pytest.mark.parametrize("begins", [0.25, 2.0, 4.5])
+@pytest.mark.parametrize(
+    ("begins", "seconds", "fault"), depth.cases(itertools.product(BEGINNINGS, LENGTHS, FAULTS), usual=EACH_PAIR_ONCE)
+)
 def test_every_peer_answers_every_round_although_the_learner_is_away(fault, begins, seconds):
     answers, outcomes, ended = played(fault, begins=begins, seconds=seconds)
     assert (answers, outcomes) == ([RUN.population] * RUN.rounds, {Outcome.REPORTED})
