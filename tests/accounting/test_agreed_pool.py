@@ -9,6 +9,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from scipy import stats
+from support import depth
 
 from p2p_labeldp.accounting import planning, targets, views
 from p2p_labeldp.accounting.distributions import roster_blocks
@@ -21,6 +22,11 @@ MALICIOUS = {"pool": True, "calls_all": True}
 
 def vector_id(vector):
     return f"{vector['pool_minimum']} of {vector['size']} at {vector['epsilon']}"
+
+
+def usual_up_to(size, vectors):
+    """Returns the vectors as cases. Those of larger rosters, which take longer, run only at full depth."""
+    return depth.cases(vectors, usual=[vector for vector in vectors if vector["size"] <= size])
 
 
 def formula_delta(size, pool, flip, epsilon, known=0):
@@ -142,7 +148,7 @@ def test_delta_is_the_maximum_of_the_formula_over_all_pools_and_labels(flip, eps
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("vector", VECTORS["deltas"], ids=vector_id)
+@pytest.mark.parametrize("vector", usual_up_to(100, VECTORS["deltas"]), ids=vector_id)
 def test_delta_equals_the_exact_values(vector):
     roster = vector["size"], vector["pool_minimum"], vector["flip_probability"], vector["epsilon"]
     exact = vector["delta"]
@@ -152,7 +158,7 @@ def test_delta_equals_the_exact_values(vector):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("vector", VECTORS["least_flips"], ids=vector_id)
+@pytest.mark.parametrize("vector", usual_up_to(40, VECTORS["least_flips"]), ids=vector_id)
 def test_planned_flips_are_never_below_the_exact_ones_and_at_most_a_thousandth_above(vector):
     size = vector["size"]
     minimum = vector["pool_minimum"]
@@ -265,7 +271,7 @@ def test_colluders_are_taken_out_of_the_roster(size, minimum, colluders, flip, e
 @pytest.mark.slow
 def test_the_fast_check_agrees_with_the_exact_sum_in_drawn_rosters():
     rng = np.random.default_rng(0)
-    for _ in range(40):
+    for _ in range(depth.choose(usual=12, full=40)):
         size = int(rng.integers(6, 90))
         minimum = int(rng.integers(1, size + 1))
         colluders = int(rng.integers(3))
@@ -283,7 +289,7 @@ def test_the_bound_for_huge_rosters_covers_the_exact_sum(colluders):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("classes", [2, 3])
-@pytest.mark.parametrize("epsilon", [0.5, 2.0])
+@pytest.mark.parametrize("epsilon", depth.cases([0.5, 2.0], usual=[2.0]))
 def test_a_peer_accepts_the_plans_of_many_sizes_but_no_smaller_flip(epsilon, classes):
     sizes = range(2, 160, 11 if classes == 2 else 50)
     planning._plans.clear()

@@ -7,6 +7,7 @@ from itertools import product
 import numpy as np
 import pytest
 from scipy.stats import binom
+from support import depth
 from support.exact import brute_force
 from support.exact.exact_reports import deltas_by_reports, late_delta
 
@@ -99,7 +100,7 @@ def test_a_flip_probability_grows_only_if_it_was_too_small_and_earlier_peers_acc
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("size", "loss"), [(20, 0.05), (39, 0.1), (24, 0.25), (30, 0.5)])
-@pytest.mark.parametrize("epsilon", [0.5, 1.0, 4.0])
+@pytest.mark.parametrize("epsilon", depth.cases([0.5, 1.0, 4.0], usual=[1.0]))
 def test_late_and_missing_members_together_stay_within_delta(size, loss, epsilon):
     """Of the ready members, ``silent`` answer no request. A peer that probes one of them does not report.
 

@@ -4,6 +4,7 @@ import math
 from fractions import Fraction
 
 import pytest
+from support import depth
 from support.exact import brute_force
 from support.exact.exact_values import K_CLASSES
 
@@ -53,7 +54,7 @@ def test_a_thousand_members_have_the_tabulated_values():
 
 @pytest.mark.slow
 def test_the_exact_delta_of_three_categories_is_below_the_bound():
-    classes = Classes(cluster_size=200, num_classes=3, flip_probability=0.05)
+    classes = Classes(cluster_size=depth.choose(usual=80, full=200), num_classes=3, flip_probability=0.05)
     law = bounds.three_categories(classes)
     assert float(law.left.sum()) == pytest.approx(1.0, abs=1e-9)
     third = max(law.epsilon(1 / 40_000), law.reversed().epsilon(1 / 40_000))

@@ -15,6 +15,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from scipy import stats
+from support import depth
 
 from p2p_labeldp import Accountant, account, plan
 from p2p_labeldp.accounting import multiclass, multiclass_pool, planning, pool_search
@@ -187,7 +188,9 @@ def test_the_bound_has_the_values_of_a_second_program(vector):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("classes", "flip", "epsilon"), [(3, 0.4, 0.4), (10, 0.6, 0.7)])
+@pytest.mark.parametrize(
+    ("classes", "flip", "epsilon"), depth.cases([(3, 0.4, 0.4), (10, 0.6, 0.7)], usual=[(10, 0.6, 0.7)])
+)
 @pytest.mark.parametrize("selections", [8, 36, 120])
 def test_cells_and_short_tables_only_raise_the_bound(monkeypatch, classes, flip, epsilon, selections):
     def bound_from_new_tables():
@@ -235,7 +238,7 @@ def test_a_roster_has_the_delta_of_its_worst_pool():
 @pytest.mark.slow
 def test_every_roster_that_version_0_5_accepted_is_still_accepted():
     rng = random.Random(75)
-    for _ in range(40):
+    for _ in range(depth.choose(usual=12, full=40)):
         size = rng.choice([2, 3, 5, 12, 40, 130])
         classes = rng.choice([3, 4, 10, 256])
         holding = rng.randint(1, size)

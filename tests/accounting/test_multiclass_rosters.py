@@ -6,6 +6,7 @@ from fractions import Fraction
 from itertools import product
 
 import pytest
+from support import depth
 from support.exact import brute_force
 
 from p2p_labeldp.accounting import multiclass, planning
@@ -89,7 +90,13 @@ def defining_delta(size, holding, flip, point, num_classes):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("size", "holding", "flip", "point", "num_classes"),
-    [(10, 9, 0.25, 0.8, 3), (20, 19, 0.28, 1.0, 3), (12, 6, 0.6, 0.5, 10), (16, 1, 0.3, 0.4, 4), (3, 3, 0.6, 1.0, 10)],
+    [
+        (10, 9, 0.25, 0.8, 3),
+        pytest.param(20, 19, 0.28, 1.0, 3, marks=pytest.mark.full_depth),
+        (12, 6, 0.6, 0.5, 10),
+        (16, 1, 0.3, 0.4, 4),
+        (3, 3, 0.6, 1.0, 10),
+    ],
 )
 def test_the_profile_equals_its_defining_sum(size, holding, flip, point, num_classes):
     exact = defining_delta(size, holding, flip, point, num_classes)
@@ -104,7 +111,7 @@ def test_the_profile_equals_its_defining_sum(size, holding, flip, point, num_cla
 def test_plans_of_random_rosters_hold_by_the_sum_over_all_pools_and_are_nearly_the_smallest():
     """A fixed seed gives sizes, losses and epsilons. The defining sum does not use the planner's cells or blocks."""
     rng = random.Random(22)
-    for num_classes in (3, 3, 4, 10, 10, 100):
+    for num_classes in depth.choose(usual=(3, 10, 100), full=(3, 3, 4, 10, 10, 100)):
         size = rng.randint(2, 14)
         loss = rng.choice([0.0, 0.05, 0.3])
         epsilon = math.exp(rng.uniform(math.log(0.3), math.log(6)))

@@ -5,6 +5,7 @@ import math
 import random
 
 import pytest
+from support import depth
 from support.exact.exact_reports import late_delta
 
 from p2p_labeldp.accounting import planning
@@ -82,7 +83,7 @@ def test_planning_sizes_together_gives_the_same_plans_as_alone():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("rule", ["curious", "malicious"])
-@pytest.mark.parametrize(("num_classes", "epsilon"), [(3, 0.3), (10, 1.0), (40, 4.0)])
+@pytest.mark.parametrize(("num_classes", "epsilon"), depth.cases([(3, 0.3), (10, 1.0), (40, 4.0)], usual=[(10, 1.0)]))
 def test_a_plan_for_many_classes_does_not_depend_on_the_guess_from_smaller_sizes(rule, num_classes, epsilon):
     planning._plans.clear()
     sizes = [18, 19, 20, 21, 27, 58, 59, 60, 85]  # at 20 and 60, one more member may leave

@@ -3,6 +3,7 @@
 import math
 
 import pytest
+from support import depth
 
 from p2p_labeldp.accounting import planning, targets
 from p2p_labeldp.accounting.added_delta import bias_exponent
@@ -36,8 +37,12 @@ def test_a_plan_for_an_extreme_target_meets_it(classes, size, target, loss):
     assert planning.roster_fits(size, plan.holding_minimum, plan.flip_probability, target, plan.delta, **roster)
 
 
+# The usual depth leaves two classes to the next two tests, which plan a larger roster and use the same bound.
 @pytest.mark.slow
-@pytest.mark.parametrize(("classes", "size"), [(2, 40_000), (3, 30_000), (10, 50_000), (10, 1_000_000)])
+@pytest.mark.parametrize(
+    ("classes", "size"),
+    depth.cases([(2, 40_000), (3, 30_000), (10, 50_000), (10, 1_000_000)], usual=[(3, 30_000), (10, 1_000_000)]),
+)
 def test_a_very_large_roster_has_few_flips_and_the_epsilon_that_it_was_planned_for(classes, size):
     roster = {"rule": "malicious", "num_classes": classes}
     plan = planning.plan_roster(size, 1.0, 0.25, **roster)

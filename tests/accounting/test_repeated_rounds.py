@@ -6,6 +6,7 @@ from subprocess import run
 
 import pytest
 from dp_accounting.pld import privacy_loss_distribution as pld
+from support import depth
 
 from p2p_labeldp.accounting import cluster, repeated_rounds
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
@@ -43,7 +44,9 @@ def test_a_symmetric_distribution_would_under_report():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("rounds", "expected"), [(1, 0.249), (10, 0.807), (100, 2.774)])
+@pytest.mark.parametrize(
+    ("rounds", "expected"), depth.cases([(1, 0.249), (10, 0.807), (100, 2.774)], usual=[(1, 0.249), (10, 0.807)])
+)
 def test_fresh_rounds_compose_to_the_tabulated_values(rounds, expected):
     epsilon = repeated_rounds.fresh_rounds_epsilon(cluster_size=1000, flip_probability=0.1, rounds=rounds, delta=1e-6)
     assert epsilon == pytest.approx(expected, abs=2e-3)

@@ -3,6 +3,7 @@
 import math
 
 import pytest
+from support import depth
 from support.exact.exact_values import SHUFFLE
 
 from p2p_labeldp.accounting import cluster, shuffle
@@ -21,7 +22,7 @@ def test_exact_values_are_met(size, flip_probability, deltas, at_one_over_s2):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("size", [2, 3, 10, 100, 1000, 20_000])
-@pytest.mark.parametrize("flip_probability", [0.25, 0.1, 0.01])
+@pytest.mark.parametrize("flip_probability", depth.cases([0.25, 0.1, 0.01], usual=[0.1, 0.01]))
 def test_resampling_costs_less_than_the_shuffle_and_the_shuffle_less_than_published_bounds(size, flip_probability):
     question = {"cluster_size": size, "flip_probability": flip_probability, "delta": 1 / size**2}
     resampled = cluster.epsilon(**question)

@@ -4,6 +4,7 @@ import math
 from unittest.mock import Mock
 
 import pytest
+from support import depth
 
 from p2p_labeldp.accounting import cluster, coalition, planning
 from p2p_labeldp.accounting.coalition import Coalition
@@ -14,7 +15,11 @@ from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("size", "flip"), [(50, 0.0357), (100, 0.0235), (200, 0.0147), (500, 0.0075), (1000, 0.0044), (2000, 0.0025)]
+    ("size", "flip"),
+    depth.cases(
+        [(50, 0.0357), (100, 0.0235), (200, 0.0147), (500, 0.0075), (1000, 0.0044), (2000, 0.0025)],
+        usual=[(50, 0.0357), (200, 0.0147), (1000, 0.0044)],
+    ),
 )
 def test_the_smallest_flip_for_epsilon_one_is_the_tabulated_one_before_rounding_up(size, flip):
     planned = plan(cluster_size=size, target_epsilon=1.0, rule="all_answer")

@@ -3,6 +3,7 @@
 import math
 
 import pytest
+from support import depth
 
 from p2p_labeldp.accounting import cluster, coalition, shuffle
 from p2p_labeldp.accounting.coalition import Coalition
@@ -49,7 +50,9 @@ def test_a_permutation_has_the_epsilon_of_a_shuffle():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("rounds", "expected"), [(1, 1.00), (2, 1.83), (6, 3.47)])
+@pytest.mark.parametrize(
+    ("rounds", "expected"), depth.cases([(1, 1.00), (2, 1.83), (6, 3.47)], usual=[(1, 1.00), (6, 3.47)])
+)
 def test_memoised_rounds_have_the_tabulated_epsilon(rounds, expected):
     stated = by_view(cluster_size=75, flip_probability=0.0279, rounds=rounds)
     assert stated["learner"].epsilon == pytest.approx(expected, abs=1.5e-2)

@@ -5,6 +5,7 @@ import random
 
 import numpy as np
 import pytest
+from support import depth
 
 from p2p_labeldp.accounting.cluster import epsilon, loss, profile
 from p2p_labeldp.accounting.distributions import branch_and_bound, exact_loss, lower_tail
@@ -142,7 +143,7 @@ def alone(cluster, k, delta):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("flip_probability", [0.45, 0.49, 0.499])
+@pytest.mark.parametrize("flip_probability", depth.cases([0.45, 0.49, 0.499], usual=[0.499]))
 def test_near_one_half_the_result_is_a_tight_bound_for_every_count(flip_probability):
     size = 2000
     delta = 1 / 2000**2

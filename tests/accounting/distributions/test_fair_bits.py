@@ -4,6 +4,7 @@ import math
 
 import numpy as np
 import pytest
+from support import depth
 
 from p2p_labeldp.accounting import cluster, shuffle
 from p2p_labeldp.accounting.distributions import exact_loss, fair_bits
@@ -13,7 +14,9 @@ from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("size", "flip"), [(20_000, 0.1), (20_000, 0.3), (100_000, 0.05)])
+@pytest.mark.parametrize(
+    ("size", "flip"), depth.cases([(20_000, 0.1), (20_000, 0.3), (100_000, 0.05)], usual=[(20_000, 0.1)])
+)
 def test_the_bound_is_above_the_exact_epsilon_of_a_shuffle_and_of_a_round(size, flip):
     delta = 1 / size**2
     bound = fair_bits.epsilon(size, flip, delta)
