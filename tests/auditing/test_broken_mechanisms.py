@@ -1,12 +1,13 @@
 """The audit detects mechanisms with a fault, without knowing which fault to look for.
 
 Each faulty mechanism gets the same tests with the same threshold, after as many rounds as conformance.py states. A
-correct mechanism passes with the same number of rounds. Each fault is detected on 10 fixed seeds; with the stated
-number of rounds, the probability of detection is above 0.99.
+correct mechanism passes with the same number of rounds. At full depth, each fault is detected on 10 fixed seeds; with
+the stated number of rounds, the probability of detection is above 0.99.
 """
 
 import numpy as np
 import pytest
+from support import depth
 from support.bugs import broken_mechanisms as broken
 
 from p2p_labeldp.auditing.conformance import ConformanceVerdict, conformance
@@ -37,7 +38,7 @@ def verdicts(mechanism, rounds, size=SIZE, flip=FLIP, seeds=SEEDS):
     ],
 )
 def test_each_fault_is_detected_in_the_stated_number_of_rounds(mechanism, rounds):
-    seeds = SEEDS if rounds < 1000 else range(4)
+    seeds = depth.choose(usual=range(1), full=SEEDS if rounds < 1000 else range(4))
     for result in verdicts(mechanism, rounds, seeds=seeds):
         assert result.verdict is ConformanceVerdict.FAIL, result.p_values
     for result in verdicts(broken.Simulator, rounds, seeds=seeds):
@@ -45,7 +46,7 @@ def test_each_fault_is_detected_in_the_stated_number_of_rounds(mechanism, rounds
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("size", [8, 16, 32, 64])
+@pytest.mark.parametrize("size", depth.cases([8, 16, 32, 64], usual=[8, 64]))
 @pytest.mark.parametrize(
     "mechanism",
     [
@@ -59,7 +60,7 @@ def test_each_fault_is_detected_in_the_stated_number_of_rounds(mechanism, rounds
     ],
 )
 def test_clusters_of_usual_size_need_at_most_a_thousand_rounds(mechanism, size):
-    for result in verdicts(mechanism, 1000, size=size, seeds=range(3)):
+    for result in verdicts(mechanism, 1000, size=size, seeds=range(depth.choose(usual=1, full=3))):
         assert result.verdict is ConformanceVerdict.FAIL, result.p_values
 
 

@@ -1,7 +1,10 @@
 """A correct mechanism passes with any kind of data. Impossible observations have p = 0."""
 
+from functools import cache
+
 import numpy as np
 import pytest
+from support import depth
 from support.bugs import broken_mechanisms as broken
 
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE, ConformanceVerdict, conformance
@@ -11,6 +14,7 @@ from p2p_labeldp.errors import ConfigurationError
 
 BOTH = {"flip_rate", "ones_at_zero", "ones_at_size", "ones_given_flips", "joint", "mate_uniformity", "self_picks"}
 RANDOMNESS = {"shared_coins", "repeated_rounds", "serial_mates", "serial_flips", "flip_apart_from_mate"}
+CLUSTERS = ((16, 0.1), (5, 0.3), (40, 0.02), (2, 0.5))  # sizes and flip probabilities
 
 
 def healthy(seed=1, flip_probability=0.1, rows=100, size=20, **more):
@@ -22,28 +26,34 @@ def parts(rounds, *names, **more):
     return Rounds(**{name: getattr(rounds, name) for name in names}, **more)
 
 
-@pytest.fixture(scope="module")
-def thousand_correct_runs():
-    clusters = ((16, 0.1), (5, 0.3), (40, 0.02), (2, 0.5)) * 250
-    return [
-        conformance(healthy(seed, flip, rows=60, size=size), flip_probability=flip)
-        for seed, (size, flip) in enumerate(clusters)
-    ]
+@cache
+def correct_runs(cluster):
+    """Returns the results of 250 runs of one of the ``CLUSTERS`` by their seeds, which no other cluster uses."""
+    size, flip = cluster
+    return {
+        seed: conformance(healthy(seed, flip, rows=60, size=size), flip_probability=flip)
+        for seed in range(CLUSTERS.index(cluster), 1000, len(CLUSTERS))
+    }
 
 
+# At the usual depth, test_p_values_of_correct_runs_are_rarely_small checks the verdicts of one cluster.
+@pytest.mark.full_depth
 @pytest.mark.slow
-def test_thousand_correct_runs_pass(thousand_correct_runs):
+def test_thousand_correct_runs_pass():
     # SIGNIFICANCE is 1e-9, so one of them fails with probability at most 1e-6.
-    for seed, result in enumerate(thousand_correct_runs):
-        assert result.verdict is ConformanceVerdict.PASS, (seed, result.failed)
+    for cluster in CLUSTERS:
+        for seed, result in correct_runs(cluster).items():
+            assert result.verdict is ConformanceVerdict.PASS, (seed, result.failed)
 
 
 @pytest.mark.slow
-def test_p_values_of_correct_runs_are_rarely_small(thousand_correct_runs):
+def test_p_values_of_correct_runs_are_rarely_small():
     # 250 runs of each cluster, each with a p-value below u with probability at most u. More than the expectation plus
     # 6 standard deviations has probability below 2e-6 per test.
-    for first in range(4):
-        found = [result.p_values for result in thousand_correct_runs[first::4]]
+    for cluster in depth.choose(usual=[(5, 0.3)], full=CLUSTERS):
+        results = correct_runs(cluster).values()
+        assert {result.verdict for result in results} == {ConformanceVerdict.PASS}
+        found = [result.p_values for result in results]
         for name in found[0]:
             values = np.array([p[name] for p in found])
             for u in (0.5, 0.1, 0.02):

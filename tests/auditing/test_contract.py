@@ -5,6 +5,7 @@ import random
 
 import numpy as np
 import pytest
+from support import depth
 from support.bugs import broken_mechanisms as broken
 
 from p2p_labeldp.auditing import contract
@@ -56,7 +57,7 @@ def broken_clauses(mechanism, **more):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("classes", [2, 3, 10])
+@pytest.mark.parametrize("classes", depth.cases([2, 3, 10], usual=[2, 3]))
 def test_randomized_response_meets_all_requirements(classes):
     report = contract.check(Response(classes=classes), cluster_size=4, seed=1, trials=20_000)
     assert not report.broken

@@ -58,6 +58,9 @@ def test_the_guarantee_of_a_roster_is_that_of_its_worst_pool():
     assert roster_epsilon(40, 24, 0.1976, 1 / 1600, pool=True) == pytest.approx(max(epsilons), rel=1e-3)
 
 
+# At the usual depth, test_the_best_attack_has_the_epsilon_of_the_accountant checks these pools exactly, and
+# test_a_pool_that_flips_too_rarely_is_measured_with_its_larger_epsilon checks umbrella sampling of a pool.
+@pytest.mark.full_depth
 @pytest.mark.slow
 @pytest.mark.parametrize(("size", "pool"), [(48, 30), (512, 384)])
 def test_the_measured_epsilon_is_within_five_percent_of_the_exact_one(size, pool):

@@ -3,6 +3,7 @@ not."""
 
 import numpy as np
 import pytest
+from support import depth
 
 from p2p_labeldp.auditing.audit import audit, nobody_or_everybody
 from p2p_labeldp.auditing.conformance import ConformanceVerdict, conformance
@@ -43,7 +44,7 @@ class Engine:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("size", "flip"), [(10, 0.25), (30, 0.1), (64, 0.01)])
+@pytest.mark.parametrize(("size", "flip"), depth.cases([(10, 0.25), (30, 0.1), (64, 0.01)], usual=[(10, 0.25)]))
 def test_population_engine_conforms_and_its_permutation_does_not(size, flip):
     engine = Engine(size, flip, seed=4)
     claim = {"cluster_size": size, "flip_probability": flip, "trials": 40_000}

@@ -55,6 +55,8 @@ def test_the_interval_holds_the_exact_epsilon(size, flip, exact, tail):
     assert f"at {tail}" in found.attack
 
 
+# At the usual depth, test_the_interval_holds_the_exact_epsilon checks the position and the width of the interval.
+@pytest.mark.full_depth
 @pytest.mark.slow
 def test_errors_are_as_large_as_the_intervals_say():
     found = [measured(engine(16, 0.1), 16, seed, confidence=0.675) for seed in range(4)]  # one standard error
