@@ -96,7 +96,8 @@ def test_a_result_is_not_fitted_to_true_labels():
 
 @pytest.mark.slow
 def test_the_tools_are_right_for_private_updates(tmp_path):
-    model = federate(X=X, y=labels_of(UNSORTED), classes=UNSORTED, settings={"updates.rounds": 20}, seed=0)
+    settings = {"updates.rounds": 2, "updates.sampling_rate": 1}  # with sampling, finding the noise takes seconds
+    model = federate(X=X, y=labels_of(UNSORTED), classes=UNSORTED, settings=settings, seed=0)
     check_tools(model, X, labels_of(UNSORTED), UNSORTED)
     model.save(tmp_path / "run")
     assert np.array_equal(load_model(tmp_path / "run").predict_proba(X), model.predict_proba(X)[:, ::-1])

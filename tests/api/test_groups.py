@@ -9,6 +9,7 @@ from sklearn.datasets import load_breast_cancer
 from sklearn.ensemble import GradientBoostingClassifier
 from sklearn.mixture import GaussianMixture
 from sklearn.preprocessing import scale
+from support import depth
 
 from p2p_labeldp import ConfigurationError, load, release_labels, run, simulate
 from p2p_labeldp.api import array_warnings
@@ -44,12 +45,24 @@ def test_groups_follow_their_rows_and_small_ones_are_not_merged(form, seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("engine", ["virtual", "processes"])
+@pytest.mark.parametrize("engine", depth.cases(["virtual", "processes"], usual=["virtual"]))
 @pytest.mark.parametrize("arguments", [{}, {"adversary": "malicious"}, {"mechanism": "masked_counts"}], ids=str)
 def test_real_peers_give_the_reports_of_the_population_engine(engine, arguments):
     arrays, peers = (
         simulate(X=X, y=Y, groups=GROUPS, seed=1, engine=one, **arguments) for one in ("population", engine)
     )
+    check_clusters(peers)
+    assert peers.noisy.labels.tolist() == arrays.noisy.labels.tolist()
+    assert peers.result.views == arrays.result.views
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mechanism", ["resampling", "masked_counts"])
+def test_a_few_processes_give_the_reports_of_the_population_engine(mechanism):
+    """Each peer is a process, so the usual depth runs these small rounds instead of the three above."""
+    rows = np.concatenate([np.flatnonzero(group == IDS)[:size] for group, size in enumerate((5, 4, 3))])
+    given = {"X": X[rows], "y": Y[rows], "groups": GROUPS[rows], "mechanism": mechanism, "test_size": 0, "seed": 1}
+    arrays, peers = (simulate(**given, engine=engine) for engine in ("population", "processes"))
     check_clusters(peers)
     assert peers.noisy.labels.tolist() == arrays.noisy.labels.tolist()
     assert peers.result.views == arrays.result.views

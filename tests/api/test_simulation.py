@@ -13,6 +13,9 @@ from p2p_labeldp.reports.terminal import result_table
 
 pd = pytest.importorskip("pandas")
 
+# A small epsilon needs much noise, for which the accountant is several times faster.
+SHORT_TRAINING = {"updates.rounds": 3, "data.peers": 100, "updates.central_epsilon": 0.1}
+
 
 def rows(n=200):
     random = np.random.default_rng(0)
@@ -153,7 +156,7 @@ def test_own_arrays_are_measured_and_compared():
 
 @pytest.mark.slow
 def test_private_updates_have_an_account_for_each_adversary():
-    done = p2p_labeldp.federate(settings={"updates.rounds": 3, "data.peers": 100})
+    done = p2p_labeldp.federate(settings=SHORT_TRAINING)
     assert done.result.rounds == 3
     assert done.accountant.epsilon(0.0, view="learner") == done.result.local.epsilon
     assert done.frame()["view"].tolist() == ["models", "learner"]
@@ -161,7 +164,7 @@ def test_private_updates_have_an_account_for_each_adversary():
 
 @pytest.mark.slow
 def test_private_updates_without_the_learners_noise_still_enter_the_account():
-    settings = {"updates.rounds": 3, "data.peers": 100, "updates.target_epsilon": None, "updates.sigma": 0.0}
+    settings = SHORT_TRAINING | {"updates.target_epsilon": None, "updates.sigma": 0.0}
     done = p2p_labeldp.federate(settings=settings)
     for view in "learner", "models":
         assert done.accountant.epsilon(0.0, view=view) == done.result.local.epsilon > 0

@@ -91,9 +91,17 @@ def test_the_numbers_of_clusters_and_a_cluster_without_reports_change_nothing():
     assert (fitted(renumbered).predict_proba(NEW) == fitted(noisy).predict_proba(NEW)).all()
 
 
+def reports_and_models():
+    """Yields each set of reported classes with each model. The usual depth has two of the forests, which are slow."""
+    for number, reported in enumerate([(0, 1, 2, 3), (0, 1, 3, 3), (1, 1, 3, 3), (2, 2, 2, 2)]):
+        for model in erm.MODELS:
+            is_usual = model != "random_forest" or reported in [(0, 1, 3, 3), (2, 2, 2, 2)]
+            marks = () if is_usual else pytest.mark.full_depth
+            yield pytest.param(reported, model, marks=marks, id=f"reported{number}-{model}")
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("model", erm.MODELS)
-@pytest.mark.parametrize("reported", [(0, 1, 2, 3), (0, 1, 3, 3), (1, 1, 3, 3), (2, 2, 2, 2)])
+@pytest.mark.parametrize(("reported", "model"), list(reports_and_models()))
 def test_every_class_stays_possible_and_the_saved_model_scores_alike(model, reported, tmp_path):
     features, labels, clusters = people(200, 0)
     noisy = resampled(features, np.array(reported)[labels], clusters, 0.0)

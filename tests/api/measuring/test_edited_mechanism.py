@@ -43,7 +43,8 @@ def write(name="edited.py", *, top="", first="share = 0.9", factor="1"):
 
 def verdict(mechanism):
     out = "sizes" if isinstance(mechanism, str) else None
-    return measure(sizes=[4], trials=100, steps=0, mechanism=mechanism, out=out, seed=1).rows[0].verdict
+    few = {"data.peers": 40}  # only the accuracy depends on them, and clustering all rows takes most of the time
+    return measure(sizes=[4], trials=100, steps=0, mechanism=mechanism, out=out, seed=1, settings=few).rows[0].verdict
 
 
 @pytest.mark.slow

@@ -164,7 +164,7 @@ def test_the_flip_is_passed_to_a_factory_and_compared_with_that_of_an_object(min
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("without_figure_files")
+@pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
 def test_rows_describe_the_mechanism_and_changed_code_is_measured_again(capsys, mine, tmp_path):
     asked = ["measure", "--set", "mechanism.flip_probability=0.1", "--sizes", "16", "--trials", "20000", "--json"]
     asked += ["--steps", "0", "--out", str(tmp_path / "out")]

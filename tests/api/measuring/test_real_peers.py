@@ -78,7 +78,8 @@ def test_the_curious_rule_does_not_show_such_a_fault_and_correct_peers_give_the_
 
 
 @pytest.mark.slow
-def test_a_failed_measurement_says_so_first_and_in_its_files(capsys, tmp_path):
+def test_a_failed_measurement_says_so_first_and_in_its_files(capsys, tmp_path, monkeypatch):
+    monkeypatch.setattr("p2p_labeldp.reports.plots.FORMATS", ("svg",))  # the only format that is read below
     command = [*MEASURE, "--out", str(tmp_path)]
     with faulty_peers.planted("SelectsTheFirst"):
         assert main([*command, "--exit-status"]) == 1

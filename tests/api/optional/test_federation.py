@@ -17,7 +17,15 @@ Y = np.where(X[:, 1] > 1000, 7, 3)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("y", [Y, np.where(Y == 7, "ill", "well"), Y == 7, np.digitize(X[:, 1], [950, 1050])])
+@pytest.mark.parametrize(
+    "y",
+    [
+        pytest.param(Y, marks=pytest.mark.full_depth),
+        np.where(Y == 7, "ill", "well"),
+        pytest.param(Y == 7, marks=pytest.mark.full_depth),
+        np.digitize(X[:, 1], [950, 1050]),
+    ],
+)
 def test_the_model_predicts_the_values_of_y(y):
     model = federate(X=X, y=y, settings=CLEAR, seed=1)
     assert model.classes_.tolist() == np.unique(y).tolist()
@@ -28,10 +36,11 @@ def test_the_model_predicts_the_values_of_y(y):
 
 @pytest.mark.slow
 def test_own_rows_have_no_seed_and_a_built_in_data_set_keeps_seed_0():
-    model = federate(X=X, y=Y, settings=QUICK)
+    settings = QUICK | {"updates.rounds": 1}
+    model = federate(X=X, y=Y, settings=settings)
     assert model.result.seed is None
     assert model.notes[0].startswith("The 120 held-out rows are not protected")
-    assert federate(X=X, y=Y, settings=QUICK, seed=0).result.seed == federate(settings=QUICK).result.seed == 0
+    assert federate(X=X, y=Y, settings=settings, seed=0).result.seed == federate(settings=settings).result.seed == 0
 
 
 @pytest.mark.medium

@@ -5,6 +5,7 @@ import re
 
 import numpy as np
 import pytest
+from support import depth
 from support.rounds.own_nodes import node_with
 
 from p2p_labeldp import ConfigurationError, run_nodes, search_faults
@@ -38,8 +39,10 @@ def test_each_of_100_seeds_has_its_own_faults_and_all_kinds_occur():
 @pytest.mark.parametrize(("nodes", "seconds"), [(1, 1), (2, 0.001), (3, 1.009), (6, 1e6)])
 @pytest.mark.filterwarnings("error")
 def test_drawn_faults_are_valid_and_over_in_time(nodes, seconds):
-    for seed, faults in drawn(nodes=nodes, seconds=seconds):
+    runs = drawn(nodes=nodes, seconds=seconds)
+    for _, faults in runs:
         assert all(fault["start"] + fault["seconds"] < seconds for fault in faults if "start" in fault)
+    for seed, faults in depth.choose(usual=runs[:25], full=runs):  # the first 25 have every kind of fault
         assert len(run_nodes(node_with(), range(nodes), seconds=seconds, seed=seed, faults=faults)) == nodes
 
 

@@ -31,6 +31,7 @@ from p2p_labeldp.runtime.sockets.http import HttpClient, client
 PAGE = Path(__file__).parents[3] / "docs" / "optional" / "nodes.md"
 ON_PROCESSES = [pytest.mark.slow, pytest.mark.processes]
 on_both_engines = pytest.mark.parametrize("engine", ["virtual", pytest.param("processes", marks=ON_PROCESSES)])
+HANDLERS = ("start", "message", "reply", "alarm")
 PATIENCE = 600.0
 
 
@@ -120,8 +121,19 @@ def test_a_node_that_asks_again_at_once_does_not_stop_the_clock(engine):
     assert run_nodes(own_nodes.Insisting, [0, 1], engine=engine, seconds=1)[0] > 1
 
 
-@on_both_engines
-@pytest.mark.parametrize("place", ["start", "message", "reply", "alarm"])
+# Both engines catch an error in the same code, so the usual depth passes only one from a process to the caller.
+@pytest.mark.parametrize(
+    ("place", "engine"),
+    [
+        *((place, "virtual") for place in HANDLERS),
+        pytest.param("message", "processes", marks=ON_PROCESSES),
+        *(
+            pytest.param(place, "processes", marks=[*ON_PROCESSES, pytest.mark.full_depth])
+            for place in HANDLERS
+            if place != "message"
+        ),
+    ],
+)
 def test_an_error_of_a_handler_reaches_the_caller_with_its_line(engine, place):
     with pytest.raises(ZeroDivisionError) as raised:
         run_nodes(Failing, [None, place], engine=engine)
