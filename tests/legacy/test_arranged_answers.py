@@ -6,6 +6,7 @@ reports.
 """
 
 import pytest
+from support import depth
 from support.rounds.faulty_peers import Scene, only_the_label_request
 
 from p2p_labeldp import randomness
@@ -154,7 +155,6 @@ def test_all_report_although_one_peer_needs_600_ms_for_each_reply(round_of, monk
 
     monkeypatch.setattr(VirtualNetwork, "_reply", delayed)
     parameters = {"deadlines": pace.deadlines(), "gossip_period": pace.gossip_period, "quorum": quorum}
-    assert [len(play(round_of(seed=seed, sizes=(20,), **parameters)).collected.reports) for seed in range(30)] == [
-        20
-    ] * 30
+    for seed in depth.choose(usual=range(3), full=range(30)):
+        assert len(play(round_of(seed=seed, sizes=(20,), **parameters)).collected.reports) == 20, seed
     assert slow

@@ -1,6 +1,7 @@
 """No schedule makes a peer's report depend on which of its calls is the label request. See ``schedules``."""
 
 import pytest
+from support import depth
 from support.soak import schedules
 
 from p2p_labeldp.legacy import probes
@@ -8,13 +9,17 @@ from p2p_labeldp.legacy.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.messages import Probe
 
 SEEDS = range(6)
+USUAL_SEEDS = {"manifest": (5, 20), "timetable": (0,), "restart": (1,), "older members": (0,), "short closing": (1,)}
+"""Each of these seeds leads to a limit. Those of the manifest also show the two bugs that the control plants."""
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", schedules.KINDS)
 def test_the_search_finds_no_schedule_that_shows_the_selection(kind):
-    limits, faults = schedules.search(SEEDS[:3] if kind == "short closing" else SEEDS, kind)
-    assert limits >= 2
+    all_seeds = {*USUAL_SEEDS[kind], *(SEEDS[:3] if kind == "short closing" else SEEDS)}
+    seeds = depth.choose(usual=USUAL_SEEDS[kind], full=sorted(all_seeds))
+    limits, faults = schedules.search(seeds, kind)
+    assert limits >= depth.choose(usual=len(seeds), full=2)
     assert faults == []
 
 
@@ -57,6 +62,7 @@ def request_last(monkeypatch):
 @pytest.mark.slow
 @pytest.mark.parametrize(("switch_off", "first"), [(faster_probes, 20), (request_last, 2)])
 def test_the_search_finds_a_schedule_if_calls_are_not_equal(switch_off, first, monkeypatch):
-    """Control. To save time, it starts with the first seed that shows the fault."""
+    """Control. To save time, it skips the seeds below ``first``, and begins with those of the usual depth."""
     switch_off(monkeypatch)
-    assert any(schedules.search(range(seed, seed + 1), "manifest")[1] for seed in range(first, first + 50))
+    seeds = [seed for seed in USUAL_SEEDS["manifest"] if seed >= first] + [*range(first, first + 50)]
+    assert any(schedules.search([seed], "manifest")[1] for seed in seeds)

@@ -56,10 +56,24 @@ TODAY = {
     "masked counts": LOCAL_ROUND.format("--set mechanism.kind=masked_counts"),
     "a round on sockets, with state files": SOCKET_ROUND.format("malicious"),
 }
+ON_SOCKETS = "a round on sockets, with state files"
+TOGETHER = [what for what in TODAY if what not in ("the package", ON_SOCKETS)]
+
+
+@pytest.mark.slow
+def test_todays_programs_in_one_interpreter_load_only_the_hook_and_its_tables(tmp_path):
+    """This imports the libraries only once. If it fails, the next test at full depth names the program."""
+    in_a_new_folder = "\nimport os, tempfile; os.chdir(tempfile.mkdtemp(dir='.'))\n"
+    assert legacy_modules_after(in_a_new_folder.join(TODAY[what] for what in TOGETHER), tmp_path) == set()
 
 
 @pytest.mark.parametrize(
-    "what", [next(iter(TODAY)), *(pytest.param(one, marks=pytest.mark.slow) for one in [*TODAY][1:])]
+    "what",
+    [
+        "the package",
+        *(pytest.param(what, marks=[pytest.mark.slow, pytest.mark.full_depth]) for what in TOGETHER),
+        pytest.param(ON_SOCKETS, marks=pytest.mark.slow),
+    ],
 )
 def test_todays_programs_load_only_the_hook_and_its_tables(what, tmp_path):
     of_the_test = {"unused_learner_functions"} if "sockets" in what else set()  # ``play`` starts its learner with them

@@ -1,20 +1,29 @@
 """Relayed messages and visits break no invariant, and the search finds the faults that they make possible."""
 
 import pytest
+from support import depth
 from support.bugs import wasted_visits
 from support.bugs.stored_reach import store_the_reach
+from support.rounds.chosen_scenarios import search_seeds
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.fault_search import search
 
 pytestmark = pytest.mark.slow
 
+USUAL_SEEDS = {True: (0, 1, 12, 14, 15), False: (1, 2, 18)}
+"""The scenarios with and without early endings that reach rare branches or show the first planted bug."""
+
+LIKELY_SEED = {wasted_visits.count_all_silence: 71, wasted_visits.list_everybody: 1, wasted_visits.reserve_no_time: 67}
+"""The first scenario that shows a bug. After a change to the scenarios, the search takes longer."""
+
 
 @pytest.mark.parametrize("early_endings", [True, False])
 def test_letters_and_visits_break_no_invariant(early_endings):
-    summary = search.search(0, "letters", 24, early_endings=early_endings)
-    assert summary.failures == []
-    assert summary.reports > 100
+    seeds = depth.choose(usual=USUAL_SEEDS[early_endings], full=range(24))
+    findings = search_seeds(seeds, "letters", early_endings=early_endings)
+    assert findings.failures == []
+    assert findings.reports > 100 * len(seeds) / 24
 
 
 def violations(seeds):
@@ -37,9 +46,15 @@ def test_the_search_finds_a_peer_that_stores_its_reach_without_the_sealed_labels
         (wasted_visits.reserve_no_time, "refused an honest roster"),
     ],
 )
-def test_the_search_finds_a_learner_that_wastes_the_labels_of_visitors(plant, finding, monkeypatch):
-    plant(monkeypatch)
-    assert any(finding in violation for violation in violations(range(1, 400, 2)))
+def test_the_search_finds_a_learner_that_wastes_the_labels_of_visitors(plant, finding):
+    def shows_the_bug(seed):
+        return any(finding in violation for violation in violations([seed]))
+
+    with pytest.MonkeyPatch.context() as patch:
+        plant(patch)
+        seed = next(filter(shows_the_bug, (LIKELY_SEED[plant], *range(1, 400, 2))), None)
+    assert seed is not None
+    assert list(violations([seed])) == []  # without the bug
 
 
 def test_letters_need_a_malicious_adversary():

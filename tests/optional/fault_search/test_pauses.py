@@ -4,6 +4,8 @@ import math
 
 import pytest
 from msgspec import structs
+from support import depth
+from support.rounds.chosen_scenarios import search_seeds
 
 from p2p_labeldp.optional.fault_search import search, storms
 from p2p_labeldp.protocol.learner.certified_pool import CertifiedPool
@@ -26,15 +28,19 @@ pytestmark = pytest.mark.slow
     ids=str,
 )
 def test_long_pauses_break_no_invariant(options):
-    summary = search.search(0, "pauses", 30, **options)
-    assert summary.failures == []
-    assert summary.reports > 100
+    # Seed 0 shows the parties that do not wait, which are planted below. The others reach rare branches.
+    usual = (8, 17, 19, 26, 27) if "adversary" in options else (0, 1, 19)
+    seeds = depth.choose(usual=usual, full=range(30))
+    findings = search_seeds(seeds, "pauses", **options)
+    assert findings.failures == []
+    assert findings.reports > 100 * len(seeds) / 30
 
 
 def test_a_masked_sum_survives_the_same_faults():
-    summary = search.search(0, "pauses", 12, mechanism="masked_counts", early_endings=True)
-    assert summary.failures == []
-    assert summary.reports > 60
+    seeds = depth.choose(usual=range(2), full=range(12))
+    findings = search_seeds(seeds, "pauses", mechanism="masked_counts", early_endings=True)
+    assert findings.failures == []
+    assert findings.reports > 5 * len(seeds)
 
 
 def test_the_search_finds_a_masked_sum_that_does_not_wait(monkeypatch):
@@ -72,8 +78,10 @@ def peer_gives_up_its_roster(patch):
 @pytest.mark.parametrize("plant", [learner_gives_up, peer_gives_up_its_roster])
 def test_the_search_finds_a_party_that_does_not_wait(plant, monkeypatch):
     plant(monkeypatch)
-    [failure] = search.search(0, "pauses", 60, enough=1).failures
-    assert "got no certified pool, although all parties came back in time" in failure.broken[0]
+    # ``search.search`` would also reduce the failing scenario, and run it twenty times for that.
+    scenarios = (search.draw(seed, "pauses", mechanism="resampling", early_endings=False) for seed in range(60))
+    violations = (violation for scenario in scenarios for violation in search.play(scenario).broken)
+    assert "got no certified pool, although all parties came back in time" in next(violations, "")
 
 
 def learner_forgets_the_records(patch):
@@ -121,9 +129,13 @@ def is_address_change(fault):
     return getattr(fault, "moved", False)
 
 
-def first_failure(is_trigger):
+LIKELY_SEED = {learner_forgets_the_records: 88, learner_hands_out_hopeless_rosters: 40, sleeper_refuses_its_roster: 13}
+"""The first scenario that shows a rare bug. After a change to the scenarios, the search takes longer."""
+
+
+def first_failure(is_trigger, likely_seed):
     """Returns the first failing scenario and its first violation. To save time, it skips those without a trigger."""
-    for seed in range(1000):
+    for seed in (likely_seed, *range(1000)):
         scenario = search.draw(seed, "pauses", mechanism="resampling", early_endings=True)
         if any(is_trigger(fault) for fault in scenario.faults):
             violations = search.play(scenario).broken
@@ -145,6 +157,6 @@ def first_failure(is_trigger):
 def test_the_search_finds_a_party_that_does_not_recover_from_a_fault(plant, is_trigger, finding):
     with pytest.MonkeyPatch.context() as patch:
         plant(patch)
-        scenario, violation = first_failure(is_trigger)
+        scenario, violation = first_failure(is_trigger, LIKELY_SEED.get(plant, 0))
     assert finding in violation
     assert search.play(scenario).broken == []  # without the bug

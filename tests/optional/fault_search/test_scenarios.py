@@ -10,7 +10,9 @@ import sys
 from pathlib import Path
 
 import pytest
+from support import depth
 from support.bugs.protocol_bugs import BUGS, POOL_BUGS, mate_is_never_oneself
+from support.rounds.chosen_scenarios import search_seeds
 
 import p2p_labeldp
 from p2p_labeldp.errors import ConfigurationError
@@ -23,6 +25,7 @@ from p2p_labeldp.runtime.virtual.faults import LEARNER, Lie
 
 FIRST_SEED = 2330
 SCENARIOS = 150
+EARLY_SEEDS = (2330, 2331, 2332, 2333, 2377)  # for the usual depth; the last reaches a rare branch of the timetable
 WITHIN = 500  # scenarios in which each bug has to be found
 RULE_OF_0_2_0 = "released"  # as the search names it; here None means that each scenario draws its rule
 
@@ -45,7 +48,8 @@ def test_scenarios_with_any_faults_violate_no_invariant(broad_search):
 
 @pytest.mark.slow
 def test_scenarios_with_early_endings_violate_no_invariant():
-    assert search.search(FIRST_SEED, "any", SCENARIOS // 3, early_endings=True).failures == []
+    seeds = depth.choose(usual=EARLY_SEEDS, full=range(FIRST_SEED, FIRST_SEED + SCENARIOS // 3))
+    assert search_seeds(seeds, "any", early_endings=True).failures == []
 
 
 @pytest.mark.slow
@@ -85,14 +89,16 @@ READS_A_LABEL = "gave its flipped label to a member that the learner made up"
 @pytest.mark.parametrize("adversary", scenario.ADVERSARIES)
 @pytest.mark.parametrize("early", [False, True])
 def test_made_up_members_read_labels_in_an_open_round_and_none_in_a_closed_one(adversary, early):
-    open_rounds = search.search(0, "open", 3, adversary=adversary, early_endings=early)
-    assert len(open_rounds.failures) == 3
+    count = depth.choose(usual=1, full=3)
+    open_rounds = search.search(0, "open", count, adversary=adversary, early_endings=early)
+    assert len(open_rounds.failures) == count
     for failure in open_rounds.failures:
         assert mentions(failure.broken, READS_A_LABEL)
 
-    closed_rounds = search.search(0, "members", 12, adversary=adversary, early_endings=early)
+    seeds = depth.choose(usual=(0, 1, 10), full=range(12))  # each of the three adds one of the outcomes below
+    closed_rounds = search_seeds(seeds, "members", adversary=adversary, early_endings=early)
     assert closed_rounds.failures == []
-    assert closed_rounds.outcomes.keys() >= {"reported", "refused (policy)", "refused (roster_mismatch)"}
+    assert closed_rounds.outcomes >= {"reported", "refused (policy)", "refused (roster_mismatch)"}
 
 
 @pytest.mark.slow
@@ -132,7 +138,8 @@ def test_peers_that_get_a_false_sealed_label_end_as_invalid_and_violate_no_invar
     """Drawn faults give this outcome too rarely: a peer must select a member that lies in just this way."""
     faults = tuple(Lie(party=party, how="garbage") for party in range(3))
     outcomes = set()
-    for seed in range(60):
+    # Eight of the sixty scenarios have this outcome. The usual depth keeps the first three of them.
+    for seed in depth.choose(usual=(1, 8, 16), full=range(60)):
         drawn = dataclasses.replace(scenario.draw(seed, "none"), faults=faults)
         result = scenario_run.ScenarioRun(drawn).verdict()
         assert result.broken == []
@@ -144,23 +151,29 @@ def test_peers_that_get_a_false_sealed_label_end_as_invalid_and_violate_no_invar
 @pytest.mark.parametrize("preset", [*presets.PRESETS, presets.SPLIT])
 @pytest.mark.parametrize("early", [False, True])
 def test_each_preset_violates_no_invariant(preset, early):
-    summary = search.search(1000, preset, 6, early_endings=early)
-    assert summary.failures == []
+    seeds = depth.choose(usual=(1000, 1004), full=range(1000, 1006))  # 1004 reaches the check of gossip
+    findings = search_seeds(seeds, preset, early_endings=early)
+    assert findings.failures == []
     if preset == "none":
-        assert set(summary.outcomes) == {"reported"}
+        assert findings.outcomes == {"reported"}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", POOL_BUGS)
-def test_each_bug_of_the_agreed_pool_is_found_by_its_invariant(name, monkeypatch):
+def test_each_bug_of_the_agreed_pool_is_found_by_its_invariant(name):
+    """The scenario that shows the bug must pass without it, so this test also fails if the code gets such a bug."""
     bug = POOL_BUGS[name]
-    bug.plant(monkeypatch)
 
-    def shows_the_bug(seed):
+    def violations(seed):
         drawn = scenario.draw(seed, "any", early_endings=seed % 2 == 1, adversary=bug.adversary)
-        return mentions(scenario_run.play(drawn).broken, bug.shows_as)
+        return scenario_run.play(drawn).broken
 
-    assert any(shows_the_bug(seed) for seed in (bug.first, *range(4 * WITHIN)))
+    with pytest.MonkeyPatch.context() as patch:
+        bug.plant(patch)
+        seeds = (bug.first, *range(4 * WITHIN))
+        seed = next((seed for seed in seeds if mentions(violations(seed), bug.shows_as)), None)
+    assert seed is not None
+    assert violations(seed) == []
 
 
 @pytest.mark.slow

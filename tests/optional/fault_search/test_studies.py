@@ -12,7 +12,15 @@ from p2p_labeldp.optional.fault_search.studies import run, scenario
 from p2p_labeldp.runtime.effects import Persist
 from p2p_labeldp.runtime.virtual.faults import Crash, Lie
 
-FIRST_SEED = {"only_the_selected_sites_must_be_reached": 60}
+FIRST_SEED = {
+    "another_encoding_of_the_roster_for_each_site": 4,
+    "the_reports_are_not_stored": 7,
+    "the_state_id_is_not_checked": 11,
+    "a_site_with_an_empty_log_takes_part_again": 11,
+    "a_site_accepts_another_encoding_after_a_restart": 11,
+    "a_site_enters_a_second_round": 19,
+    "only_the_selected_sites_must_be_reached": 67,
+}
 """Where the search starts for a bug that few scenarios show. After a change to the scenarios, it takes longer."""
 
 

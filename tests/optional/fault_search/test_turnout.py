@@ -1,6 +1,7 @@
 """The search for faults covers merged rosters and the early start."""
 
 import pytest
+from support import depth
 
 from p2p_labeldp.events import Signed
 from p2p_labeldp.optional.fault_search import search
@@ -13,15 +14,18 @@ from p2p_labeldp.runtime.address import has_port
 
 pytestmark = pytest.mark.slow
 
+USUAL_SEEDS = (1, 3, 7, 10, 14, 17, 18, 22, 29, 35)
+"""These scenarios have merged rosters and early starts, and reach rare branches of both."""
 
-def scenarios(count):
-    return (search.draw(seed, "turnout", mechanism="resampling", early_endings=True) for seed in range(count))
+
+def scenarios(seeds):
+    return (search.draw(seed, "turnout", mechanism="resampling", early_endings=True) for seed in seeds)
 
 
 def test_merged_rosters_and_early_starts_occur_and_break_no_invariant():
     rounds_with_merging = 0
     rounds_with_early_start = 0
-    for scenario in scenarios(24):
+    for scenario in scenarios(depth.choose(usual=USUAL_SEEDS, full=sorted({*USUAL_SEEDS, *range(24)}))):
         run = TurnoutScenarioRun(scenario)
         result = run.verdict()
         assert not result.broken
@@ -31,8 +35,8 @@ def test_merged_rosters_and_early_starts_occur_and_break_no_invariant():
         rosters = [event for event in run.network.facts if isinstance(event, Signed)]
         if any(roster.at < scenario.study.terms.deadlines.join for roster in rosters):
             rounds_with_early_start += 1
-    assert rounds_with_merging >= 4
-    assert rounds_with_early_start >= 4
+    assert rounds_with_merging >= depth.choose(usual=2, full=4)
+    assert rounds_with_early_start >= depth.choose(usual=2, full=4)
 
 
 def merge_everybody(monkeypatch):
@@ -63,9 +67,21 @@ def start_at_any_time(monkeypatch):
     monkeypatch.setattr(EarlyStart, "check", lambda *_: None)
 
 
-@pytest.mark.parametrize(
-    "plant", [merge_everybody, merge_nobody, merge_into_one_roster, forget_unions_in_a_restart, start_at_any_time]
-)
-def test_the_search_finds_a_planted_bug(plant, monkeypatch):
-    plant(monkeypatch)
-    assert any(search.play(scenario).broken for scenario in scenarios(100))
+LIKELY_SEED = {
+    merge_everybody: 5,
+    merge_nobody: 7,
+    merge_into_one_roster: 1,
+    forget_unions_in_a_restart: 39,
+    start_at_any_time: 10,
+}
+"""The first scenario that shows each bug. After a change to the scenarios, the search takes longer."""
+
+
+@pytest.mark.parametrize("plant", LIKELY_SEED)
+def test_the_search_finds_a_planted_bug(plant):
+    with pytest.MonkeyPatch.context() as patch:
+        plant(patch)
+        candidates = scenarios((LIKELY_SEED[plant], *range(100)))
+        failing = next((scenario for scenario in candidates if search.play(scenario).broken), None)
+    assert failing is not None
+    assert search.play(failing).broken == []  # without the bug

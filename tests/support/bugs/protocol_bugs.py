@@ -37,15 +37,19 @@ SHOWN_BY = {
     "other_roster_answered": ("mixed", 40),
     "old_round_accepted": ("mixed", 100),
     "roster_unchecked": ("mixed", 28),
-    "known_peers_may_be_left_out": ("mixed", 23),
+    "known_peers_may_be_left_out": ("mixed", 30),
     "two_flips_after_a_restart": ("mixed", 24),
-    "restart_forgets_the_ask": ("mixed", 299),
+    "restart_forgets_the_ask": ("mixed", 74),
     "receipt_not_checked": ("mixed", 52),
     "stopped_and_ready": ("stops", 7),
     "timers_ring_after_messages": ("stops", 7),
     "learner_forgets_what_it_accepted": ("mixed", 114),
     "report_sealed_again_on_retry": ("mixed", 103),
-    "the_round_does_not_end": ("mixed", 73),
+    "the_round_does_not_end": ("mixed", 44),
+    "holding_not_counted": ("mixed", 27),
+    "duplicates_counted": ("mixed", 6),
+    "second_ask_answered": ("mixed", 7),
+    "reports_accepted_early": ("mixed", 5),
 }
 """Preset and seed of the first scenario that shows a bug, for the bugs that few scenarios show. The search
 starts there. After a change to the protocol that changes the scenarios, it takes longer."""
@@ -340,7 +344,7 @@ def count_votes(patch, enough):
     patch.setattr(pool, "is_certificate", or_false)
 
 
-@pool_bug(TWO_POOLS, first=397)
+@pool_bug(TWO_POOLS, first=25)
 def half_instead_of_a_majority(patch):
     count_votes(patch, lambda signers, roster: 2 * len(set(signers) & roster.member_set) >= len(roster.members))
 
@@ -435,7 +439,7 @@ def size_of_the_pool_not_checked(patch):
     lenient_about(patch, minimum=lambda _: 1)
 
 
-@pool_bug("it is not in its pool", first=129)
+@pool_bug("it is not in its pool", first=57)
 def own_place_not_checked(patch):
     lenient_about(patch, me=lambda given: given["selected"])
 

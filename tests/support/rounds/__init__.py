@@ -22,7 +22,8 @@ The other modules have narrower uses:
 
 - Special rounds: ``restarting_peers`` crashes a party at any stored event, ``waiting_round`` lets a test start and stop
   parties, ``early_endings`` ends phases before their deadlines, and ``attacked_round`` prepares attacks and replays.
-  ``cheating_learner`` has a Byzantine learner that acts at random.
+  ``cheating_learner`` has a Byzantine learner that acts at random. ``chosen_scenarios`` runs the search for faults on
+  single seeds.
 - Rounds for people to read: ``transcript`` writes a round down, and ``transcribed_rounds`` has the eight that are kept.
 - Real I/O: ``socket_round`` uses sockets in one process, ``launched_round`` starts processes, and ``every_engine`` runs
   the same round on each engine.

@@ -13,6 +13,7 @@ from __future__ import annotations
 import argparse
 import random
 import sys
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from functools import partial
 
@@ -256,7 +257,7 @@ def fault(schedule: Schedule) -> str | None:
     return None
 
 
-def search(seeds: range, kind: str) -> tuple[int, list[str]]:
+def search(seeds: Iterable[int], kind: str) -> tuple[int, list[str]]:
     """Returns the number of seeds that led to a limit, and a line for each seed with a fault."""
     limits = [sides for seed in seeds if (sides := limit(seed, kind))]
     return len(limits), [found for sides in limits if (found := fault(sides[0]) or fault(sides[1]))]
