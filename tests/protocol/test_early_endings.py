@@ -1,6 +1,7 @@
 """Rounds whose phases end early: what they must have in common with other rounds, and what may go wrong in them."""
 
 import pytest
+from support import depth
 from support.rounds import deployed_rounds
 from support.rounds.early_endings import LATEST, PEERS, SIZES, lose_requests, scene
 from support.rounds.round_setup import REPORTED, sign_manifest
@@ -39,7 +40,7 @@ def lose_all(kind, to=range(PEERS)):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(9))
+@pytest.mark.parametrize("seed", depth.cases(range(9), usual=[0, 1]))
 @pytest.mark.parametrize("sizes", [(3,), SIZES])
 @pytest.mark.parametrize("adversary", RULES)
 def test_with_a_quorum_all_report_earlier_the_same_labels_of_the_same_members(seed, sizes, adversary):

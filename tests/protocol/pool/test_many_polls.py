@@ -22,7 +22,7 @@ from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.stored_events import CommittedTo, JoinedAs, Rostered, SignedRoster
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import Address
-from p2p_labeldp.runtime.sockets.http.rate_limit import Limiter
+from p2p_labeldp.runtime.sockets.http.rate_limit import Limiter, Rate
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 pytestmark = pytest.mark.slow
@@ -44,9 +44,9 @@ class RepeatableSecret(Secret):
         return random.Random(self._secret)
 
 
-def manifest_for(peers):
+def manifest_for(peers, scale):
     """Returns a manifest whose phases after the exchange leave time for four polls of each peer."""
-    poll_interval = peers / 200
+    poll_interval = peers / (200 * scale)
     deadlines = Deadlines(
         join=ROSTERS_AT, exchange=31.0, closing=31.0 + 2 * poll_interval, report=31.0 + 4 * poll_interval
     )
@@ -102,9 +102,12 @@ def start_committed_peer(network, opened, keys, commitment):
     network.begin(peer, address)
 
 
-def measure_load(peers, *, missing=0):
-    """Runs a round from its rosters on. In each cluster, ``missing`` members never start."""
-    manifest = manifest_for(peers)
+def measure_load(peers, *, missing=0, scale=1.0):
+    """Runs a round from its rosters on. In each cluster, ``missing`` members never start.
+
+    The learner's server accepts the fraction ``scale`` of its real rate.
+    """
+    manifest = manifest_for(peers, scale)
     network = VirtualNetwork(rng=random.Random(0))
     rng = random.Random(1)
     rosters = []
@@ -117,7 +120,7 @@ def measure_load(peers, *, missing=0):
 
     log = [Rostered(peer="learner", at=ROSTERS_AT, rosters=tuple(rosters))]
     learner = Collector.restore(log, **manifest._asdict(), rng=rng, adversary="malicious")
-    limiter = Limiter(TOTAL_RATE)
+    limiter = Limiter(Rate(per_second=scale * TOTAL_RATE.per_second, burst=scale * TOTAL_RATE.burst))
     receive = learner.receive
     requests = Counter()
 
@@ -134,11 +137,20 @@ def measure_load(peers, *, missing=0):
     return Load(len(learner.reports), requests.total(), requests["refused"])
 
 
+# The next test runs this round on a smaller scale, and ``peer/test_polls.py`` checks the reply to an older poll.
+@pytest.mark.full_depth
 def test_ten_thousand_polling_peers_finish():
     """If the reply to an older poll started the long pause, a refused newer poll would not be repeated in time."""
     with virtual._without_garbage_collection():
         load = measure_load(10_000)
     assert load.reports == 10_000
+    assert load.refused_requests > 0  # the limit was reached
+
+
+def test_four_hundred_polling_peers_finish_at_a_twenty_fifth_of_the_rate(monkeypatch):
+    monkeypatch.setattr(pools, "MAX_POLLS_PER_SECOND", pools.MAX_POLLS_PER_SECOND / 25)
+    load = measure_load(400, scale=1 / 25)
+    assert load.reports == 400
     assert load.refused_requests > 0  # the limit was reached
 
 

@@ -5,6 +5,7 @@ import random
 
 import msgspec
 import pytest
+from support import depth
 from support.rounds.hand_driven_sum import LENGTH, HandDrivenSum
 
 from p2p_labeldp.crypto.pair_masks import NUMBER_BYTES
@@ -61,7 +62,8 @@ def test_the_first_two_steps_need_the_minimum_and_the_last_two_the_quorum(step, 
 @pytest.mark.slow
 def test_any_dropouts_among_four_give_the_sum_of_the_listed_members_or_no_sum():
     failures = set()
-    for silent_from in itertools.product(Step, repeat=4):
+    in_one_order = itertools.combinations_with_replacement(Step, 4)
+    for silent_from in depth.choose(usual=in_one_order, full=itertools.product(Step, repeat=4)):
         group = HandDrivenSum(4, tolerated_loss=0.25, colluding_share=0.25)
         failures.add(checked_failure(group, silent_from))
     assert failures == {None, Reason.TOO_FEW_DEALT, Reason.TOO_FEW_SUMMED, Reason.NOT_CONFIRMED}

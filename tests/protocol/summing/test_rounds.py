@@ -7,6 +7,8 @@ from typing import NamedTuple
 
 import msgspec
 import pytest
+from support import depth
+from support.rounds.chosen_scenarios import search_seeds
 
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
@@ -74,10 +76,11 @@ def endings(result):
 @pytest.mark.parametrize("classes", [2, 3, 10])
 def test_a_seed_gives_the_same_sums_on_the_virtual_and_the_population_engine(masked_round, classes):
     distinct_counts = set()
-    for seed in range(20):
+    seeds = depth.choose(usual=range(4), full=range(20))  # the first four have all combinations of the two options
+    for seed in seeds:
         run = masked_round(seed, classes, one_group=seed % 2 == 0, quorum=15 if seed % 3 else 0)
         distinct_counts.add(checked_counts(run, virtual.play(run).collected))
-    assert len(distinct_counts) > 15
+    assert len(distinct_counts) > 0.75 * len(seeds)
 
 
 @pytest.mark.medium
@@ -88,7 +91,7 @@ def test_peers_add_the_same_noise_as_the_population_engine_whose_epsilon_is_audi
 
 @pytest.mark.slow
 @pytest.mark.processes
-@pytest.mark.parametrize("classes", [2, 3, 10])
+@pytest.mark.parametrize("classes", depth.cases([2, 3, 10], usual=[3]))
 def test_processes_give_the_same_sums(masked_round, classes):
     """``SUM_SEEDS=20`` tries so many seeds, which takes some minutes."""
     late = Deadlines(join=100.0, exchange=150.0, closing=200.0, report=250.0)  # steps end when all are done
@@ -264,9 +267,13 @@ def test_a_learner_that_forgot_its_steps_would_sign_a_second_list(monkeypatch):
 @pytest.mark.slow
 @pytest.mark.parametrize("early", [False, True])
 def test_invariants_hold_with_random_faults(early):
-    summary = search.search(0, "any", 40, mechanism="masked_counts", early_endings=early)
-    assert not summary.failures
-    assert summary.reports > 150
+    # The usual seeds reach every branch that the forty do. In 10 with early endings, and in 12, the learner has to
+    # cancel the masks of a member that has left.
+    usual = (8, 10, 20, 28, 33, 35, 38) if early else (0, 2, 7, 10, 12, 13, 30, 37)
+    seeds = depth.choose(usual=usual, full=range(40))
+    findings = search_seeds(seeds, "any", mechanism="masked_counts", early_endings=early)
+    assert not findings.failures
+    assert findings.reports > 3.75 * len(seeds)
 
 
 def sum_release(round_number, epsilon=0.1, label_id="label"):
