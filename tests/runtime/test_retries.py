@@ -138,7 +138,11 @@ async def test_a_silent_request_for_the_manifest_is_repeated_while_earlier_tries
 
 # With the next load of `storms`, 25 ms or 2.25 ms, no peer of commit a86ebb7 reports.
 @pytest.mark.slow
-@pytest.mark.parametrize(("model", "seconds", "on_a86ebb7"), [("learner", 0.022, 420), ("computer", 0.0019, 455)])
+@pytest.mark.parametrize(
+    ("model", "seconds", "on_a86ebb7"),
+    # The next two tests also have a slow learner.
+    [pytest.param("learner", 0.022, 420, marks=pytest.mark.full_depth), ("computer", 0.0019, 455)],
+)
 def test_in_a_storm_no_fewer_peers_report_than_before_and_a_short_pause_loses_them(
     model, seconds, on_a86ebb7, monkeypatch
 ):

@@ -16,6 +16,7 @@ import time
 from pathlib import Path
 
 import pytest
+from support import depth
 from support.features import needs
 from support.rounds.every_engine import population_result
 from support.rounds.launched_round import processes_of, wait_for, write_faults
@@ -71,7 +72,7 @@ def assert_lost(played, caplog, fates):
         assert by_peer[peer].startswith(fate)
 
 
-@pytest.mark.parametrize("packed", [1, 5])
+@pytest.mark.parametrize("packed", depth.cases([1, 5], usual=[5]))
 def test_a_round_of_days_takes_no_longer_and_equals_the_arrays(round_of, packed):
     """Signatures last for minutes only, so they must follow the simulated time."""
     days = Deadlines(join=16e4, exchange=24e4, closing=32e4, report=40e4)

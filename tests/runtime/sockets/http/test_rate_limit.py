@@ -5,6 +5,7 @@ import math
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from support import depth
 from support.rounds.faulty_peers import Scene
 
 from p2p_labeldp.engines.phase_lengths import phases
@@ -97,10 +98,12 @@ ROUNDS = {
     "a thousand on the virtual engine": ("virtual", (50,) * 20, False),
     "a thousand on the virtual engine with one first contact": ("virtual", (50,) * 20, True),
 }
+# Of the two largest rounds, the usual depth keeps the one in which all peers turn to the same server first.
+USUAL_ROUNDS = [which for which in ROUNDS if which != "a thousand on the virtual engine"]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("which", ROUNDS)
+@pytest.mark.parametrize("which", depth.cases(ROUNDS, usual=USUAL_ROUNDS))
 def test_honest_rounds_with_default_phase_lengths_stay_within_the_rates(round_of, which):
     """The number of peers per process does not matter: each peer has its own server and its own key."""
     engine, sizes, star = ROUNDS[which]
