@@ -8,6 +8,7 @@ import math
 import msgspec
 import numpy as np
 import pytest
+from support import depth
 
 import p2p_labeldp
 from p2p_labeldp import config, events, experiment
@@ -43,7 +44,8 @@ def timeless(result):
 @pytest.mark.slow
 def test_the_engines_agree_on_transcript_reports_and_accuracy_for_ten_seeds():
     shapes, transcripts = [], set()
-    for seed in range(10):
+    seeds = depth.choose(usual=(2, 3, 4), full=range(10))  # the next test shares the runs of 3 and 4
+    for seed in seeds:
         arrays, peers = (
             run_small("output.reports=true", engine=engine, seed=seed) for engine in ("population", "virtual")
         )
@@ -54,7 +56,7 @@ def test_the_engines_agree_on_transcript_reports_and_accuracy_for_ten_seeds():
         assert arrays.result.outcomes == {"reported": 60}
         shapes.append([cluster.size for cluster in arrays.result.clusters])
         transcripts.add(tuple(transcript(arrays.facts)))
-    assert len(transcripts) == 10
+    assert len(transcripts) == len(seeds)
     assert all(max(sizes) > min(sizes) for sizes in shapes)
     assert any(min(sizes) == 8 for sizes in shapes)  # one at the minimum
 

@@ -1,8 +1,10 @@
 """``exchange.mail`` and ``conditions.without_port`` in configurations and simulations."""
 
 import asyncio
+from functools import cache
 
 import pytest
+from support import depth
 from support.bugs import wasted_visits
 
 from p2p_labeldp import load, open_round
@@ -17,14 +19,21 @@ def config(*settings):
     return load("breast-cancer", [*SMALL, *settings])
 
 
+@cache
 def reports(engine, *settings):
     found = run(config(*settings), engine=engine, seed=3).noisy
     return sorted(zip(found.peers, found.labels.tolist(), strict=True))
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("engine", "packed"), [("virtual", 1), ("processes", 1), ("processes", 8)])
-@pytest.mark.parametrize("share", [0.5, 1.0])
+@pytest.mark.parametrize(
+    ("share", "engine", "packed"),
+    depth.cases(
+        [(share, *how) for share in (0.5, 1.0) for how in (("virtual", 1), ("processes", 1), ("processes", 8))],
+        # Each share and each packing has one round of processes.
+        usual=[(0.5, "virtual", 1), (1.0, "virtual", 1), (0.5, "processes", 8), (1.0, "processes", 1)],
+    ),
+)
 def test_one_seed_gives_the_same_reports_with_and_without_ports(engine, packed, share):
     settings = ["exchange.mail=120", f"conditions.without_port={share}"] + [f"network.peers_per_process={packed}"] * (
         packed > 1

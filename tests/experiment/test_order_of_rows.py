@@ -10,6 +10,7 @@ from pathlib import Path
 import msgspec
 import numpy as np
 import pytest
+from support import depth
 
 import p2p_labeldp
 from p2p_labeldp import config, experiment
@@ -54,7 +55,8 @@ def in_each_order(tmp_path, monkeypatch, capsys):
 
     def results(job):
         found = []
-        for number, rows in enumerate((ORDERS[0], *ORDERS)):  # the first call creates the secret and fills caches
+        orders = depth.choose(usual=ORDERS[1:], full=ORDERS)
+        for number, rows in enumerate((ORDERS[0], *orders)):  # the first call creates the secret and fills caches
             (tmp_path / str(number)).mkdir()
             monkeypatch.chdir(tmp_path / str(number))
             Path("table.csv").write_text("\n".join(["dose,ward,diagnosis", *rows, ""]))

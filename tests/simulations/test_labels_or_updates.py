@@ -96,7 +96,7 @@ def test_no_person_reports_more_often_than_planned(plan, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("size", depth.cases([15, 17, 22, 40, 99, 333, 1111], usual=[15, 22, 99]))
+@pytest.mark.parametrize("size", depth.cases([15, 17, 22, 40, 99, 333, 1111], usual=[15, 22, 99, 1111]))
 @pytest.mark.parametrize("epsilon", [0.25, 2.0, 16.0])
 def test_flip_probabilities_meet_epsilon_and_are_hardly_larger_than_necessary(size, epsilon):
     flip = pipelines.flip_for(size, epsilon)

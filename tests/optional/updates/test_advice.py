@@ -50,7 +50,12 @@ def test_a_budget_without_any_report_is_named():
 
 @pytest.mark.parametrize(
     ("key", "value"),
-    [("sampling_rate", 0.0002), ("max_radius", 500), ("projection", 1e4), ("epsilon_direction", 0.001)],
+    [
+        pytest.param("sampling_rate", 0.0002, marks=pytest.mark.full_depth),  # its noise needs a search of seconds
+        ("max_radius", 500),
+        ("projection", 1e4),
+        ("epsilon_direction", 0.001),
+    ],
 )
 def test_a_harmful_setting_is_named(key, value):
     said = advice({f"updates.{key}": value})
