@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from support import depth
 from support.network.hosts import why_not
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
@@ -23,13 +24,17 @@ def twenty(tmp_path, *options):
     return json.loads(done.stdout)
 
 
+# At the usual depth, test_rounds.py has a frozen site among five, in
+# test_a_site_that_drops_out_within_the_tolerated_loss_does_not_void_the_round.
+@pytest.mark.full_depth
 def test_nineteen_sites_report_in_the_first_attempt_if_one_is_frozen(tmp_path):
     found = twenty(tmp_path, "--kind=frozen", "--rows=6")  # a site has no report with probability 20^-6
     assert (found["reported"], found["void"], found["spent"]) == (19, 0, ["Nice"])
 
 
 def test_all_sites_that_can_take_part_report_and_the_others_are_told_why(tmp_path):
-    found = twenty(tmp_path)
-    assert (found["reported"], found["free"], found["spent"]) == (18, ["Graz", "Turin"], [])
+    sites = depth.choose(usual=7, full=20)  # the first seven have every kind of trouble and of firewall
+    found = twenty(tmp_path, f"--sites={sites}", f"--least={sites - 2}")
+    assert (found["reported"], found["free"], found["spent"]) == (sites - 2, ["Graz", "Turin"], [])
     assert "had no answer from 10.213.77.1:7801 (firewall?)" in found["last"]["Graz"]
     assert "s ahead of the learner's" in found["last"]["Turin"]

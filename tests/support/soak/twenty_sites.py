@@ -7,7 +7,8 @@ Five sites have only outgoing connections. The rest depends on ``--kind``:
     plain       nothing goes wrong; this also runs with an earlier version, to compare the times
 
 With ``--faults``, parties are also killed, paused or disconnected at random. Each study prints one JSON line; ``judge``
-says what must hold. Commands run in forks of this process, which saves their imports.
+says what must hold. Commands run in forks of this process, which saves their imports. With ``--sites``, only the first
+so many sites are invited.
 
     PYTHONPATH=tests python -m support.soak.twenty_sites --show
     PYTHONPATH=tests python -m support.soak.twenty_sites --kind frozen --rows 5
@@ -47,7 +48,7 @@ PARTIES = (*NAMES, "learner", "relay")
 PRELOADED = ("cli.optional.study_learner", "optional.sites.site", "optional.sites.office", "cli.app")
 PATIENCE_SECONDS = 600
 STUDY = """title = "Heart failure within a year"
-sites = {sites}
+sites = {names}
 label = "diagnosis"
 classes = ["no", "yes"]
 last_day = 2999-01-01
@@ -64,7 +65,8 @@ relays = [{{ address = "http://{subnet}.22:7800", id = "relay.id", run_by = "the
 class Consortium:
     """The processes of one study, in the working directory."""
 
-    def __init__(self, hosts, kind):
+    def __init__(self, hosts, kind, sites):
+        self.sites = sites
         self.troubled = kind == "troubled"
         self.signals = {"troubled": {RESTARTED: signal.SIGKILL}, "frozen": {FROZEN: signal.SIGSTOP}}.get(kind, {})
         self.hosts, self.commands, self.pids, self.statuses = hosts, {}, {}, {}
@@ -168,17 +170,18 @@ def assemble(study, options):
     """Runs every command up to the opening of the round."""
     for party in ("office", "learner", "relay"):
         Path(f"{party}.id").write_text(study.office("keygen", f"{party}.key"))
+    enough = len(study.sites) - (2 if study.troubled else 0)
     Path("heart.toml").write_text(
-        STUDY.format(sites=json.dumps(NAMES), subnet=SUBNET, enough=18 if study.troubled else 20, **vars(options))
+        STUDY.format(names=json.dumps(study.sites), subnet=SUBNET, enough=enough, **vars(options))
     )
     code = study.office("invite", "heart.toml", "--key", "office.key", "--out", "heart.invite")
     study.start("learner", "learner", "heart.invite", "--key", "learner.key", "--out", "heart")
     study.start("relay", "relay", "heart.invite", "--key", "relay.key")
-    for index, name in enumerate(NAMES):
+    for index, name in enumerate(study.sites):
         Path(f"{name}.csv").write_text("age,diagnosis\n" + f"{40 + index},{('no', 'yes')[index % 2]}\n" * options.rows)
         port = () if name in OUTGOING else ("--listen", f"{Hosts.address(index)}:7801")
         study.start(name, "join", "heart.invite", f"{name}.csv", "--site", name, "--code", code, *port)
-    for name in NAMES:
+    for name in study.sites:
         code = until(lambda name=name: re.search(r"Site code.*: (\S+)\. Waiting", log(name)))[1]
         study.office("admit", code, "heart.invite", "--key", "office.key")
     until(lambda: "a round of" in log("learner"))
@@ -187,7 +190,7 @@ def assemble(study, options):
 def play(study, rng, options):
     """Runs the study to its end, and returns its faults: party, kind, beginning and length in phases."""
     faults = []
-    weights = dict.fromkeys(NAMES[3:], 1) | {"learner": 4, "relay": 4}
+    weights = dict.fromkeys(study.sites[3:], 1) | {"learner": 4, "relay": 4}
     for _ in range(options.faults):
         [party] = rng.choices(list(weights), list(weights.values()))
         del weights[party]
@@ -234,7 +237,7 @@ def judge(study, faults):
     void = json.loads(next(Path().glob("learner.key.state.*.json")).read_text())["void"]
     gone = {party for party, kind, *_ in faults if kind == "gone"} - study.statuses.keys()
     ends = {"reported": [], "free": [], "spent": []}
-    for name in NAMES:
+    for name in study.sites:
         with contextlib.closing(sqlite3.connect(f"{name}.csv.site/row-1.state")) as state:
             rounds = dict(state.execute("SELECT round_id, flipped_label FROM releases"))
         assert rounds.keys() <= {final, *void}, name
@@ -248,7 +251,7 @@ def judge(study, faults):
         if name not in gone:
             assert study.statuses[name] == {"reported": 0, "free": 3, "spent": 4}[end], log(name)
             assert end != "spent" or "the other sites reported" in log(name), log(name)
-    assert not [party for party in PARTIES if "Traceback" in log(party)]
+    assert not [party for party in (*study.sites, "learner", "relay") if "Traceback" in log(party)]
     last = {party: log(party).splitlines()[-1] for party in (*ends["free"], *ends["spent"], "learner")}
     return ends | {
         "reported": len(ends["reported"]),
@@ -264,7 +267,7 @@ def one_study(seed, options):
     folder = tempfile.mkdtemp(prefix=f"twenty-{seed}-")
     os.environ["XDG_STATE_HOME"] = folder
     with contextlib.chdir(folder), Hosts(len(PARTIES)) as hosts:
-        study = Consortium(hosts, options.kind)
+        study = Consortium(hosts, options.kind, NAMES[: options.sites])
         try:
             wire(study)
             assemble(study, options)
@@ -288,9 +291,12 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     for name, default in {"studies": 1, "seed": 0, "faults": 0, "least": 18, "rows": 1, "phase": 10}.items():
         parser.add_argument(f"--{name}", type=int, default=default)
+    parser.add_argument("--sites", type=int, default=len(NAMES))
     parser.add_argument("--kind", choices=("troubled", "frozen", "plain"), default="troubled")
     parser.add_argument("--show", action="store_true")
     options, clock = parser.parse_args(), time.time
+    if options.kind == "frozen" and FROZEN not in NAMES[: options.sites]:
+        parser.error(f"--kind frozen needs --sites {NAMES.index(FROZEN) + 1} or more")
     time.time = lambda: clock() + AHEAD  # before the imports, which keep the function
     os.environ["no_proxy"] = "*"
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # removes the namespaces
