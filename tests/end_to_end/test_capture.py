@@ -3,10 +3,12 @@ another peer can read.
 
 The capture has every byte that the processes send or receive, recorded at the system calls (``tapped.py``). The tests
 decode every message as a peer would, and try to open every sealed label with every peer's keys. As a control, the same
-search finds all labels in rounds without one of the defences. All tests run under each rule.
+search finds all labels in rounds without one of the defences. At full depth, all tests run under each rule.
 """
 
 import dataclasses
+import functools
+import itertools
 from collections import Counter
 from contextlib import suppress
 from types import SimpleNamespace
@@ -14,6 +16,7 @@ from typing import NamedTuple
 
 import msgspec
 import pytest
+from support import depth
 from support.network.capture import capture_rounds
 from support.rounds.rules import RULE_OF_0_2_0, RULES
 
@@ -35,6 +38,8 @@ PEERS = set(range(sum(SIZES)))
 FLIP = 0.3
 NO_SABOTAGE = "nothing"
 SABOTAGES = (NO_SABOTAGE, "sealing_off", "sealed_for_the_asker", "unflipped")
+USUAL_RULE = {"sealing_off": "curious", "sealed_for_the_asker": "malicious", "unflipped": RULE_OF_0_2_0}
+"""The rule under which each sabotage runs at the usual depth. So each rule has a control too."""
 
 
 class CapturedAnswer(NamedTuple):
@@ -98,13 +103,32 @@ def decode_or_none(body):
         return None  # a refusal in words
 
 
-@pytest.fixture(scope="module", params=RULES)
-def rounds(request, round_of, tmp_path_factory):
-    """The same round under one rule, once with each sabotage."""
-    local_round = round_of(seed=8, sizes=SIZES, flip_probability=FLIP, adversary=request.param)
-    local_round = dataclasses.replace(local_round, simulated_clock=True)
-    captures = capture_rounds(local_round, SABOTAGES, tmp_path_factory.mktemp("taps"))
-    return {sabotage: CapturedRound(local_round, capture) for sabotage, capture in captures.items()}
+@pytest.fixture(scope="module")
+def rounds(round_of, tmp_path_factory):
+    """Returns a function that gives the same round under a rule and with a sabotage. Each is captured only once."""
+
+    @functools.cache
+    def captured(rule, sabotage):
+        local_round = round_of(seed=8, sizes=SIZES, flip_probability=FLIP, adversary=rule)
+        local_round = dataclasses.replace(local_round, simulated_clock=True)
+        captures = capture_rounds(local_round, [sabotage], tmp_path_factory.mktemp("taps"))
+        return CapturedRound(local_round, captures[sabotage])
+
+    return captured
+
+
+under_each_rule = pytest.mark.parametrize("rule", RULES)
+in_each_round = pytest.mark.parametrize(
+    ("rule", "sabotage"),
+    depth.cases(
+        itertools.product(RULES, SABOTAGES),
+        usual=[*((rule, NO_SABOTAGE) for rule in RULES), *((rule, sabotage) for sabotage, rule in USUAL_RULE.items())],
+    ),
+)
+
+
+def as_control(sabotage):
+    return pytest.mark.parametrize("rule", depth.cases(RULES, usual=[USUAL_RULE[sabotage]]))
 
 
 # -- the search -----------------------------------------------------------------------------------------------------
@@ -177,9 +201,9 @@ def accepted_labels(captured):
 # -- the capture is complete ------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("sabotage", SABOTAGES)
-def test_all_bytes_that_a_process_received_were_recorded_at_their_sender(rounds, sabotage):
-    connections = rounds[sabotage].capture.connections
+@in_each_round
+def test_all_bytes_that_a_process_received_were_recorded_at_their_sender(rounds, rule, sabotage):
+    connections = rounds(rule, sabotage).capture.connections
     for (here, there), own_ends in connections.items():
         other_ends = connections.get((there, here), ())
         for own in own_ends:
@@ -187,18 +211,18 @@ def test_all_bytes_that_a_process_received_were_recorded_at_their_sender(rounds,
                 assert any(other.sent.startswith(own.received) for other in other_ends)
 
 
-@pytest.mark.parametrize("sabotage", SABOTAGES)
-def test_no_message_has_bytes_that_its_decoding_hides(rounds, sabotage):
-    for exchange in rounds[sabotage].capture.http_exchanges():
+@in_each_round
+def test_no_message_has_bytes_that_its_decoding_hides(rounds, rule, sabotage):
+    for exchange in rounds(rule, sabotage).capture.http_exchanges():
         for body in (exchange.request, exchange.reply):
             message = decode_or_none(body)
             if message is not None:
                 assert wire.encode(message) == body
 
 
-@pytest.mark.parametrize("sabotage", SABOTAGES)
-def test_the_capture_has_every_message_that_an_event_mentions(rounds, sabotage):
-    captured = rounds[sabotage]
+@in_each_round
+def test_the_capture_has_every_message_that_an_event_mentions(rounds, rule, sabotage):
+    captured = rounds(rule, sabotage)
     in_capture = Counter()
     for exchange in captured.capture.http_exchanges():
         sender = captured.ordinals.get(exchange.sender, "learner")
@@ -216,16 +240,18 @@ def test_the_capture_has_every_message_that_an_event_mentions(rounds, sabotage):
 # -- rounds with all defences -----------------------------------------------------------------------------------------
 
 
-def test_no_label_is_readable_on_the_network_or_by_another_peer(rounds):
-    captured = rounds[NO_SABOTAGE]
+@under_each_rule
+def test_no_label_is_readable_on_the_network_or_by_another_peer(rounds, rule):
+    captured = rounds(rule, NO_SABOTAGE)
     assert {answer.caller for answer in captured.wanted_answers} == set(remote_selections(captured))
     assert readable_labels(captured, captured.peer_keys) == {}
     assert peers_with_readable_reports(captured, captured.peer_keys) == set()
 
 
-def test_only_flipped_labels_leave_a_peer(rounds):
+@under_each_rule
+def test_only_flipped_labels_leave_a_peer(rounds, rule):
     """All answers are opened with the learner's key. Each one contains the flipped label of the answering peer."""
-    captured = rounds[NO_SABOTAGE]
+    captured = rounds(rule, NO_SABOTAGE)
     labels = readable_labels(captured, [captured.round_keys])
     assert labels == selected_flipped_labels(captured)
     assert labels != selected_true_labels(captured)
@@ -233,8 +259,9 @@ def test_only_flipped_labels_leave_a_peer(rounds):
     assert peers_with_readable_reports(captured, [captured.round_keys]) == PEERS
 
 
-def test_the_learner_can_open_no_answer_on_the_network(rounds):
-    captured = rounds[NO_SABOTAGE]
+@under_each_rule
+def test_the_learner_can_open_no_answer_on_the_network(rounds, rule):
+    captured = rounds(rule, NO_SABOTAGE)
     labels = {read_label(answer.on_the_wire, [captured.round_keys], answer.info) for answer in captured.answers}
     if captured.local_round.terms.adversary is RULE_OF_0_2_0:  # the control: without a channel, it opens all
         assert labels == {0, 1}
@@ -242,8 +269,9 @@ def test_the_learner_can_open_no_answer_on_the_network(rounds):
         assert labels == {None}
 
 
-def test_the_answer_to_a_dummy_call_holds_a_constant_instead_of_a_label(rounds):
-    captured = rounds[NO_SABOTAGE]
+@under_each_rule
+def test_the_answer_to_a_dummy_call_holds_a_constant_instead_of_a_label(rounds, rule):
+    captured = rounds(rule, NO_SABOTAGE)
     dummies = [answer for answer in captured.answers if not answer.is_wanted]
     if captured.local_round.terms.adversary is RULE_OF_0_2_0:
         assert not dummies
@@ -251,16 +279,17 @@ def test_the_answer_to_a_dummy_call_holds_a_constant_instead_of_a_label(rounds):
         assert {read_label(answer.sealed_label, [captured.round_keys], answer.info) for answer in dummies} == {0}
 
 
-def test_events_for_the_launcher_contain_no_label(rounds):
-    lines = rounds[NO_SABOTAGE].capture.peer_pipes.splitlines()
+@under_each_rule
+def test_events_for_the_launcher_contain_no_label(rounds, rule):
+    lines = rounds(rule, NO_SABOTAGE).capture.peer_pipes.splitlines()
     assert lines
     for line in lines:
         assert not isinstance(events.decode(line), Flipped | Accepted)
 
 
-@pytest.mark.parametrize("sabotage", SABOTAGES)
-def test_all_sealed_labels_and_all_reports_have_the_same_length(rounds, sabotage):
-    captured = rounds[sabotage]
+@in_each_round
+def test_all_sealed_labels_and_all_reports_have_the_same_length(rounds, rule, sabotage):
+    captured = rounds(rule, sabotage)
     answer_lengths = {len(answer.on_the_wire) for answer in captured.answers}
     report_lengths = {len(message.sealed) for _, message in captured.reports}
     assert len(answer_lengths) == 1
@@ -270,22 +299,25 @@ def test_all_sealed_labels_and_all_reports_have_the_same_length(rounds, sabotage
 # -- controls ---------------------------------------------------------------------------------------------------------
 
 
-def test_without_sealing_the_same_search_finds_every_flipped_label(rounds):
-    captured = rounds["sealing_off"]
+@as_control("sealing_off")
+def test_without_sealing_the_same_search_finds_every_flipped_label(rounds, rule):
+    captured = rounds(rule, "sealing_off")
     labels = readable_labels(captured, captured.peer_keys)
     assert labels == selected_flipped_labels(captured)
     assert labels == accepted_labels(captured)
     assert peers_with_readable_reports(captured, captured.peer_keys) == PEERS
 
 
-def test_with_answers_sealed_for_the_requesting_peers_the_same_search_finds_every_flipped_label(rounds):
-    captured = rounds["sealed_for_the_asker"]
+@as_control("sealed_for_the_asker")
+def test_with_answers_sealed_for_the_requesting_peers_the_same_search_finds_every_flipped_label(rounds, rule):
+    captured = rounds(rule, "sealed_for_the_asker")
     assert readable_labels(captured, captured.peer_keys) == selected_flipped_labels(captured)
     assert accepted_labels(captured) == {}  # the learner can't open them: an honest one would notice
 
 
-def test_without_the_flip_the_same_search_finds_true_labels(rounds):
-    captured = rounds["unflipped"]
+@as_control("unflipped")
+def test_without_the_flip_the_same_search_finds_true_labels(rounds, rule):
+    captured = rounds(rule, "unflipped")
     labels = readable_labels(captured, [captured.round_keys])
     assert labels == selected_true_labels(captured)
     assert labels != selected_flipped_labels(captured)

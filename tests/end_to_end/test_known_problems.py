@@ -16,6 +16,7 @@ from functools import partial
 from pathlib import Path
 
 import pytest
+from support import depth
 from support.features import WINDOWS, needs
 from support.network.free_ports import free_ports
 from support.network.own_clock import on_own_clock
@@ -261,6 +262,7 @@ def test_7_an_answer_that_arrives_two_rounds_late_is_refused_by_the_round_in_its
 @pytest.mark.slow
 @needs("a limit of open files")
 async def test_8_ten_thousand_distinct_hosts_from_one_client_need_no_more_descriptors_than_it_has_connections():
+    hosts = depth.choose(usual=1000, full=10_000)  # both are far more than the 60 free descriptors
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     hits = collections.Counter()
 
@@ -279,12 +281,12 @@ async def test_8_ten_thousand_distinct_hosts_from_one_client_need_no_more_descri
                 with contextlib.suppress(Exception):  # the responses are unsigned, so none is accepted
                     await c.post(ADA, Place(BEN.peer_id, f"127.2.{i // 250}.{i % 250 + 1}", port), b"", timeout=300)
 
-            await asyncio.gather(*(post(i) for i in range(10_000)))
+            await asyncio.gather(*(post(i) for i in range(hosts)))
     finally:
         resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
         server.close()
         await server.wait_closed()
-    assert len(hits) == 10_000  # no request lacked a descriptor
+    assert len(hits) == hosts  # no request lacked a descriptor
 
 
 # -- 9: the launcher is killed --------------------------------------------------------------------------------------

@@ -7,6 +7,7 @@ import json
 import signal
 
 import pytest
+from support import depth
 from support.commands.at_a_terminal import (
     ADDRESS_PROMPT,
     CTRL_C,
@@ -59,7 +60,8 @@ def verify(seminar, out, receipt, capsys):
     assert status == 0, capsys.readouterr()
 
 
-@pytest.mark.parametrize("is_closed", [False, True], ids=["open", "closed"])
+# The closed round has every step of the open one, and cli/dialogue/test_terminal.py has smaller open rounds.
+@pytest.mark.parametrize("is_closed", depth.cases([False, True], usual=[True]), ids=["open", "closed"])
 def test_eleven_of_twelve_answer_and_a_question_is_answered_only_once(seminar, capsys, is_closed):
     options = [f"--set=policy.enrolment_key={seminar.create_key('enrolment.key')}"] if is_closed else []
     organiser = seminar.organiser("first", *options)

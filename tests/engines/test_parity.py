@@ -1,9 +1,13 @@
 """For one seed, the population engine and the virtual engine give the same events."""
 
+import functools
+
 import numpy as np
 import pytest
+from support import depth
 from support.rounds.every_engine import accuracy, population_result, virtual_result, virtual_result_and_features
 from support.rounds.rules import ADVERSARIES, RULE_OF_0_2_0
+from support.rounds.synthetic_round import SIZES
 
 from p2p_labeldp import events
 from p2p_labeldp.engines import virtual
@@ -13,6 +17,12 @@ pytestmark = pytest.mark.slow
 
 FIXED_FLIP = {"flip_probability": 0.2}
 PLANNED_FLIP = {"target_epsilon": 1.0}
+
+
+@pytest.fixture
+def smaller_round(round_of):
+    """At the usual depth, these rounds lack the cluster of 40, which takes most of the time. The first test has it."""
+    return functools.partial(round_of, sizes=depth.choose(usual=SIZES[:-1], full=SIZES))
 
 
 def check_engines_agree(local):
@@ -26,7 +36,7 @@ def check_engines_agree(local):
     return result
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", depth.cases(range(20), usual=[2, 3]))  # the other tests have the seeds 0 and 1
 def test_a_seed_gives_one_transcript_one_set_of_reports_and_one_accuracy(round_of, seed):
     noise = PLANNED_FLIP if seed % 2 else FIXED_FLIP
     result = check_engines_agree(round_of(seed=seed, **noise))
@@ -36,43 +46,44 @@ def test_a_seed_gives_one_transcript_one_set_of_reports_and_one_accuracy(round_o
 
 
 @pytest.mark.parametrize("noise", [FIXED_FLIP, PLANNED_FLIP])
-@pytest.mark.parametrize("seed", range(2))
-def test_a_seed_gives_the_same_reports_against_both_adversaries(round_of, seed, noise):
-    expected = population_result(round_of(seed=seed, **noise))
+@pytest.mark.parametrize("seed", depth.cases(range(2), usual=[0]))
+def test_a_seed_gives_the_same_reports_against_both_adversaries(smaller_round, seed, noise):
+    expected = population_result(smaller_round(seed=seed, **noise))
     for adversary in ADVERSARIES:
-        local = round_of(seed=seed, adversary=adversary, **noise)
+        local = smaller_round(seed=seed, adversary=adversary, **noise)
         assert population_result(local) == expected
         assert virtual_result(local) == expected
 
 
 @pytest.mark.parametrize("noise", [FIXED_FLIP, PLANNED_FLIP])
-def test_the_engines_also_agree_under_the_rule_of_0_2_0(round_of, noise):
-    local = round_of(seed=1, adversary=RULE_OF_0_2_0, **noise)
+def test_the_engines_also_agree_under_the_rule_of_0_2_0(smaller_round, noise):
+    local = smaller_round(seed=1, adversary=RULE_OF_0_2_0, **noise)
     assert virtual_result(local) == population_result(local)
 
 
 @pytest.mark.parametrize("adversary", ADVERSARIES)
 @pytest.mark.parametrize("noise", [{"flip_probability": 0.6}, PLANNED_FLIP])
-@pytest.mark.parametrize(("num_classes", "seed"), [(3, 0), (10, 2)])
-def test_more_than_two_classes_give_the_same_reports(round_of, num_classes, seed, noise, adversary):
+@pytest.mark.parametrize(("num_classes", "seed"), depth.cases([(3, 0), (10, 2)], usual=[(3, 0)]))
+def test_more_than_two_classes_give_the_same_reports(smaller_round, num_classes, seed, noise, adversary):
+    """At the usual depth, ``processes/test_launcher.py`` compares the engines with ten classes."""
     classes = tuple(str(number) for number in range(num_classes))
-    local = round_of(seed=seed, adversary=adversary, classes=classes, **noise)
+    local = smaller_round(seed=seed, adversary=adversary, classes=classes, **noise)
     assert len(np.unique(local.labels)) == num_classes
     result = check_engines_agree(local)
     assert {report.label for report in result.reports} == set(range(num_classes))
 
 
-def test_another_seed_gives_another_transcript(round_of):
-    first = check_engines_agree(round_of(seed=0, topology_seed=5))
-    second = check_engines_agree(round_of(seed=1, topology_seed=5))
+def test_another_seed_gives_another_transcript(smaller_round):
+    first = check_engines_agree(smaller_round(seed=0, topology_seed=5))
+    second = check_engines_agree(smaller_round(seed=1, topology_seed=5))
     assert first.transcript != second.transcript
     assert first.reports != second.reports
 
 
 @pytest.mark.parametrize("adversary", ADVERSARIES)
-def test_bootstrap_peers_and_latency_do_not_change_the_round(round_of, adversary):
-    expected = population_result(round_of(seed=3))
-    on_another_graph = virtual_result(round_of(seed=3, adversary=adversary, topology_seed=8))
+def test_bootstrap_peers_and_latency_do_not_change_the_round(smaller_round, adversary):
+    expected = population_result(smaller_round(seed=3))
+    on_another_graph = virtual_result(smaller_round(seed=3, adversary=adversary, topology_seed=8))
     assert on_another_graph == expected
-    on_slow_links = virtual.play(round_of(seed=3, adversary=adversary), latency=(0.05, 0.2))
+    on_slow_links = virtual.play(smaller_round(seed=3, adversary=adversary), latency=(0.05, 0.2))
     assert events.transcript(on_slow_links.facts) == expected.transcript

@@ -11,6 +11,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from scipy import stats
+from support import depth
 
 import p2p_labeldp
 from p2p_labeldp import events
@@ -43,10 +44,11 @@ def hashes(monkeypatch):
 
 @pytest.mark.slow
 def test_the_same_seed_gives_the_same_trace_and_another_seed_latency_or_gossip_period_another_one(round_of, hashes):
+    size = depth.choose(usual={"sizes": (5, 12)}, full={})
     for seed in (7, 7, 8):
-        virtual.play(round_of(seed=seed, topology_seed=7))
-    virtual.play(round_of(seed=7), latency=(0.002, 0.02))
-    virtual.play(round_of(seed=7, gossip_period=1.1))
+        virtual.play(round_of(seed=seed, topology_seed=7, **size))
+    virtual.play(round_of(seed=7, **size), latency=(0.002, 0.02))
+    virtual.play(round_of(seed=7, gossip_period=1.1, **size))
     first, again, *others = hashes()
     assert first == again
     assert len({first, *others}) == 4
@@ -283,6 +285,9 @@ def test_the_clock_stops_at_the_end_of_a_run():
 # -- the distribution of selected members -----------------------------------------------------------------------------
 
 
+# At the usual depth, test_parity.py shows that the selections are those of the population engine, and
+# test_selected_members_are_uniform_over_the_cluster in test_population.py that those are uniform.
+@pytest.mark.full_depth
 @pytest.mark.slow
 def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(round_of):
     """Chi-square test over the selected members in 150 rounds. It fails with probability 1e-6.

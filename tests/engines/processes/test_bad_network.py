@@ -4,6 +4,7 @@ import asyncio
 from dataclasses import replace
 
 import pytest
+from support import depth
 from support.rounds.own_nodes import Timing
 
 from p2p_labeldp import ConfigurationError, audit, config, events, experiment, run_nodes, simulate
@@ -50,7 +51,8 @@ class TestRounds:
         [
             ("exchange.adversary=curious", 1, "0"),
             ("exchange.adversary=curious", 8, "1"),
-            ("exchange.adversary=malicious", 8, "0"),
+            # The next test also has a malicious learner, and the first two cases show that the same peers leave.
+            pytest.param("exchange.adversary=malicious", 8, "0", marks=pytest.mark.full_depth),
             ("mechanism.kind=masked_counts", 8, "0"),
         ],
     )
@@ -96,8 +98,10 @@ class TestRounds:
         assert repr(done).startswith("20 of 20 peers reported, and none left.")
         assert done.result.conditions.outside_proof
 
+    @pytest.mark.filterwarnings("ignore:at size 8, the trials may show too few flips")
     def test_an_audit_finds_the_same_pools_on_both_engines(self):
         arguments = {"cluster_size": 8, "pool": 6, "flip_probability": 0.2, "peers": 16, "seed": 0}
+        arguments |= depth.choose(usual={"trials": 4}, full={})  # two rounds show that the engines agree
         expected = audit(engine="virtual", **arguments)
         assert audit(engine="processes", **arguments).conformance == expected.conformance
 

@@ -7,6 +7,7 @@ import os
 
 import msgspec
 import pytest
+from support import depth
 
 from p2p_labeldp import config, randomness
 from p2p_labeldp.cli.app import main
@@ -31,14 +32,8 @@ KEYS = Keys(randomness.replay(0, 0).identity())
 SMALL = ["--set", "data.peers=12", "--set", "clusters.count=1", "--set", "clusters.minimum_size=5"]
 COMMANDS = {
     "run": ["run", *SMALL],
-    "federate": [
-        "federate",
-        "--set",
-        "data.peers=12",
-        "--set",
-        "updates.rounds=2",
-        "--set=updates.central_epsilon=0.2",
-    ],
+    # Without sampling, the accountant needs no search.
+    "federate": ["federate", "--set=data.peers=12", "--set=updates.rounds=2", "--set=updates.sampling_rate=1"],
     "audit": ["audit", "--engine", "processes", "--cluster-size", "8", "--flip", "0.1", "--trials", "2"],
     "measure": ["measure", "--engine", "processes", "--sizes", "8", "--peers", "16", "--out", "measured"],
 }
@@ -80,6 +75,7 @@ def test_the_result_names_the_clock(capsys, command):
     assert main([*COMMANDS[command], "--json"]) == 0
     out, err = capsys.readouterr()
     assert json.loads(out)["clock"] == "simulated"
+    assert json.loads(out)["bytes"] > 0
     assert "on the processes engine, with the simulated clock" in err
 
 
@@ -123,7 +119,7 @@ def test_a_deployed_learner_refuses_the_simulated_clock(clock, round_of):
 
 @pytest.mark.slow
 @pytest.mark.processes
-@pytest.mark.parametrize("flag", ["--quiet", "--json"])
+@pytest.mark.parametrize("flag", depth.cases(["--quiet", "--json"], usual=["--quiet"]))
 def test_a_round_in_which_all_miss_the_deadline_has_status_1(capsys, flag):
     """No peer can join within a microsecond of real time."""
     short = ["exchange.deadlines.join=1e-6", "network.clock=real", "exchange.deadlines.exchange=2"]

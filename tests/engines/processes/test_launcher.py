@@ -19,6 +19,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from scipy.stats import chi2
+from support import depth
 from support.features import needs
 from support.rounds.every_engine import accuracy, population_result
 from support.rounds.launched_round import (
@@ -43,26 +44,32 @@ from p2p_labeldp.protocol.manifest import Deadlines
 
 pytestmark = [pytest.mark.processes, needs("forked peers")]
 
-ROUNDS = [(2, 1), (2, 1), (3, 1), (3, 6), (10, 6), (10, 5)]  # classes, and clusters of each size; 520 peers in all
+ROUNDS = depth.choose(
+    usual={0: (2, 1), 5: (10, 1)},
+    full=dict(enumerate([(2, 1), (2, 1), (3, 1), (3, 6), (10, 6), (10, 5)])),  # 520 peers in all
+)
+"""For each seed, the number of classes and of clusters of each size. The two usual rounds differ in their adversary,
+in how the flip is chosen, and in whether peers share a process."""
+PACKED = 3, 4, 5  # seeds of the rounds with 26 peers in each process
 MALICIOUS = 1, 2, 5  # seeds of the rounds against a malicious learner; the others are against a curious one
 AT_ONCE = 3  # simultaneous rounds, which also tests that runs can share a computer
 
 
 @pytest.fixture(scope="module")
 def rounds(round_of):
-    """Runs six rounds, and maps each seed to its round and result. Large rounds have 26 peers in each process."""
+    """Runs the rounds, and maps each seed to its round and result."""
 
     def play(seed):
         classes, repeats = ROUNDS[seed]
         parameters = {"target_epsilon": 1.0} if seed % 2 else {"flip_probability": 0.2}
         parameters |= EARLY | {"classes": tuple(map(str, range(classes))), "quorum": repeats * sum(SIZES)}
         parameters["adversary"] = "malicious" if seed in MALICIOUS else "curious"
-        packed = 1 if repeats == 1 else sum(SIZES)
+        packed = sum(SIZES) if seed in PACKED else 1
         local = with_simulated_clock(round_of(seed=seed, sizes=SIZES * repeats, **parameters), peers_per_process=packed)
         return seed, (local, launcher.play(local))
 
     with ThreadPoolExecutor(AT_ONCE) as pool:
-        return dict(pool.map(play, range(len(ROUNDS))))
+        return dict(pool.map(play, ROUNDS))
 
 
 @pytest.mark.slow
@@ -89,6 +96,9 @@ def test_another_seed_gives_another_transcript(rounds):
     assert len({tuple(events.transcript(played.facts)) for _, played in rounds.values()}) == len(ROUNDS)
 
 
+# At the usual depth, test_three_engines_give_the_same_round shows that the selections are those of the population
+# engine, and test_selected_members_are_uniform_over_the_cluster in test_population.py that those are uniform.
+@pytest.mark.full_depth
 @pytest.mark.slow
 def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(rounds):
     """Tests 520 selections of real peers: the rank of the selected member, and self-selections against 1/s.
@@ -132,8 +142,9 @@ def test_learner_and_zygote_start_while_the_data_are_prepared_and_end_if_that_fa
     assert not processes_of(os.getpid())
 
 
+# The ninth test of end_to_end/test_known_problems.py makes the same check with SIGKILL.
 @pytest.mark.slow
-@pytest.mark.parametrize("number", ["SIGKILL", "SIGINT", "SIGTERM"])
+@pytest.mark.parametrize("number", depth.cases(["SIGKILL", "SIGINT", "SIGTERM"], usual=["SIGINT", "SIGTERM"]))
 @pytest.mark.parametrize("moment", MOMENTS)
 def test_no_process_is_left_two_seconds_after_the_launcher_is_ended(number, moment, tmp_path):
     assert_that_a_signal_leaves_no_process(signal.Signals[number], moment, tmp_path / "logs")
@@ -216,7 +227,7 @@ def test_directories_converge_with_the_learner_stopped(round_of):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("packed", [7, 64])
+@pytest.mark.parametrize("packed", depth.cases([7, 64], usual=[7]))  # one of ``rounds`` has all peers in one process
 def test_peers_packed_into_processes_have_the_same_transcript(round_of, packed):
     """26 peers in four processes of at most seven, or all in one."""
     local = round_of(seed=4, sizes=SIZES, **EARLY)
