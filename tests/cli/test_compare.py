@@ -9,6 +9,7 @@ from sklearn.datasets import load_iris
 from support.commands.printed_output import next_commands
 from support.inputs.table_mistakes import NAMED, write_all
 
+from p2p_labeldp.api import comparing
 from p2p_labeldp.api.comparing import READS
 from p2p_labeldp.cli import main
 from p2p_labeldp.reports.terminal import comparison_table
@@ -77,10 +78,24 @@ def test_number_of_clusters_can_be_given(people, capsys):
     assert ("--clusters" in err, "--clusters" in notes) == (False, True)
 
 
+@pytest.fixture(scope="module")
+def compare_once():
+    """Stands in for ``comparing.compare`` in the cases of the next test, which all ask for the same comparison."""
+    compare, found = comparing.compare, []
+
+    def first_comparison(*arguments, **options):
+        if not found:
+            found.append(compare(*arguments, **options))
+        return found[0]
+
+    return first_comparison
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("key", ["resampling", "masked_counts", "uniform_rr", "cluster_rr", "masked_feature_sums"])
-def test_the_last_command_trains_what_was_scored(capsys, tmp_path, monkeypatch, key):
+def test_the_last_command_trains_what_was_scored(capsys, tmp_path, monkeypatch, compare_once, key):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(comparing, "compare", compare_once)
     iris = load_iris()
     table = np.column_stack([iris.data, iris.target])
     np.savetxt("t.csv", table, delimiter=",", header="a,b,c,d,species", comments="", fmt="%g")

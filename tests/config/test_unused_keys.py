@@ -8,6 +8,7 @@ import warnings
 import msgspec
 import numpy as np
 import pytest
+from support import depth
 
 import p2p_labeldp
 from p2p_labeldp import config, experiment
@@ -262,8 +263,9 @@ def test_keys_that_are_said_to_have_no_effect_have_none():
         return done.noisy.labels.tolist(), done.result.clusters, done.result.accuracy
 
     def updates(settings):
+        small = depth.choose(usual={"updates.rounds": 2, "updates.sampling_rate": 1}, full={})  # accounting is quicker
         with warnings.catch_warnings(action="ignore"):
-            done = p2p_labeldp.federate(data="iris", settings={"updates.sigma": 0.1, **settings}).result
+            done = p2p_labeldp.federate(data="iris", settings={"updates.sigma": 0.1, **small, **settings}).result
         return msgspec.structs.replace(done, config_hash="", seconds=0.0)
 
     assert labels(unused(Use("run", engine="population"), refused=False)) == labels({})

@@ -161,6 +161,7 @@ def callers():
     return [*commands(typer.main.get_command(app.app)), *functions()]
 
 
+@cache
 def advised(texts, *, python):
     """Returns the options, arguments and values of --set in texts. A single word is a field, and no advice."""
     words = " ".join(QUOTED.sub("", text) for text in texts if " " in text or "=" in text)

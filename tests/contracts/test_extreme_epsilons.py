@@ -4,6 +4,7 @@ People raise epsilon to see whether the model approaches the one without privacy
 """
 
 import asyncio
+import itertools
 import re
 import shlex
 import warnings
@@ -11,7 +12,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from support import public_names
+from support import depth, public_names
 from support.network import own_clock
 from support.rounds import five_sites
 
@@ -23,7 +24,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.optional.updates.mechanisms.separated import Separated
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_figure_files", "own_state")]
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs", "own_state")]
 
 EPSILONS = (1e-6, 100.0, 1e6)
 """The two ends, and a value that every mechanism takes, although 1 + e^-epsilon already rounds to 1."""
@@ -102,16 +103,32 @@ def _table(tmp_path, monkeypatch):
     Path("t.csv").write_text("a,b,y,three\n" + "".join(rows))
 
 
+ONLY_THE_ENDS = re.compile(r"--set policy|^(measure|take_part)")
+"""The usual depth leaves out the middle value for these, because they take long. Limits are only compared with an
+epsilon, and ``measure`` shares its formulas with ``audit``, which keeps this value."""
+LESS_WORK = depth.choose(
+    usual={VIRTUAL: "--set data.peers=20", "deploy compose updates": "--set updates.sampling_rate=1"}, full={}
+)
+"""Further options for commands with these beginnings. ``account federated`` still has sampling, which is slow."""
+
+
+def at_two_depths(cases):
+    cases = list(cases)
+    usual = [(name, epsilon) for name, epsilon in cases if epsilon in EPSILONS[::2] or not ONLY_THE_ENDS.search(name)]
+    return depth.cases(cases, usual=usual)
+
+
 @pytest.mark.parametrize(
     ("command", "epsilon"),
-    [
+    at_two_depths(
         (command, epsilon)
         for command in COMMANDS
         # To calibrate the noise of private updates takes seconds, so they get only the two ends.
         for epsilon in (EPSILONS[::2] if re.search("federate|updates", command) else EPSILONS)
-    ],
+    ),
 )
 def test_a_command_works_or_refuses_in_one_line(command, epsilon, capsys):
+    command += "".join(f" {options}" for beginning, options in LESS_WORK.items() if command.startswith(beginning))
     five_sites.write_description(epsilon=epsilon).rename("study.toml")  # with the keys
     if command.startswith(CHECK):
         assert main(["manifest", "create", "iris", "--key", "learner.key", "--out", "round.manifest"]) == 0
@@ -202,8 +219,7 @@ CALLS = {
 }
 
 
-@pytest.mark.parametrize("epsilon", EPSILONS)
-@pytest.mark.parametrize("name", CALLS)
+@pytest.mark.parametrize(("name", "epsilon"), at_two_depths(itertools.product(CALLS, EPSILONS)))
 def test_a_function_works_or_refuses_in_one_line(name, epsilon):
     try:
         shown = repr(CALLS[name](epsilon))

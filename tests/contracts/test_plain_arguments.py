@@ -148,7 +148,7 @@ CALLS = {
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("without_figure_files", "own_state")
+@pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs", "own_state")
 @pytest.mark.parametrize("name", CALLS)
 def test_numpy_numbers_and_paths_give_the_same_result(name, tmp_path_factory, monkeypatch):
     results = []

@@ -22,6 +22,7 @@ class Source:
         self.definitions: dict[str, ast.stmt] = {}
         self._imports: dict[str, str] = {}
         self._named_by: dict[str, set[str]] = {}
+        self._texts_of: dict[tuple[str, bool], tuple[str, ...]] = {}
         for module, code in modules.items():
             tree = ast.parse(code)
             self._imports |= {f"{module}.{name}": origin for name, origin in _imports(tree)}
@@ -37,9 +38,11 @@ class Source:
             pending |= self._named(name) - reached
         return reached
 
-    def texts(self, name: str, *, python: bool = False) -> list[str]:
+    def texts(self, name: str, *, python: bool = False) -> tuple[str, ...]:
         """Returns the texts of a definition, in the words for a command or for Python. Values become ``{}``."""
-        return list(_texts(self.definitions[name], python))
+        if (name, python) not in self._texts_of:
+            self._texts_of[name, python] = tuple(_texts(self.definitions[name], python))
+        return self._texts_of[name, python]
 
     def _named(self, name: str) -> set[str]:
         if name not in self._named_by:
@@ -86,6 +89,8 @@ def _defined_names(node: ast.stmt) -> list[str]:
 
 def _children(node: ast.AST) -> Iterator[ast.AST]:
     """Yields the parts of a node, apart from annotations and docstrings."""
+    if isinstance(node, ast.Name | ast.Constant):  # these are half of all nodes, and have no parts that matter
+        return
     annotations = getattr(node, "annotation", None), getattr(node, "returns", None)
     for child in ast.iter_child_nodes(node):
         is_docstring = isinstance(child, ast.Expr) and isinstance(child.value, ast.Constant)

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from support import depth
 from support.commands.printed_output import replacing
 
 from p2p_labeldp.cli import main
@@ -19,7 +20,8 @@ def call(capsys, *arguments):
 
 @pytest.mark.slow
 def test_output_has_three_guarantees_under_fixed_names(capsys):
-    status, out, err = call(capsys, "--epsilon", 2, "--delta", 1e-6, "--sigma", 0.03, "--json")
+    epsilon, sigma = depth.choose(usual=(0.1, 0.3), full=(2.0, 0.03))  # the accountant is faster with more noise
+    status, out, err = call(capsys, "--epsilon", epsilon, "--delta", 1e-6, "--sigma", sigma, "--json")
     assert (status, err) == (0, "")
     record = json.loads(out)
     assert list(record) == [
@@ -27,7 +29,7 @@ def test_output_has_three_guarantees_under_fixed_names(capsys):
         "central", "local", "reconstruction",
     ]  # fmt: skip
     planned = Rounds(population=1000, sampling_rate=0.1, rounds=20, projection=record["projection"])
-    both = side_by_side(planned, epsilon=2.0, delta=1e-6, sigma=0.03)
+    both = side_by_side(planned, epsilon=epsilon, delta=1e-6, sigma=sigma)
     central = record["central"]
     assert (central["epsilon"], central["honest_sigma"]) == (both.stated.epsilon, both.honest_sigma)
     assert central["reduced"] is True

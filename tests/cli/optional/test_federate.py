@@ -8,6 +8,7 @@ from p2p_labeldp.cli import main
 
 SMALL = [f"--set={change}" for change in ("data.peers=20", "updates.rounds=4", "updates.sampling_rate=0.5")]
 SEEDED = "seeded run: no privacy for these examples (seed 5 determines every update)"
+ON_EVERY_ENGINE = ("parameters_digest", "cohorts", "accuracy", "central", "local", "reconstruction", "config_hash")
 
 
 def call(capsys, *arguments, engine="population"):
@@ -38,10 +39,22 @@ def test_stdout_has_only_the_json_object_with_accuracy_and_three_guarantees(caps
 
 
 @pytest.mark.slow
+def test_the_virtual_engine_gives_the_same_model_and_guarantees(capsys):
+    arrays, memory = (record(capsys, engine=engine) for engine in ("population", "virtual"))
+    for name in ON_EVERY_ENGINE:
+        assert arrays[name] == memory[name]
+    assert arrays["messages"] is None
+    assert memory["messages"] > 0
+
+
+# At the usual depth, test_one_seed_gives_one_model_on_all_engines_and_a_learner_process_signs in
+# test_federate_with_table.py compares the processes with the other engines.
+@pytest.mark.full_depth
+@pytest.mark.slow
 @pytest.mark.processes
 def test_processes_give_the_same_model_and_guarantees(capsys):
     arrays, memory, real = (record(capsys, engine=engine) for engine in ("population", "virtual", "processes"))
-    for name in ("parameters_digest", "cohorts", "accuracy", "central", "local", "reconstruction", "config_hash"):
+    for name in ON_EVERY_ENGINE:
         assert arrays[name] == memory[name] == real[name]
     assert arrays["messages"] is None
     assert memory["messages"] > 0
