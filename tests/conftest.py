@@ -73,6 +73,9 @@ FIRST = (
     "end_to_end/test_known_problems.py",
     "end_to_end/test_hosts.py",
     "systems/test_stand_ins.py",
+    "optional/updates/deployed/test_commands.py",
+    "runtime/processes/test_spawned_processes.py",
+    "test_reference.py",
 )
 """Files that compute for a minute, or wait for real deadlines. If one started last, a core would be idle at the end."""
 

@@ -24,10 +24,14 @@ def test_plan_loads_only_the_accountant_and_the_layers_below_it():
     assert not loaded & {"aiohttp", "cryptography", "networkx", "pandas", "sklearn"}
 
 
+# The other two programs end in the function of the first.
 @pytest.mark.parametrize(
     "program",
     [
-        "from p2p_labeldp import load, run; run(load('iris'), engine='population', seed=0)",
+        pytest.param(
+            "from p2p_labeldp import load, run; run(load('iris'), engine='population', seed=0)",
+            marks=pytest.mark.full_depth,
+        ),
         "from p2p_labeldp import simulate; simulate(data='iris', engine='population', seed=0)",
         "from p2p_labeldp.cli import main; assert not main(['run', 'iris', '--engine', 'population', '--out', 'o'])",
     ],

@@ -13,6 +13,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
+from support import depth
 from support.commands import unhurried
 from support.commands.forked import Command
 from support.commands.peer_command import ADDRESS
@@ -99,7 +100,8 @@ def test_new_peers_take_part_with_an_old_learner(play):
     assert_all_reported(play(OLD, [NEW] * 3), earlier_flip(), by=OLD)
 
 
-@pytest.mark.parametrize("learner", [OLD, NEW])
+# At the usual depth, test_new_peers_take_part_with_an_old_learner has the old learner.
+@pytest.mark.parametrize("learner", depth.cases([OLD, NEW], usual=[NEW]))
 def test_old_and_new_peers_without_a_port_share_a_round(play, learner):
     assert_all_reported(play(learner, [NEW, OLD, NEW], with_mail=True), earlier_flip(), by=learner)
 

@@ -28,6 +28,8 @@ def test_files_and_locks_work_under_the_stand_in(tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+# Other systems belong to the full depth, like Wine. Every command also has its own tests on Linux.
+@pytest.mark.full_depth
 @pytest.mark.slow
 def test_every_command_works_under_the_stand_in(tmp_path):
     done = run_tour(f"not ({ON_FILES})", tmp_path)

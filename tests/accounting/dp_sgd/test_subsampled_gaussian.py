@@ -3,6 +3,7 @@
 import math
 
 import pytest
+from support import depth
 
 from p2p_labeldp.accounting.dp_sgd import gaussian, subsampled_gaussian
 from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import SubsampledGaussian, least_noise
@@ -69,7 +70,7 @@ def test_deltas_beyond_the_accountants_reach_are_refused(delta):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("delta", [1e-12, 1e-9])
+@pytest.mark.parametrize("delta", depth.cases([1e-12, 1e-9], usual=[1e-12]))
 def test_epsilon_of_many_steps_is_at_least_the_exact_one(monkeypatch, delta):
     steps = SubsampledGaussian(noise_multiplier=500.0, sampling_probability=1.0, steps=100_000)
     exact = gaussian.epsilon(math.sqrt(100_000) / 500.0, delta)

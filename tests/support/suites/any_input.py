@@ -11,6 +11,7 @@ import types
 from enum import Enum
 
 import msgspec
+import numpy as np
 from hypothesis import HealthCheck, Phase, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
@@ -37,6 +38,8 @@ def snapshot(value, known=None):
         return type(value).__name__
     if isinstance(value, random.Random):
         return value.getstate()
+    if isinstance(value, np.ndarray):
+        return value.shape, value.tobytes()  # its repr would take far longer
     known[id(value)] = value
     if isinstance(value, dict):
         return [(snapshot(key, known), snapshot(content, known)) for key, content in value.items()]
