@@ -9,7 +9,7 @@ BASE ?= p2p-labeldp-base
 STEP := env VENV=$(VENV) $(PYTHON) make.py
 TESTING := $(STEP) testing
 # Many slow tests wait for deadlines, so they get more workers than there are cores. Each worker collects all tests.
-WORKERS := -n 5 --dist loadfile --no-loadscope-reorder
+WORKERS := -n 4 --dist loadfile --no-loadscope-reorder
 # tests/file_times.txt has the times of all slow tests at the usual depth, so no other run can be compared with it.
 GROWTH := $(if $(TESTS)$(filter full,$(TEST_DEPTH)),,--growth)
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import functools
 import gc
 import os
 import re
@@ -162,3 +163,22 @@ def site_surroundings(monkeypatch, tmp_path):
     monkeypatch.setattr("p2p_labeldp.optional.sites.codes.COST", 2)
     for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
         monkeypatch.delenv(name)
+
+
+@pytest.fixture
+def coarse_accountant(monkeypatch, request):
+    """At the usual depth, composes noisy steps on a coarser grid, in tests that do not check the digits of epsilon.
+
+    The search for the noise of private updates then takes a fraction of its seconds, and still gives an upper bound.
+    Tests with processes keep the real grid, because the parties have to agree.
+    """
+    if depth.FULL or request.node.get_closest_marker("processes"):
+        return
+    from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import SubsampledGaussian
+    from p2p_labeldp.optional.updates.accounting import epsilon
+
+    real_interval = SubsampledGaussian._interval.fget
+    monkeypatch.setattr(SubsampledGaussian, "_interval", property(lambda steps: 20 * real_interval(steps)))
+    for name, function in vars(epsilon).items():
+        if hasattr(function, "cache_clear"):  # other tests must not find the coarse results
+            monkeypatch.setattr(epsilon, name, functools.cache(function.__wrapped__))

@@ -9,6 +9,8 @@ from support.commands.screens import Screen
 
 from p2p_labeldp.cli import main
 
+pytestmark = pytest.mark.usefixtures("coarse_accountant")
+
 SIXTY = "--set data.peers=60"
 TABLE = "t.csv --label diagnosis"
 COMMANDS = ("p2p-labeldp ", "p2p_labeldp ", "docker ", "kubectl ", "build-image")

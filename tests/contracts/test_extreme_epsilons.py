@@ -24,7 +24,10 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.optional.updates.mechanisms.separated import Separated
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs", "own_state")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs", "coarse_accountant", "own_state"),
+]
 
 EPSILONS = (1e-6, 100.0, 1e6)
 """The two ends, and a value that every mechanism takes, although 1 + e^-epsilon already rounds to 1."""

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from support import depth
 from support.commands import unhurried
 from support.commands.forked import Command
 from support.commands.peer_command import ADDRESS, CLASSES, peer_command
@@ -31,7 +32,8 @@ def start(tmp_path):
 @pytest.mark.processes
 @pytest.mark.parametrize("kind", ["open", "allowlist", "of a manifest"])
 def test_learner_and_three_peers_complete_a_round(tmp_path, capsys, start, kind):
-    """In the open round, the learner and the first peer run in new interpreters."""
+    """At full depth, the learner and the first peer of the open round run in new interpreters, as the tutorial's do."""
+    fresh = depth.FULL and kind == "open"
     signed_before = kind == "of a manifest"
     assert main(["examples", "breast-cancer", "--count", "3", "--out", str(tmp_path / "people")]) == 0
     ids = []
@@ -55,10 +57,10 @@ def test_learner_and_three_peers_complete_a_round(tmp_path, capsys, start, kind)
         assert main(["manifest", "create", "by-hand", "--out", more[3], *more[:2], *unhurried.SETTINGS]) == 0
         assert round_key.exists()
     serve = ["learner", "by-hand", "--listen", f"127.0.0.1:{at}", "--json", *unhurried.SETTINGS, *listed, *more]
-    learner = start(*serve, "--out", str(tmp_path / "out"), fresh=kind == "open")
+    learner = start(*serve, "--out", str(tmp_path / "out"), fresh=fresh)
     address = learner.says(ADDRESS)[1]
     commands = [peer_command(tmp_path, i, ids=ids, places=places, learner=address) for i in range(3)]
-    peers = [start(*commands[i], *brings[i], fresh=(kind, i) == ("open", 0)) for i in range(3)]
+    peers = [start(*commands[i], *brings[i], fresh=fresh and i == 0) for i in range(3)]
     *ended, result = [json.loads(party.output()) for party in (*peers, learner)]
     assert not round_key.exists()
     if signed_before:

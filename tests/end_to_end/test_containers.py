@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from support import depth
 from support.commands import unhurried
 from support.commands.forked import Command
 from support.network.free_ports import free_ports
@@ -51,7 +52,7 @@ def test_each_violation_is_detected(outcomes, found, learnt, complaint):
 
 @pytest.mark.slow
 @pytest.mark.processes
-@pytest.mark.parametrize("adversary", ["curious", "malicious"])
+@pytest.mark.parametrize("adversary", depth.cases(["curious", "malicious"], usual=["malicious"]))
 def test_a_real_round_passes_with_the_calculated_selections_although_its_logs_are_erased(tmp_path, adversary):
     """Each of 24 labels is flipped with probability 0.4, so wrong selections in a curious roster would pass with a
     probability of about one in a million."""

@@ -25,7 +25,12 @@ def failed(path):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("engine", "one_group"),
-    [("virtual", "true"), ("virtual", "false"), pytest.param("processes", "true", marks=pytest.mark.processes)],
+    [
+        ("virtual", "true"),
+        ("virtual", "false"),
+        # At the usual depth, protocol/summing/test_rounds.py and api/test_groups.py compare the sums of processes.
+        pytest.param("processes", "true", marks=[pytest.mark.processes, pytest.mark.full_depth]),
+    ],
 )
 def test_peers_and_arrays_give_the_same_result_and_both_verify(tmp_path, engine, one_group):
     settings = [f"mechanism.one_group={one_group}", "exchange.deadlines.join=100", "exchange.deadlines.exchange=60"]

@@ -68,6 +68,8 @@ def test_committed_table_supports_every_claim(about, path, table):
     assert above == header(table, about.PLAN)
 
 
+# At the usual depth, optional/updates/accounting/test_epsilon.py checks the same accountant against a table.
+@pytest.mark.full_depth
 @pytest.mark.slow
 def test_noise_rates_and_guarantees_of_the_table_are_those_of_the_accountant(about, table):
     """Without AVX-512, a processor gives sums of privacy losses that differ by one or two in a million."""
@@ -147,6 +149,7 @@ def test_crop_is_the_middle_of_the_image():
     assert kept[23, 5].tolist() == planes[0, :, 27, 9].tolist()
 
 
+@pytest.mark.usefixtures("coarse_accountant")
 class TestRounds:
     """Rounds with a network of a few parameters."""
 

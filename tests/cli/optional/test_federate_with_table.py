@@ -21,6 +21,8 @@ from p2p_labeldp.optional.updates.engines.interface import standardised
 from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.statement import content
 
+pytestmark = pytest.mark.usefixtures("coarse_accountant")
+
 FILES = {"config.json", "columns.json", "model.npz", "guarantee.json", "result.json"}
 CLEAR = ["--epsilon=20", "--set=updates.epsilon_direction=20", "--set=updates.epsilon_magnitude=10", "--seed=1"]
 

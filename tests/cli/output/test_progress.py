@@ -11,6 +11,8 @@ from p2p_labeldp.cli.output import progress
 from p2p_labeldp.engines.phase_lengths import phases
 from p2p_labeldp.events import Ready, Reported, Took
 
+pytestmark = pytest.mark.usefixtures("coarse_accountant")
+
 
 class PassingTime:
     """Stands for the clock, and for the event that ends a step after so many seconds."""

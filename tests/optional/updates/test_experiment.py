@@ -16,6 +16,8 @@ from p2p_labeldp.optional.updates.engines import population
 from p2p_labeldp.optional.updates.experiment import conclude, play, prepare
 from p2p_labeldp.randomness import bulk_sampling_words
 
+pytestmark = pytest.mark.usefixtures("coarse_accountant")
+
 SMALL = ["data.peers=40", "updates.rounds=6", "updates.sampling_rate=0.4", "updates.central_epsilon=4"]
 
 

@@ -7,6 +7,8 @@ from p2p_labeldp import config
 from p2p_labeldp.optional.updates import experiment
 from p2p_labeldp.optional.updates.engines.interface import compute_of, model_of
 
+pytestmark = pytest.mark.usefixtures("coarse_accountant")
+
 
 @pytest.mark.slow
 def test_one_guess_without_any_report_beats_the_bound_with_all_reports():

@@ -15,6 +15,8 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.optional.updates import update_plan
 from p2p_labeldp.randomness import Secret
 
+pytestmark = pytest.mark.usefixtures("coarse_accountant")
+
 TABLE = ["t.csv", "--label", "ill", "--set", "updates.rounds=20", "--shards", "2", "--out", "run"]
 
 

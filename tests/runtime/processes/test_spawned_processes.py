@@ -44,6 +44,8 @@ def test_a_round_says_that_peers_share_processes_and_gives_the_reports_of_the_ar
     assert (tmp_path / "processes/noisy.csv").read_bytes() == (tmp_path / "population/noisy.csv").read_bytes()
 
 
+# Only other systems lack a fork. At the usual depth, these protocols run in forks, and resampling runs without one.
+@pytest.mark.full_depth
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "line",

@@ -17,6 +17,8 @@ from p2p_labeldp.optional.updates.engines.virtual import LEARNER
 from p2p_labeldp.optional.updates.protocol.manifest import RoundOpening
 from p2p_labeldp.protocol.messages import Deal, Refusal, RoundReply
 
+pytestmark = pytest.mark.usefixtures("coarse_accountant")
+
 
 def prepared(*settings, engine="virtual", seed=0):
     """By default every peer is sampled, because the accountant then needs no search."""
