@@ -35,7 +35,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
 
-  # The two commands of the README, and then every command of the package once.
+  # The two commands of the README, the medium tests, and then every command of the package once.
   other-systems:
     strategy:
       fail-fast: false
@@ -56,4 +56,5 @@ jobs:
           cache-dependency-path: tests/versions.txt
       - run: ${{ matrix.make }} demo
       - run: ${{ matrix.make }} test
+      - run: python make.py test -m "medium and not slow"
       - run: ${{ matrix.python }} -m pytest tests/systems/tour.py tests/runtime/processes/test_spawned_processes.py
