@@ -29,7 +29,7 @@ TEST_SETTINGS = {
 }
 # Each worker must first collect all tests, so more than four would save little.
 WORKERS = ("-n", "logical", "--maxprocesses", "4", "--dist", "loadfile", "--no-loadscope-reorder")
-QUICK_TESTS = ("-q", "-rfE", "-m", "not medium and not slow", "--durations", "3")
+QUICK_TESTS = ("-q", "-rfE", "-m", "not medium and not slow", "--durations", "3", "--last-failed-no-failures=none")
 ABOUT_QUICK_TESTS = """\
 The quick tests take about two minutes on two cores, and a first
 installation one more. They include every premise of the proofs, a round of
