@@ -39,6 +39,7 @@ class Metrics:
             return Gauge(f"p2p_labeldp_{name}", text, registry=self._registry)
 
         self._steps = counter("steps", "Steps of the round that were taken.", "step")
+        self._step_counters: dict[type[Event], Counter] = {}  # each request is a step, and ``labels`` is slow
         self._ended = counter("rounds_ended", "Rounds that ended, by outcome and reason.", "outcome", "reason")
         self._rejected = counter("messages_rejected", "Signed messages that the round refused.")
         self._accepted = counter("reports_accepted", "Reports that the learner accepted.")
@@ -57,7 +58,12 @@ class Metrics:
             case Accepted():
                 self._accepted.inc()
             case _ if not isinstance(event, Answered | Traffic):  # answers are private; traffic has its own metrics
-                self._steps.labels(type(event).__name__.lower()).inc()
+                self._count_step(type(event))
+
+    def _count_step(self, kind: type[Event]) -> None:
+        if kind not in self._step_counters:
+            self._step_counters[kind] = self._steps.labels(kind.__name__.lower())
+        self._step_counters[kind].inc()
 
     def page(self, *, records: int, sent: TrafficCount) -> bytes:
         """Returns all metrics, with the number of known peer ``records`` and the traffic of the process' client."""

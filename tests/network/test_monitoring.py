@@ -2,9 +2,11 @@
 
 import asyncio
 import re
+from unittest import mock
 
 import aiohttp
 import pytest
+from prometheus_client import Counter
 from support.rounds.hand_driven_round import collector, keys, peer, record
 
 from p2p_labeldp.crypto.keys import Keys
@@ -154,3 +156,12 @@ async def test_without_an_address_there_is_no_monitoring():
         assert operator is None
         sink("told")
     assert heard == ["told"]
+
+
+def test_the_counter_of_a_step_is_looked_up_once():
+    metrics = Metrics()
+    with mock.patch.object(Counter, "labels", autospec=True, side_effect=Counter.labels) as lookup:
+        for name in range(3):
+            metrics(Joined(peer=name, cluster=0))
+    assert lookup.call_count == 1
+    assert b'p2p_labeldp_steps_total{step="joined"} 3.0' in metrics.page(records=0, sent=TrafficCount())
