@@ -1,11 +1,15 @@
-"""Duration and CPU time of a table's round in containers, beside the time of a bare signed request.
+"""Duration and CPU time of a table's deployed round, beside the time of a bare signed request.
 
-    python benchmarks/large_deployment.py TABLE --label COLUMN [OPTIONS OF DEPLOY...]
+    python benchmarks/large_deployment.py TABLE --label COLUMN [--loopback [--against PYTHON]] [OPTIONS OF DEPLOY...]
 
 It needs Docker with Compose, the images that ``configs/deploy/build-image`` builds, and idle cores. It runs the
 commands of the guide: ``deploy compose``, ``up``, ``cp``, ``verify`` and ``predict``. The CPU time is that of all
 containers, so the cost of a call includes starting, gossip, polls, reports and training. The floor is a signed aiohttp
 request on a new connection, at both ends. It is measured in the same image, before and after the round.
+
+With --loopback it needs only Linux, because the commands of the containers then run as processes on loopback addresses.
+--against names the Python of another version. That version first runs its default round of the table, which gets none
+of the options of ``deploy``, and the last line compares the CPU times.
 
 The exit status is 1 unless 99 % of the peers report, and 99 % knew their cluster by gossip.
 """
@@ -13,56 +17,125 @@ The exit status is 1 unless 99 % of the peers report, and 99 % knew their cluste
 import argparse
 import json
 import re
+import resource
 import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Sequence
+from contextlib import ExitStack
 from pathlib import Path
+from typing import NamedTuple
 
-from lost_shard import Deployment, compose_program, cpu_seconds, deploy, events_of, output_of
+import yaml
+from lost_shard import LEARNER, Deployment, compose_program, cpu_seconds, deploy, events_of, output_of
 
 from p2p_labeldp.engines.phase_lengths import calls_among
 
 LEAST_SHARE = 0.99
-PROGRAM = sys.executable, "-m", "p2p_labeldp"
 
 
-def request_milliseconds() -> float:
-    """Runs ``http_cost.py`` in the shards' image, and returns the CPU time of its signed request."""
+class Round(NamedTuple):
+    """The duration of a round, the CPU time of all its parties, and their logs."""
+
+    seconds: float
+    cpu_seconds: float
+    logs: list[str]
+
+
+def program(python: str) -> list[str]:
+    """Returns the command of the version that ``python`` has installed, whatever the working directory holds."""
+    return [python, "-P", "-m", "p2p_labeldp"]
+
+
+def request_milliseconds(*, loopback: bool) -> float:
+    """Runs ``http_cost.py`` here or in the shards' image, and returns the CPU time of its signed request."""
     script = Path(__file__).with_name("http_cost.py").read_text(encoding="utf-8")
     container = "docker", "run", "--rm", "--network", "none", "--entrypoint", "python", "p2p-labeldp-shard"
-    printed = output_of(*container, "-c", script)
+    printed = output_of(*([sys.executable] if loopback else container), "-c", script)
     microseconds = re.findall(r"(\d+) us of CPU", printed)[0]
     return int(microseconds) / 1000
 
 
-def run_round(deployment: Deployment, result: Path) -> tuple[float, list[str]]:
-    """Runs the round, and fetches its ``result``. Returns its seconds, and the logs of its containers."""
+def run_in_containers(deployment: Deployment, result: Path) -> Round:
+    """Runs the round, and fetches its ``result``."""
     compose = *compose_program(), "--progress", "quiet", "--file", str(deployment.file)
     try:
         began = time.monotonic()
         subprocess.run([*compose, "up"], check=True)
         seconds = time.monotonic() - began
         output_of(*compose, "cp", "learner:/state/result", str(result))
-        return seconds, [output_of("docker", "logs", name) for name in deployment.containers.values()]
+        logs = [output_of("docker", "logs", name) for name in deployment.containers.values()]
+        return Round(seconds, sum(map(cpu_seconds, logs)), logs)
     finally:
         output_of(*compose, "down", "--volumes", "--timeout", "0")
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("table")
-    parser.add_argument("--label", required=True, help="column of the labels")
-    given, for_deploy = parser.parse_known_args()
+def move_to_loopback(folder: Path) -> dict[str, list[str]]:
+    """Gives each container of the deployment in ``folder`` a loopback address, and a directory in place of its volume.
+
+    Returns the arguments of each one's command, which must run in ``folder``.
+    """
+    services = yaml.safe_load((folder / "compose.yaml").read_bytes())["services"]
+    addresses = {name: f"127.78.0.{number}" for number, name in enumerate(services, start=1)}
+
+    def with_addresses(text: str) -> str:
+        return re.sub(r"\b(learner(?=:\d)|peers-\d+)", lambda name: addresses[name[0]], text)
+
+    for file in folder.glob("secrets/shard-*.json"):
+        file.write_text(with_addresses(file.read_text(encoding="utf-8")), encoding="utf-8")
+    commands = {}
+    for name, service in services.items():
+        (folder / name).mkdir()
+        replacements = {
+            r"^(0\.0\.0\.0|127\.0\.0\.1)": addresses[name],
+            r"^/run/secrets/learner-key": "secrets/learner.key",
+            r"^/run/(secrets/shard-\d+)": r"\1.json",
+            r"^/state": name,
+            r"^/": "",
+        }
+        words = [with_addresses(word) for word in service["command"]]
+        for pattern, replacement in replacements.items():
+            words = [re.sub(pattern, replacement, word) for word in words]
+        commands[name] = words
+    return commands
+
+
+def run_on_loopback(python: str, folder: Path, result: Path) -> Round:
+    """Runs the commands of the containers as processes of ``python``, and moves the round's ``result``."""
+    commands = move_to_loopback(folder)
+    cpu_before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+    began = time.monotonic()
+    with ExitStack() as stack:
+        parties = {}
+        for name, words in commands.items():
+            log = stack.enter_context((folder / f"{name}.log").open("wb"))
+            party = subprocess.Popen([*program(python), *words], cwd=folder, stdout=subprocess.DEVNULL, stderr=log)
+            parties[name] = stack.enter_context(party)
+            stack.callback(party.kill)
+        if parties[LEARNER].wait():
+            sys.exit((folder / f"{LEARNER}.log").read_text(encoding="utf-8")[-1000:])
+        for party in parties.values():
+            party.wait()
+    seconds = time.monotonic() - began
+    cpu = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - cpu_before
+    (folder / LEARNER / "result").rename(result)
+    return Round(seconds, cpu, [(folder / f"{name}.log").read_text(encoding="utf-8") for name in commands])
+
+
+def measure(python: str, for_deploy: Sequence[str], *, loopback: bool) -> tuple[float, bool]:
+    """Runs one round and prints its figures. Returns its CPU time, and whether enough peers succeeded."""
     with tempfile.TemporaryDirectory(prefix="p2p-large-deployment-") as scratch:
         folder = Path(scratch, "round")
         saved = Path(scratch, "result")
-        deployment = deploy(folder, [given.table, "--label", given.label, *for_deploy])
-        floor_before = request_milliseconds()
-        seconds, logs = run_round(deployment, saved)
-        floor_after = request_milliseconds()
-        subprocess.run([*PROGRAM, "verify", saved], check=True)
-        subprocess.run([*PROGRAM, "predict", saved, folder / "held-out.csv"], stdout=subprocess.DEVNULL, check=True)
+        deployment = deploy(folder, for_deploy, python=python)
+        floor_before = request_milliseconds(loopback=loopback)
+        seconds, cpu, logs = (
+            run_on_loopback(python, folder, saved) if loopback else run_in_containers(deployment, saved)
+        )
+        floor_after = request_milliseconds(loopback=loopback)
+        subprocess.run([*program(python), "verify", saved], check=True)
+        output_of(*program(python), "predict", str(saved), str(folder / "held-out.csv"))
         result = json.loads((saved / "result.json").read_bytes())
 
     peers = sum(deployment.peers.values())
@@ -72,13 +145,32 @@ def main() -> int:
     print(f"{reported:,} of {peers:,} peers reported in {seconds:.0f} s; {knew_cluster:,} knew their cluster by gossip")
     print(f"the shards logged {warnings:,} warnings")
 
-    cpu = sum(map(cpu_seconds, logs))
     calls = calls_among([cluster["size"] for cluster in result["clusters"]])
     call_milliseconds = 1000 * cpu / calls
     ratio = call_milliseconds / ((floor_before + floor_after) / 2)
     print(f"{cpu:.0f} s of CPU time, or {call_milliseconds:.2f} ms for each of {calls:,} calls")
-    print(f"bare signed request: {floor_before:.2f} ms before, {floor_after:.2f} ms after; ratio {ratio:.1f}")
-    return int(min(reported, knew_cluster) < LEAST_SHARE * peers)
+    print(
+        f"bare signed request: {floor_before:.2f} ms before, {floor_after:.2f} ms after; ratio {ratio:.1f}", flush=True
+    )
+    return cpu, min(reported, knew_cluster) >= LEAST_SHARE * peers
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("table")
+    parser.add_argument("--label", required=True, help="column of the labels")
+    parser.add_argument("--loopback", action="store_true", help="run processes instead of containers")
+    parser.add_argument("--against", metavar="PYTHON", help="Python of the version to compare with")
+    given, for_deploy = parser.parse_known_args()
+    if given.against and not given.loopback:
+        parser.error("--against needs --loopback")
+    table = [given.table, "--label", given.label]
+    if given.against:
+        other_cpu, _ = measure(str(Path(given.against).absolute()), table, loopback=True)
+    cpu, passed = measure(sys.executable, [*table, *for_deploy], loopback=given.loopback)
+    if given.against:
+        print(f"{cpu / other_cpu:.2f} of the CPU time of the other version's default round")
+    return int(not passed)
 
 
 if __name__ == "__main__":

@@ -67,12 +67,12 @@ class Deployment:
     peers: dict[str, int]
 
 
-def deploy(directory: Path, arguments: Sequence[str]) -> Deployment:
+def deploy(directory: Path, arguments: Sequence[str], *, python: str = sys.executable) -> Deployment:
     """Writes the files of a round, and gives its containers ``ENTRY_POINT``.
 
     Their limit of open files is lowered to this process' own, because Docker in a container cannot exceed that.
     """
-    output_of(sys.executable, "-P", "-m", "p2p_labeldp", "deploy", "compose", *arguments, "--out", str(directory))
+    output_of(python, "-P", "-m", "p2p_labeldp", "deploy", "compose", *arguments, "--out", str(directory))
     file = directory / "compose.yaml"
     document = yaml.safe_load(file.read_text(encoding="utf-8"))
     allowed = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
