@@ -13,6 +13,7 @@ from typing import Any, ParamSpec, TypeVar
 
 from p2p_labeldp import config
 from p2p_labeldp.config import unused_keys
+from p2p_labeldp.config.clusters import check_minimum, check_one_of
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, check_integer, warn_caller
@@ -29,6 +30,7 @@ ARGUMENTS = {
     "data.classes": "classes",
     "data.test_share": "test_size",
     "clusters.count": "clusters",
+    "clusters.size": "cluster_size",
     "clusters.minimum_size": "minimum_size",
     "mechanism.kind": "mechanism",
     "mechanism.target_epsilon": "epsilon",
@@ -98,6 +100,13 @@ def check_keys(chosen: config.Config, use: Use, given: Given, arguments: Mapping
 def warn_of_unused(reason: str, **arguments: object) -> None:
     """Warns that those of these arguments that the caller gave have no effect. ``reason`` ends the sentence."""
     warn_caller((f"{name} has no effect {reason}" for name, value in arguments.items() if is_given(value)), UserWarning)
+
+
+def check_cluster_arguments(*, clusters: int | None, cluster_size: int | None, minimum_size: int = 0) -> None:
+    """Refuses a size of the clusters together with their number, or with a larger minimum that the caller gave."""
+    check_one_of(cluster_size, clusters, count_name="clusters")
+    if is_given(minimum_size):
+        check_minimum(cluster_size, minimum_size)
 
 
 def check_audited_rounds(cluster_size: int, trials: int) -> None:

@@ -16,6 +16,7 @@ from p2p_labeldp.api.arguments import (
     ARGUMENTS,
     Default,
     DefaultShare,
+    check_cluster_arguments,
     check_keys,
     is_given,
     overrides_of,
@@ -105,6 +106,7 @@ def with_settings(
     seed: int | None,
     method: str | None = None,
     engine: str = "population",
+    cluster_size: int | None = None,
 ) -> Config:
     """Returns the configuration ``base``, overridden by the arguments that ``simulate`` and ``compare`` share.
 
@@ -116,6 +118,8 @@ def with_settings(
             " run = simulate(...) and then estimator.fit(run.noisy.features, run.noisy.labels)",
             field="model",
         )
+    size = base.clusters.size if cluster_size is None and clusters is None else cluster_size
+    check_cluster_arguments(clusters=clusters, cluster_size=size, minimum_size=minimum_size)
     if isinstance(minimum_size, Default):
         minimum_size = int(minimum_size)
     if isinstance(epsilon, DefaultShare):
@@ -127,14 +131,14 @@ def with_settings(
         base,
         data=msgspec.structs.replace(base.data, test_share=test_size),
         clusters=configs.Clusters(
-            count=base.clusters.count if clusters is None else clusters, minimum_size=minimum_size
+            count=base.clusters.count if clusters is None else clusters, minimum_size=minimum_size, size=size
         ),
         mechanism=msgspec.structs.replace(
             base.mechanism, flip_probability=None, target_epsilon=epsilon, tolerated_loss=tolerated_loss
         ),
         learner=configs.Learner(model=model, method=method),  # type: ignore[arg-type]  # checked when it is created
     )
-    if clusters is not None or table is None or table.groups is not None:
+    if clusters is not None or size is not None or table is None or table.groups is not None:
         return config
     split = experiment.split_of(config, seed=seed, table=table)
     count = suggested_clusters.count_for(

@@ -74,6 +74,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         mechanism: Key of the mechanism that randomizes the labels, or your own class; see ``release_labels``.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         clusters: Number of public clusters of the features. Default: a number that suits the number of rows.
+        cluster_size: Clusters of this many rows or a few more, in place of ``clusters``.
         minimum_size: Clusters with fewer rows are merged.
         tolerated_loss: Fraction of a cluster that may fail to answer in a real round of this ``rule``.
         accountant: Records the releases. Default: a new one, shared by all clones.
@@ -96,7 +97,9 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         1.0
     """
 
-    rule: str | None = None  # for a classifier that an earlier version has pickled
+    # For a classifier that an earlier version has pickled.
+    rule: str | None = None
+    cluster_size: int | None = None
 
     def __init__(
         self,
@@ -106,6 +109,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         mechanism: str | object = "resampling",
         classes: Sequence[Any] | None = None,
         clusters: int | None = None,
+        cluster_size: int | None = None,
         minimum_size: int = 20,
         tolerated_loss: float = 0.0,
         accountant: Accountant | None = None,
@@ -117,6 +121,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         self.mechanism = mechanism
         self.classes = classes
         self.clusters = clusters
+        self.cluster_size = cluster_size
         self.minimum_size = minimum_size
         self.tolerated_loss = tolerated_loss
         self.accountant = accountant
@@ -176,6 +181,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             classes=self.classes,
             groups=groups,
             clusters=self.clusters,
+            cluster_size=self.cluster_size,
             minimum_size=MINIMUM_SIZE if self.minimum_size == MINIMUM_SIZE else self.minimum_size,
             tolerated_loss=self.tolerated_loss,
             accountant=self.accountant_,

@@ -30,7 +30,7 @@ from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.wording import counted
 
 BESIDE_GROUPS = "beside groups, which are the clusters; leave it out"
-"""Why the arguments ``clusters`` and ``minimum_size`` have no effect."""
+"""Why the arguments ``clusters``, ``cluster_size`` and ``minimum_size`` have no effect."""
 _NOTE = (
     "the clusters are the given groups, which are public: the guarantee holds only if no label was used to form them"
 )

@@ -19,7 +19,7 @@ import numpy as np
 
 from p2p_labeldp import config as configs
 from p2p_labeldp.api import array_warnings, parties, public_table
-from p2p_labeldp.api.arguments import check_keys, overrides_of
+from p2p_labeldp.api.arguments import check_cluster_arguments, check_keys, overrides_of
 from p2p_labeldp.api.optional.federated_model import FederatedModel
 from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, place_of, running, secret_in
 from p2p_labeldp.api.public_table import PublicTable
@@ -29,6 +29,7 @@ from p2p_labeldp.config.public_features import asks_for_updates, given_updates
 from p2p_labeldp.config.reading import gives_tolerated_loss
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Event
 from p2p_labeldp.experiment import deployed_learner, learner_start, public_round, training
@@ -115,6 +116,7 @@ async def open_round(
     listen: str,
     peers: int | None = None,
     clusters: int | None = None,
+    cluster_size: int | None = None,
     adversary: Adversary | None = None,
     key: str | Path | None = None,
     out: str | Path | None = None,
@@ -150,6 +152,8 @@ async def open_round(
         listen: ``HOST:PORT`` at which peers reach the learner. Port 0 takes a free port.
         peers: The round goes on as soon as this many peers are there. Default: when the time to join has passed.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the peers.
+        cluster_size: Clusters of this many members or a few more, in place of ``clusters``. If ``features`` has other
+            rows than those of the peers, the clusters have about this size, and some can be smaller.
         adversary: The learner against which epsilon holds: ``malicious``, the default, or ``curious``, which needs
             fewer messages. Peers with a limit may accept the latter only with ``trust_learner``.
         key: Key file, created if it is missing. With it, the same call resumes a round after a crash.
@@ -182,7 +186,7 @@ async def open_round(
         >>> asyncio.run(main()).result.outcomes
         {'reported': 20}
     """
-    source = _ArraySource(features, classes, epsilon, peers, clusters, adversary, settings)
+    source = _ArraySource(features, classes, epsilon, peers, clusters, cluster_size, adversary, settings)
     if resumable and key is None:
         raise ConfigurationError("given without key; a round is kept in the key's state file", field="resumable")
     stopped = asyncio.Event()
@@ -222,7 +226,7 @@ async def open_round(
                 lead: _Lead = _lead_updates(prepared, setup, stopped, out=directory, classes=classes)
             else:
                 if envelope is None:  # the settings of a round that has begun can no longer change
-                    due = await asyncio.to_thread(of_real_round, prepared, has_fixed_count=source.has_fixed_count())
+                    due = await asyncio.to_thread(of_real_round, prepared)
                     array_warnings.warn(map(for_python, due), UserWarning)
                 if warning := deployed_learner.open_round_warning(prepared, keys):
                     array_warnings.warn([warning], UserWarning)
@@ -251,16 +255,24 @@ class _ArraySource:
     epsilon: float
     peers: int | None
     clusters: int | None
+    cluster_size: int | None
     adversary: Adversary | None
     settings: Mapping[str, Any] | None
 
     def table(self) -> PublicTable:
         return public_table.read(self.features, label_space_of(self.classes))
 
-    def plan(self, clusters: int | None = None, *, table: PublicTable | None = None) -> PublicRound | PublicRun:
+    def plan(
+        self, clusters: int | None = None, *, signed: Clustering | None = None, table: PublicTable | None = None
+    ) -> PublicRound | PublicRun:
+        check_cluster_arguments(clusters=self.clusters, cluster_size=self.cluster_size)
         table = table or self.table()
         given = overrides_of(self.settings)
-        by_key: dict[str, Any] = {"clusters.count": clusters or self.clusters, "exchange.adversary": self.adversary}
+        by_key: dict[str, Any] = {
+            "clusters.count": clusters or self.clusters,
+            "clusters.size": self.cluster_size,
+            "exchange.adversary": self.adversary,
+        }
         updates = asks_for_updates(configs.from_mapping(_DATA), given)
         if updates:
             by_key |= {"updates.central_epsilon": self.epsilon, "data.peers": self.peers}
@@ -274,7 +286,7 @@ class _ArraySource:
         check_keys(config, use, Given.of(config, None, given, earlier=arguments))
         if not updates:
             suggest = clusters is None and not self.has_fixed_count()
-            return public_round.of_features(config, table.rows, table.reading, suggest=suggest)
+            return public_round.of_features(config, table.rows, table.reading, suggest=suggest, signed=signed)
         public = PublicRows.of(table.reading, table.rows, (), "public rows")
         return public_run.of_public_rows(config, public, given=given_updates(overrides))
 
@@ -283,7 +295,9 @@ class _ArraySource:
         return self.plan()
 
     def has_fixed_count(self) -> bool:
-        return self.clusters is not None or "clusters.count" in (self.settings or {})
+        settings = self.settings or {}
+        has_size = (settings.get("clusters.size") or self.cluster_size) is not None
+        return has_size or self.clusters is not None or "clusters.count" in settings
 
     def gives_tolerated_loss(self) -> bool:
         return gives_tolerated_loss(None, overrides_of(self.settings))

@@ -29,7 +29,7 @@ from p2p_labeldp.api.notebook_results import MeasureResult as MeasureResult
 from p2p_labeldp.api.planning import PlanResult as PlanResult
 from p2p_labeldp.api.planning import plan as plan
 from p2p_labeldp.api.seeds import Seed, seed_of
-from p2p_labeldp.api.simulation import TEST_SIZE
+from p2p_labeldp.api.simulation import MINIMUM_SIZE, TEST_SIZE
 from p2p_labeldp.api.simulation import Engine as Engine
 from p2p_labeldp.api.simulation import Simulated as Simulated
 from p2p_labeldp.api.simulation import simulate as simulate
@@ -248,7 +248,8 @@ def compare(
     classes: Sequence[Any] | None = None,
     epsilon: float = 1.0,
     clusters: int | None = None,
-    minimum_size: int = 20,
+    cluster_size: int | None = None,
+    minimum_size: int = MINIMUM_SIZE,
     tolerated_loss: float = 0.05,
     test_size: float = TEST_SIZE,
     model: str = "logistic_regression",
@@ -270,6 +271,7 @@ def compare(
         classes: The label space. Default: the values in ``y``.
         epsilon: Target of every mechanism. The mechanisms protect against different adversaries.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
+        cluster_size: Clusters of this many members or a few more, in place of ``clusters``.
         minimum_size: Clusters with fewer members are merged.
         tolerated_loss: Fraction of a cluster's answers that may be lost.
         test_size: Fraction of rows that are held out to test each model.
@@ -299,6 +301,7 @@ def compare(
         table,
         epsilon=epsilon,
         clusters=clusters,
+        cluster_size=cluster_size,
         minimum_size=minimum_size,
         tolerated_loss=tolerated_loss,
         test_size=test_size,

@@ -36,6 +36,7 @@ ARGUMENTS = {
     "data.peers": "peers",
     "updates.central_epsilon": "epsilon",
     "clusters.count": "clusters",
+    "clusters.size": "cluster_size",
     "exchange.adversary": "adversary",
 }
 

@@ -27,11 +27,11 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warn_of_default
 from p2p_labeldp.api import array_warnings, class_values, own_mechanism
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
-from p2p_labeldp.api.arguments import Default, own_errors, warn_of_unused
+from p2p_labeldp.api.arguments import Default, check_cluster_arguments, own_errors, warn_of_unused
 from p2p_labeldp.api.groups import BESIDE_GROUPS
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config.scopes import SUMS
-from p2p_labeldp.data import clustering
+from p2p_labeldp.data import clustering, sized_clusters
 from p2p_labeldp.data.labels import MAX_CLASSES
 from p2p_labeldp.data.user_tables import vector_advice
 from p2p_labeldp.engines import population
@@ -137,6 +137,7 @@ def release_labels(
     classes: Sequence[Any] | None = None,
     groups: npt.ArrayLike | None = None,
     clusters: int | None = None,
+    cluster_size: int | None = None,
     minimum_size: int = MINIMUM_SIZE,
     tolerated_loss: float = 0.0,
     accountant: Accountant | None = None,
@@ -162,6 +163,7 @@ def release_labels(
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         groups: Public cluster of each row, shape (n,). Default: clusters of the features.
         clusters: Number of clusters of the features. Default: a number that suits the number of rows.
+        cluster_size: Clusters of this many rows or a few more, in place of ``clusters``.
         minimum_size: Clusters with fewer rows are merged.
         tolerated_loss: Fraction of a cluster that may fail to answer in a real round of this ``rule``. Here all members
             answer, but the flip probability allows for this loss.
@@ -194,14 +196,17 @@ def release_labels(
     rule = _rule_of_flips(kind.key, rule, tolerated_loss)
     values, labels = _index_labels(y, classes)
     seed = seed_of(random_state, "random_state")
-    if groups is None:
+    if groups is None and cluster_size is not None:
+        check_cluster_arguments(clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
+        cluster = _clusters_of_size(_features(X, labels.size), cluster_size)
+    elif groups is None:
         size_floor = min(check_count(minimum_size, "minimum_size"), labels.size)
         if clusters is None:
             clusters = count_for(labels.size, size_floor, len(values), kind=kind.key, target_epsilon=epsilon)
         cluster = _assign_clusters(_features(X, labels.size), clusters, size_floor, seed)
     else:
         cluster = _one_each("groups", class_values.distinct(groups, "groups")[1], labels.size)
-        warn_of_unused(BESIDE_GROUPS, clusters=clusters, minimum_size=minimum_size)
+        warn_of_unused(BESIDE_GROUPS, clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
         array_warnings.warn(array_warnings.about_group_order(groups, X), UserWarning)
         array_warnings.warn(array_warnings.about_groups(cluster, X, labels))
     if tolerated_loss and kind.key not in (RESAMPLING, *SUMS):
@@ -312,6 +317,13 @@ def _assign_clusters(features: Floats, count: int, minimum_size: int, seed: int 
     with renaming_field({"clusters.count": "clusters", "features": "X"}):
         fitted = clustering.fit(features, count=count, minimum_size=minimum_size, seed=clustering_seed)
     return fitted.assign(features)
+
+
+def _clusters_of_size(features: Floats, size: int) -> Ids:
+    """Returns each row's cluster, among clusters of ``size`` rows or a few more."""
+    check_count(size, "cluster_size", least=2)
+    with renaming_field({"features": "X"}):
+        return sized_clusters.clustered(features, size=size).clusters
 
 
 def _one_each(name: str, given: Any, rows: int) -> Any:

@@ -40,6 +40,7 @@ from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
+from p2p_labeldp.experiment import cluster_remarks
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
@@ -60,7 +61,7 @@ Engine: TypeAlias = Literal["population", "virtual", "processes"]
 Predictions: TypeAlias = Literal["text", "as given"]
 _TOLERATED_LOSS = DefaultShare(default_loss.IF_ALL_STAY)
 _EPSILON = DefaultShare(1.0)
-_MINIMUM_SIZE = Default(20)
+MINIMUM_SIZE = Default(20)
 TEST_SIZE = DefaultShare(0.2)
 _TEXT = cast("Predictions", DefaultText("text"))
 _TEXT_WARNING = (
@@ -89,6 +90,7 @@ class Simulated(Tabular, ResultWithModel):
         _warns_of_texts: Whether ``predict`` warns that its texts cannot equal the values of ``y``.
         _values_of_y: The classes with the type of ``y``. Default: ``values``.
         _asks_for_texts: Whether the caller has chosen texts in place of that type.
+        _remark: Why the clusters are much larger than the caller asked for, if they are.
 
     Example:
         >>> from sklearn.datasets import load_breast_cancer
@@ -111,6 +113,7 @@ class Simulated(Tabular, ResultWithModel):
     _warns_of_texts: bool = False
     _values_of_y: npt.NDArray[Any] | None = None
     _asks_for_texts: bool = False
+    _remark: str = ""
 
     @property
     def epsilon(self) -> float:
@@ -243,6 +246,8 @@ class Simulated(Tabular, ResultWithModel):
             text += f"; trained with the method {result.learner.method}"
 
         lines = [*bad_network, *summary.question(result), text]
+        if self._remark:
+            lines.append(f"Note: {self._remark}.")
         claims = privacy_answer.decided(result)
         if claims.rule is not None:
             lines.append(" ".join([f"{claims.rule}", *claims.caveats]))
@@ -258,7 +263,7 @@ class Simulated(Tabular, ResultWithModel):
         return "\n".join(lines)
 
     def _repr_html_(self) -> str:
-        return html_of(result_table.sections(self.result, reader=for_python)) + self._html_table()
+        return html_of(result_table.sections(self.result, reader=for_python, remark=self._remark)) + self._html_table()
 
     def _guarantee_against(self, name: str) -> ViewResult:
         for view in self.result.views:
@@ -280,7 +285,8 @@ def simulate(
     mechanism: str | object | None = None,
     groups: npt.ArrayLike | None = None,
     clusters: int | None = None,
-    minimum_size: int = _MINIMUM_SIZE,
+    cluster_size: int | None = None,
+    minimum_size: int = MINIMUM_SIZE,
     tolerated_loss: float = _TOLERATED_LOSS,
     test_size: float = TEST_SIZE,
     model: str = "logistic_regression",
@@ -311,6 +317,7 @@ def simulate(
             features, so only ``population`` can separate equal rows, or take any groups of a large table. Default:
             clusters of the features.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
+        cluster_size: Clusters of this many members or a few more, in place of ``clusters``.
         minimum_size: Clusters with fewer members are merged.
         tolerated_loss: Fraction of a cluster's members that may be missing. If it is not given and ``conditions`` let
             peers leave, resampling tolerates 0.25.
@@ -359,7 +366,8 @@ def simulate(
     group_names: list[Any] = []
     if groups is not None:
         table, group_names = with_groups(table, groups, X, y)
-        warn_of_unused(BESIDE_GROUPS, clusters=clusters, minimum_size=minimum_size)
+        warn_of_unused(BESIDE_GROUPS, clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
+        cluster_size = None
     if y is None and labels == "as given":
         warn_of_unused("without y, so predict returns texts; leave it out", labels=labels)
     kind = kinds.named(base.mechanism.kind) if mechanism is None else own_mechanism.kind_of(mechanism)
@@ -374,6 +382,7 @@ def simulate(
         table,
         epsilon=epsilon,
         clusters=clusters,
+        cluster_size=cluster_size,
         minimum_size=minimum_size,
         tolerated_loss=default_loss.default_for(base) if tolerated_loss is _TOLERATED_LOSS else tolerated_loss,
         test_size=test_size,
@@ -415,6 +424,18 @@ def simulate(
         _warns_of_texts=labels is _TEXT and y is not None and not _has_texts(y),
         _values_of_y=values,
         _asks_for_texts=labels == "text" and labels is not _TEXT,
+        _remark=_remark_on_clusters(run, count_is_given=clusters is not None),
+    )
+
+
+def _remark_on_clusters(run: experiment.Run, *, count_is_given: bool) -> str:
+    """Returns the remark on the sizes of the clusters. The result shows these only if all peers have reported."""
+    reports = run.noisy
+    if len(reports.clusters) < run.result.peers:
+        return ""
+    sizes = np.bincount(reports.clusters).tolist()
+    return for_python(
+        cluster_remarks.remark(run.config.clusters, sizes, reports.features, count_is_given=count_is_given)
     )
 
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import Annotated
 
 import typer
+from msgspec.structs import replace
 
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import answers, next_commands
-from p2p_labeldp.config import Config
 from p2p_labeldp.config.uses import Use
 
 HELP = """\
@@ -61,7 +61,7 @@ def command(
     source.check_keys(Use("compare"))
 
     from p2p_labeldp.api import comparing, own_mechanism
-    from p2p_labeldp.cli.output import progress, table_notes
+    from p2p_labeldp.cli.output import progress, run_command, table_notes
     from p2p_labeldp.reports.terminal import comparison_table, layout
 
     config = source.config
@@ -99,32 +99,12 @@ def command(
         return
     best = comparison_table.recommended(record)
     purpose = f"train {comparison_table.name_of(best)}, the best private mechanism that `run` has"
-    words = _training_words(source, table, config, mechanism=best["key"], method=best["method"], data_dir=data_dir)
+    trained = replace(config, mechanism=replace(config.mechanism, kind=best["key"]))
+    words = run_command.of_data(source, table)
+    words += [] if source.fixed else ["--clusters", str(config.clusters.count)]
+    words += run_command.settings(source, trained, engine="population", without="learner.method")
+    words += [] if data_dir is None else ["--data-dir", data_dir]
+    words += ["--mechanism", best["key"], "--set", f"learner.method={best['method']}", "--engine", "population"]
+    words += ["--out", next_commands.first_free_name("trained")]
     following = next_commands.section([next_commands.NextCommand(purpose, words)])
     layout.show([*comparison_table.compared(record, title=source.title, verbose=verbose), following])
-
-
-def _training_words(
-    source: data_source.Subject, table: _Options, config: Config, *, mechanism: str, method: str, data_dir: str | None
-) -> list[str]:
-    """Returns the ``run`` command that trains a row of the comparison, with the same clusters and the same method."""
-    from msgspec.structs import replace
-
-    from p2p_labeldp.config.reading import parsed
-    from p2p_labeldp.config.scopes import SCOPES
-    from p2p_labeldp.data.user_tables.ready_command import reading_options
-
-    words = ["run", next_commands.as_argument(source.title)]
-    if source.own:
-        named = words[1:] if source.title.lower().endswith(data_source.TABLES) else ["--csv", words[1]]
-        words = ["run", *named, "--label", str(table.label), *reading_options(table.choices())]
-    if source.own and not source.fixed:
-        words += ["--clusters", str(config.clusters.count)]
-    trained = replace(config, mechanism=replace(config.mechanism, kind=mechanism))
-    for setting in source.changes:
-        key = parsed(setting)[0]
-        if key != "learner.method" and SCOPES[key].includes(trained, Use("run", engine="population")):
-            words += ["--set", setting]
-    words += [] if data_dir is None else ["--data-dir", data_dir]
-    words += ["--mechanism", mechanism, "--set", f"learner.method={method}", "--engine", "population"]
-    return [*words, "--out", next_commands.first_free_name("trained")]

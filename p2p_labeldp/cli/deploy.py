@@ -63,6 +63,7 @@ Examples:
 \b
     p2p-labeldp deploy compose patients.csv --label diagnosis --epsilon 1 --out round
     p2p-labeldp deploy compose breast-cancer --peers 100 --shards 8 --out round
+    p2p-labeldp deploy compose patients.csv --label diagnosis --cluster-size 30 --out round
     p2p-labeldp deploy compose patients.csv --label diagnosis --set updates.central_epsilon=2 --out run
 """
 
@@ -173,6 +174,8 @@ def compose(
         (secret if plan.updates else public)[composing.learner_path(plan)] = settings
         write(out, public=public, secret=secret)
     scored = _note_files(out, plan, chosen, held_out)
+    if about_clusters := planned_effort.about_clusters(plan, cores=machine.cores):
+        _note(about_clusters)
     warnings = [*_about_losses(plan, chosen), *plan.warnings, *_about_machine(plan, this_one=memory is None)]
     if warning := planned_effort.warning_for_compose(plan, cores=machine.cores, memory_mib=memory_mib):
         warnings.append(warning)
@@ -229,7 +232,8 @@ def k8s(
         configuration, table, overrides, peers, shards, examples, platform, brief=not verbose
     )
     what = f"{plan.peers} peers in {len(plan.shards)} pods"
-    with _long_step("writing the files"):
+    of_size = {} if chosen.clusters.size is None else {"clusters.count": "--cluster-size"}
+    with _long_step("writing the files"), renaming_field(of_size):
         of_peers = kubernetes.peers(plan, image=shard_image or image, storage_class=storage_class)
         of_learner = kubernetes.learner(plan, image=image, storage_class=storage_class, configuration=settings)
         reader = as_yaml([kubernetes.reader(image=image)], heading="For `kubectl cp`. Create it after the round.")
@@ -244,6 +248,8 @@ def k8s(
     images.setdefault(shard_image or image, IMAGE if plan.updates else SHARD_IMAGE)  # private updates need SciPy
     cores, mib = kubernetes.requested(plan)
     _note_nodes(plan)
+    if about_clusters := planned_effort.about_clusters(plan, cores=machine_limits.read().cores):
+        _note(about_clusters)
     if image == IMAGE:
         _note(
             f"no registry has the image {IMAGE}, so load it into every node after the build, as `kind load docker-image"
@@ -329,6 +335,7 @@ def _plan(
                 cores=machine_limits.read().cores,
                 has_fixed_count=source.fixed,
                 shards_return=platform.shards_return,
+                count_is_given="clusters.count" in source.given,
             )
     return plan, chosen, plan.public_round or text_files.read(locate(source.title), field="configuration")
 

@@ -74,7 +74,7 @@ def end_if_over(
             saved = json.loads(Path(out, "config.json").read_bytes())
             if not isinstance(planned, PublicRun):
                 signed = manifests.open_manifest(manifest, keys=setup.keys, learner=setup.keys.peer_id).manifest
-                planned = learner_start.with_signed_count(source, planned, signed)
+                planned = learner_start.with_signed_clusters(source, planned, signed)
             asked, reading, differing = _asked_for(planned, manifest, setup.keys)
         except (OSError, ValueError, ProtocolError):  # it is not this learner's result, so ``--out`` will be refused
             return
@@ -104,7 +104,8 @@ def _asked_for(chosen: Plan, signed: bytes, keys: Keys) -> tuple[Config, TableRe
         differing = ["classes"] if run.classes != reading.classes else []
         return chosen.config, reading, differing
     manifest = manifests.open_manifest(signed, keys=keys, learner=keys.peer_id).manifest
-    prepared = tolerated_colluders.adopt_signed_threshold(public_round.prepare_deployed(chosen), manifest)
+    prepared = public_round.prepare_deployed(chosen, signed=learner_start.clustering_of(manifest))
+    prepared = tolerated_colluders.adopt_signed_threshold(prepared, manifest)
     terms = prepared.deployed_terms
     differing = [name for name in ("classes", "clustering") if getattr(manifest, name) != getattr(terms, name)]
     return preparation.with_deployed_adversary(prepared.config), public_round.reading_of(prepared), differing

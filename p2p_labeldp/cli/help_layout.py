@@ -26,12 +26,12 @@ _READING = "--leave-out --keep --read --sheet --separator --decimal --encoding"
 _TLS = "--tls-certificate --tls-key --tls-authority"
 HEADINGS = {
     "run": {
-        "The round": "--epsilon --clusters --mechanism --set --engine --seed --data-dir",
+        "The round": "--epsilon --cluster-size --clusters --mechanism --set --engine --seed --data-dir",
         "Your own table": f"--label --csv --classes --suggest {_READING}",
         "Output": "--out --dashboard --json --quiet",
     },
     "learner": {
-        "The round": "--classes --label --epsilon --clusters --set --manifest",
+        "The round": "--classes --label --epsilon --cluster-size --clusters --set --manifest",
         "Reading the table": _READING,
         "Key and state": "--key --state --used --new-state",
         "Network": f"--listen --bind {_TLS}",

@@ -78,7 +78,7 @@ class _Serving(Serving):
     quiet: answers.Quiet
 
 
-@grouped("table", RoundOptions, after={"context": round_source.ORDER, "end_command": "label"})
+@grouped("table", RoundOptions, after={"context": round_source.ORDER, "end_command": "label cluster_size"})
 @grouped(
     "serving",
     _Serving,

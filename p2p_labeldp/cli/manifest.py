@@ -88,7 +88,7 @@ File = Annotated[str, typer.Argument(metavar="FILE", help="The signed manifest."
 
 
 @app.command("create", help=CREATE_HELP)
-@grouped("table", round_source.RoundOptions, after={"as_json": f"{round_source.ORDER} label"})
+@grouped("table", round_source.RoundOptions, after={"as_json": f"{round_source.ORDER} label cluster_size"})
 def create(
     configuration: Annotated[
         str, typer.Argument(metavar="NAME|PATH|TABLE", help="Configuration, or table of features.")

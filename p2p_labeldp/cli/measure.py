@@ -40,8 +40,8 @@ For each cluster size, the result has these figures, and --verbose prints all:
     the reports have the stated distribution ("conforms")
   - for comparison: epsilon with a trusted shuffler, epsilon with 1 colluding
     member, the local epsilon, and the order of magnitude in the paper
-  - the accuracy of models trained in clusters of at least this size, and for
-    two classes their AUC, with confidence intervals
+  - the accuracy of models trained in the clusters of `run --cluster-size`, and
+    for two classes their AUC, with confidence intervals
 
 The data are those of a configuration, or your own TABLE with --label and the other table options of `run`. The accuracy
 is computed from the true labels, so only measure data that you may see. With more than two classes, epsilon gets an
@@ -186,7 +186,8 @@ def command(
         runs = mechanism or (f"{engine} engine" if settings.kind is None else settings.kind.key)
         trials_text = _trials_text(settings, cluster_sizes)
         about = f"{subject.title}, {runs}, {trials_text}, confidence {confidence:g}, seed {seed}"
-        _print_answer(measured_rows, settings, directory, about=about, verbose=verbose)
+        following = _next(measured_rows, settings, subject, source)
+        _print_answer(measured_rows, settings, directory, following, about=about, verbose=verbose)
     if exit_status and any(row.verdict == "fail" for row in measured_rows):
         raise typer.Exit(1)
 
@@ -207,7 +208,13 @@ def _print_json(rows: Sequence[Row], directory: Path, *, quiet: bool) -> None:
 
 
 def _print_answer(
-    rows: Sequence[Row], settings: MeasureSettings, directory: Path, *, about: str, verbose: bool
+    rows: Sequence[Row],
+    settings: MeasureSettings,
+    directory: Path,
+    following: Sequence[next_commands.NextCommand],
+    *,
+    about: str,
+    verbose: bool,
 ) -> None:
     from p2p_labeldp.api.measuring import printed_tables, short_answer
 
@@ -218,19 +225,35 @@ def _print_answer(
         saved += " The figure is also there as SVG and PDF, and a simpler one as measure-overview.png."
     else:
         sections = short_answer.sections(rows, resamples=settings.resamples)
-    layout.show([*sections, layout.TextSection("Saved", [saved]), _next(rows, settings, verbose=verbose)])
+        saved += " The same command with --verbose prints all figures at once."
+    sections.append(layout.TextSection("Saved", [saved]))
+    layout.show([*sections, next_commands.section(following)] if following else sections)
 
 
-def _next(rows: Sequence[Row], settings: MeasureSettings, *, verbose: bool) -> layout.TextSection:
-    """Suggests planning a real round for the middle one of the measured sizes."""
-    more = [] if verbose else ["The same command with --verbose prints all figures at once."]
-    if not settings.resamples or settings.code is not None or any(row.verdict == "fail" for row in rows):
-        return next_commands.section([], *more)
-    middle = rows[(len(rows) - 1) // 2]
-    words = ["plan", "--cluster-size", str(middle.cluster_size), "--epsilon", "1", "--adversary", "malicious"]
-    words += ["--classes", str(middle.classes)] if middle.classes > 2 else []
-    planning = next_commands.NextCommand("choose a size, and find the noise that it needs in a real round", words)
-    return next_commands.section([planning], *more)
+def _next(
+    rows: Sequence[Row], settings: MeasureSettings, subject: data_source.Subject, table: data_source.TableOptions
+) -> list[next_commands.NextCommand]:
+    """Suggests planning and running a round with one of the measured sizes, of which the data have several clusters."""
+    from p2p_labeldp.cli.output import run_command
+
+    if settings.code is not None or any(row.verdict == "fail" for row in rows):
+        return []
+    with_model = [row for row in rows if row.accuracy is not None and not row.single_cluster_runs]
+    possible = with_model or rows
+    chosen = possible[len(possible) // 2]
+    size = ["--cluster-size", str(chosen.cluster_size)]
+    commands = []
+    if settings.resamples:
+        words = ["plan", *size, "--epsilon", "1", "--adversary", "malicious"]
+        words += ["--classes", str(chosen.classes)] if chosen.classes > 2 else []
+        commands.append(next_commands.NextCommand("plan the noise of a real round", words))
+    if chosen.accuracy is not None:
+        engine = "virtual" if settings.config.conditions.leaving else "population"  # only peers can leave
+        words = [*run_command.of_data(subject, table), *size]
+        words += run_command.settings(subject, settings.config, engine=engine, without="clusters.")
+        words += [] if settings.mechanism is None else ["--mechanism", settings.config.mechanism.kind]
+        commands.append(next_commands.NextCommand("run with such clusters", [*words, "--engine", engine]))
+    return commands
 
 
 def _is_default(context: typer.Context | None, option: str) -> bool:

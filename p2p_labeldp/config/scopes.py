@@ -125,7 +125,7 @@ SCOPES: dict[str, Scope] = {
         _WITH_DATA, (_OWN_ROWS, Need("data other than the image sets", lambda config, _: not _has_images(config)))
     ),
     "data.verify": Scope(_WITH_DATA, (Need("an image set", lambda config, _: _has_images(config)), _UNPLANNED)),
-    "clusters.count": Scope(_LABELS - _MEASURE, (_UNPLANNED,), advice=_SIZES),
+    **_each("clusters", "count size", Scope(_LABELS - _MEASURE, (_UNPLANNED,), advice=_SIZES)),
     "clusters.minimum_size": Scope(_LABELS - _MEASURE, advice=_SIZES),
     **_each("topology", "kind path", Scope(_PEERS)),
     "topology.degree": Scope(

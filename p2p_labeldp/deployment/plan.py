@@ -32,7 +32,14 @@ from p2p_labeldp.deployment.needs import SHARED_FILES as SHARED_FILES
 from p2p_labeldp.deployment.shard import HostsBySize, Member, Shard, ShardContent, member_bytes
 from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import config_checks, public_round, single_cluster, tolerated_colluders
+from p2p_labeldp.experiment import (
+    cluster_remarks,
+    config_checks,
+    public_round,
+    single_cluster,
+    suggested_clusters,
+    tolerated_colluders,
+)
 from p2p_labeldp.network.learner import MAX_CONNECTIONS
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.round_parameters import MAX_JOIN_SECONDS
@@ -80,8 +87,8 @@ class Plan:
         learner_key: The learner's secret, in hex.
         shards: Settings of each container of peers.
         public_round: Text of the file that the learner gets in place of the configuration, with the clusters and
-            without labels, or the public side of a run of private updates. None if the learner's image has all data
-            that the configuration names.
+            without labels, or the public side of a run of private updates. None if the learner finds the same
+            clusters in the data of its image.
         smallest_cluster: Number of members of the smallest cluster.
         cluster_sizes: Number of members of each cluster. They are spread evenly over the shards.
         tolerated_loss: Share of its members that a cluster may lose in this round.
@@ -91,6 +98,8 @@ class Plan:
         fixed_count: The number of clusters, unless it was suggested and so follows the number of peers.
         minimum_size: Size below which clusters are merged; None unless delta depends on it.
         guarantee: What a round of labels will guarantee if all its peers join.
+        remark: Why the clusters are much larger than the user asked for, if they are.
+        equal_size: A ``clusters.size`` that would save calls without a larger delta; None if there is none.
     """
 
     settings: tuple[str, ...]
@@ -106,6 +115,8 @@ class Plan:
     fixed_count: int | None = None
     minimum_size: int | None = None
     guarantee: PeerGuarantee | None = None
+    remark: str = ""
+    equal_size: int | None = None
 
     @property
     def peers(self) -> int:
@@ -254,6 +265,7 @@ def make(
     cores: float,
     has_fixed_count: bool = True,
     shards_return: bool = False,
+    count_is_given: bool = False,
 ) -> Plan:
     """Creates all keys and assigns the peers to containers.
 
@@ -270,6 +282,7 @@ def make(
         cores: Number of cores that run the containers.
         has_fixed_count: False if the number of clusters in ``chosen`` was suggested.
         shards_return: Whether the platform brings back a shard that is missing, so that waiting for it pays.
+        count_is_given: Whether the user gave the number of clusters, which a bundled configuration also has.
 
     Raises:
         ConfigurationError: The deployment is impossible.
@@ -348,8 +361,9 @@ def make(
     colluder_settings = [f"mechanism.colluders={colluders}"] if colluders > 0 else []
     # The key is in quotes, because an id could be read as a number.
     fixed_settings = (*timing, *colluder_settings, f'policy.enrolment_key="{office.peer_id.hex()}"')
-    in_image = chosen.data.name in SOURCES and chosen.topology.path is None
-    warnings = early_warnings.of_real_round(prepared, has_fixed_count=has_fixed_count)
+    # Another processor could find other clusters of a given size, so the learner gets these ones.
+    in_image = chosen.data.name in SOURCES and chosen.topology.path is None and chosen.clusters.size is None
+    warnings = early_warnings.of_real_round(prepared)
     if announcement := single_cluster.announcement(prepared):
         warnings.append(announcement)
     return Plan(
@@ -363,9 +377,11 @@ def make(
         longest_seconds=longest_seconds,
         effort=effort,
         warnings=tuple(map(str, warnings)),
-        fixed_count=chosen.clusters.count if has_fixed_count else None,
+        fixed_count=chosen.clusters.count if has_fixed_count and chosen.clusters.size is None else None,
         minimum_size=chosen.clusters.minimum_size if chosen.resamples else None,
         guarantee=peer_limits.guarantee_of(prepared, sizes, limits),
+        remark=str(cluster_remarks.of_round(prepared, count_is_given=count_is_given)),
+        equal_size=suggested_clusters.size_to_save_calls(prepared.config, prepared.split, smallest_cluster),
     )
 
 

@@ -13,13 +13,14 @@ from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import check_engine as check_engine
 from p2p_labeldp.engines.processes import fitting
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import TOO_LARGE_FOR_PEERS, ConfigurationError
 from p2p_labeldp.mechanisms import kinds, no_privacy, randomized_response, uniform_rr
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.protocol import letters, manifest_size
+from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.remedies import Wording, with_options
 from p2p_labeldp.results import central_mechanisms
@@ -81,9 +82,10 @@ def check_mail(config: Config, sizes: list[int]) -> None:
     quorum = config.exchange.quorum
     largest = max(sizes) if not quorum else math.ceil(quorum * max(sizes) / max(sum(sizes), 1))
     if config.exchange.mail and largest > letters.MAX_MEMBERS:
+        advice = "raise clusters.count" if config.clusters.size is None else "lower clusters.size"
         raise ConfigurationError(
             f"{config.exchange.mail} given, which allows clusters of at most {letters.MAX_MEMBERS} members, but one"
-            f" will have {largest}; raise clusters.count",
+            f" will have {largest}; {advice}",
             field="exchange.mail",
         )
 
@@ -92,6 +94,36 @@ def check_manifest(count: int, split: Split, engine: str) -> None:
     """Refuses more clusters than fit into a manifest, if the engine has peers that receive one."""
     if table.named(engine).has_peers:
         manifest_size.check_count(count, split.train_features.shape[1], split.label_space.classes)
+
+
+def check_cluster_size(config: Config, peers: int) -> None:
+    """Checks that so many peers can form a cluster of ``clusters.size``, and would accept it."""
+    size = config.clusters.size
+    if size is not None and size > peers:
+        raise ConfigurationError(
+            f"{size} given, but there are only {peers:,} peers; choose a size of at most {peers}, or use more rows",
+            field="clusters.size",
+        )
+    if size is not None and size < config.policy.minimum_size:
+        raise ConfigurationError(
+            f"{size} given, but peers refuse a cluster below policy.minimum_size; use {config.policy.minimum_size} or"
+            " more",
+            field="clusters.size",
+        )
+
+
+def check_largest_cluster(config: Config, members: int) -> None:
+    """Refuses a cluster that is too large for real peers."""
+    if members <= MAX_CLUSTER_SIZE:
+        return
+    clusters = config.clusters
+    key, advice = ("count", "more clusters") if clusters.size is None else ("size", "a smaller size")
+    raise ConfigurationError(
+        f"{getattr(clusters, key)} gives a cluster of {members} peers; real peers allow at most {MAX_CLUSTER_SIZE}; use"
+        f" {advice}, or simulate it on the population engine",
+        field=f"clusters.{key}",
+        code=TOO_LARGE_FOR_PEERS,
+    )
 
 
 def majority_notes(config: Config) -> list[str]:
@@ -189,7 +221,7 @@ def check_one_cluster(peers: int, least: int) -> None:
 
 def check_peers(config: Config, peers: int) -> None:
     """Checks that ``data.peers``, if it is set, leaves enough rows of a built-in data set for the clusters."""
-    if config.data.peers is None:
+    if config.data.peers is None or config.clusters.size is not None:
         return
     count = config.clusters.count
     minimum_size = config.clusters.minimum_size
@@ -213,7 +245,7 @@ def check_rows(config: Config, peers: int, engine: str) -> None:
     count = config.clusters.count
     check_one_cluster(peers, minimum_size)
     max_clusters = peers // minimum_size
-    if count > max(1, max_clusters):
+    if config.clusters.size is None and count > max(1, max_clusters):
         raise ConfigurationError(
             f"{count} given; {peers} rows for training allow at most {max_clusters}, with {minimum_size} or more each;"
             " use fewer clusters" + _OR_SMALLER,

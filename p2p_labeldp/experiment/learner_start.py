@@ -12,12 +12,14 @@ from typing import Any, Protocol, TypeVar
 
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound, prepare_deployed
 from p2p_labeldp.network.learner import stored_round
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.results.run_directory import RunDirectory, claimed
+from p2p_labeldp.wording import counted
 
 _Say = Callable[[str], None]
 _Labels = Config | PublicRound  # the plan of a round of labels
@@ -27,14 +29,17 @@ _Plan = TypeVar("_Plan", bound=Any)  # that, or the plan of private updates, whi
 class RoundSource(Protocol):
     """The user's input: a file and options, or arrays and arguments."""
 
-    def plan(self, clusters: int | None = None) -> Any:
-        """Reads the input again and returns its plan, with this number of ``clusters`` if one is given."""
+    def plan(self, clusters: int | None = None, *, signed: Clustering | None = None) -> Any:
+        """Reads the input again and returns its plan, with this number of ``clusters`` if one is given.
+
+        ``signed`` is as in ``prepare_deployed``.
+        """
 
     def plan_with_warning(self, warning: str) -> Any:
         """Like ``plan``, but first warns the user that the table now gives other columns."""
 
     def has_fixed_count(self) -> bool:
-        """Whether the user has chosen the number of clusters."""
+        """Whether the user has chosen the number of clusters, or their size."""
 
     def gives_tolerated_loss(self) -> bool:
         """Whether the user has chosen the tolerated loss."""
@@ -59,9 +64,18 @@ def with_signed_columns(source: RoundSource, planned: _Plan, envelope: bytes | N
     yield planned
 
 
-def with_signed_count(source: RoundSource, planned: _Labels, signed: Manifest | None) -> _Labels:
-    """Returns the plan with as many clusters as the learner has ``signed`` for these rows, if they were suggested."""
-    if signed is None or isinstance(planned, Config) or signed.clustering["mean"] != planned.clustering["mean"]:
+def with_signed_clusters(source: RoundSource, planned: _Labels, signed: Manifest | None) -> _Labels:
+    """Returns the plan with the clusters that the learner has ``signed`` for these rows, if they can have changed.
+
+    A suggested number can change with the version, and clusters of a given size with the processor. A configuration
+    has no clusters yet, and gets the signed ones in ``prepare_deployed``.
+    """
+    if signed is None or isinstance(planned, Config) or signed.clustering == planned.clustering:
+        return planned
+    if planned.config.clusters.size is not None:
+        replanned: _Labels = source.plan(signed=clustering_of(signed))
+        return replanned
+    if signed.clustering["mean"] != planned.clustering["mean"]:
         return planned
     count = len(signed.clustering["centroids"])
     return planned if count == len(planned.clustering["centroids"]) or source.has_fixed_count() else source.plan(count)
@@ -69,13 +83,23 @@ def with_signed_count(source: RoundSource, planned: _Labels, signed: Manifest | 
 
 def plan_or_resume(source: RoundSource, planned: _Labels, signed: Manifest | None, say: _Say) -> PreparedRun:
     """Prepares a new round of labels, or the ``signed`` one. ``say`` hears which earlier defaults that keeps."""
-    planned = with_signed_count(source, planned, signed)
-    return with_signed_defaults(planned, signed, say, loss_is_given=source.gives_tolerated_loss())
+    planned = with_signed_clusters(source, planned, signed)
+    prepared = with_signed_defaults(planned, signed, say, loss_is_given=source.gives_tolerated_loss())
+    has_size = prepared.config.clusters.size is not None
+    if has_size and signed is not None and signed.clustering == prepared.study.terms.clustering:
+        clusters = counted(len(prepared.sizes), "cluster")
+        say(f"note: the round keeps the {clusters} of {prepared.sizes.min():,} or more that it was signed with")
+    return prepared
+
+
+def clustering_of(signed: Manifest | None) -> Clustering | None:
+    """Returns the clusters of a manifest, if there is one."""
+    return None if signed is None else Clustering.from_payload(signed.clustering)
 
 
 def with_signed_defaults(planned: _Labels, signed: Manifest | None, say: _Say, *, loss_is_given: bool) -> PreparedRun:
     """Prepares a round, with the defaults of the version that has ``signed`` it."""
-    prepared = prepare_deployed(planned)
+    prepared = prepare_deployed(planned, signed=clustering_of(signed))
     if signed is None or 0 < signed.patience == prepared.deployed_terms.patience:
         return prepared
     from p2p_labeldp.legacy import signed_rounds  # legacy: earlier versions signed a shorter patience, or none

@@ -31,12 +31,13 @@ def lost_fraction(sizes: Sequence[int], minimum_size: int, turnout: float = TURN
 
 
 def note(
-    sizes: Sequence[int], minimum_size: int, sizes_with: Callable[[int], Sequence[int]], *, merges: bool = False
+    sizes: Sequence[int], minimum_size: int, sizes_with: Callable[[int], Sequence[int]] | None, *, merges: bool = False
 ) -> str:
     """Returns the note for clusters of these sizes; empty if a lower turnout costs next to nothing.
 
-    ``sizes_with`` fits a given number of clusters, so that the suggested number is one that has been tried. A learner
-    that ``merges`` small clusters needs the note only if it may not get two rosters.
+    ``sizes_with`` fits a given number of clusters, so that the suggested number is one that has been tried. It is None
+    if the user has chosen the size of the clusters, and a size is then suggested. A learner that ``merges`` small
+    clusters needs the note only if it may not get two rosters.
     """
     if (lost := lost_fraction(sizes, minimum_size)) < _MAX_LOST_FRACTION:
         return ""
@@ -46,6 +47,11 @@ def note(
         f"if only {100 * TURNOUT:.0f} % of the {sum(sizes):,} expected peers come, about {100 * lost:.0f} % of those"
         f" cannot report, because their cluster then has fewer than {minimum_size} members; they keep their labels"
     )
+    if sizes_with is None:
+        for size in range(min(sizes) + 1, sum(sizes) + 1):
+            if lost_fraction([size], minimum_size) < _MAX_LOST_FRACTION:
+                return cost + remedy(f". --cluster-size {size} avoids that")
+        return f"{cost}. More peers avoid that, or a lower clusters.minimum_size"
     count = len(sizes)
     while count > 1:
         count = count * 3 // 4

@@ -17,13 +17,22 @@ import numpy.typing as npt
 
 from p2p_labeldp import config as configs
 from p2p_labeldp.config import Config
-from p2p_labeldp.data import clustering, datasets, user_tables
+from p2p_labeldp.data import clustering, datasets, sized_clusters, user_tables
+from p2p_labeldp.data.clustering import Clustered, Clustering
 from p2p_labeldp.data.datasets import Split
+from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading, feature_columns, published_cells, table_layout
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import config_checks, low_turnout, preparation, suggested_clusters
+from p2p_labeldp.experiment import (
+    cluster_remarks,
+    config_checks,
+    fitted_clusters,
+    low_turnout,
+    preparation,
+    suggested_clusters,
+)
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.protocol import manifest_size
 from p2p_labeldp.wording import counted
@@ -45,7 +54,7 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
     A summary can reveal features. For example, the centre of a cluster with one row is that row.
 
     Args:
-        config: The settings. Its section ``data`` only names the source.
+        config: The settings. Its section ``data`` only names the source, unless the learner has these data anyway.
         reading: The classes, and how columns become features.
         clustering: The fitted clusters, as a manifest has them.
         sizes: Number of rows in each cluster. The default lengths of the phases follow from them.
@@ -63,13 +72,13 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         return msgspec.json.encode(self).decode() + "\n"
 
     def prepared(self) -> PreparedRun:
-        """Prepares the round for its learner. The split of the result has no rows.
+        """Prepares the round for its learner. The split of the result has no rows, unless they are bundled ones.
 
         Raises:
             ConfigurationError: A setting is not allowed.
         """
         config_checks.check_run_by_peers(self.config)
-        fitted = clustering.Clustering.from_payload(self.clustering)
+        fitted = Clustering.from_payload(self.clustering)
         names = self.reading.features
         if (fitted.count, fitted.dimension) != (len(self.sizes), len(names)):
             raise ConfigurationError("does not fit the columns and sizes; write the file again", field="clustering")
@@ -85,7 +94,10 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
             name=name if name in datasets.known() else user_tables.NAME,  # it decides on the model, as in a local run
             feature_names=names,
         )
-        known = clustering.Clustered(clustering=fitted, clusters=np.repeat(np.arange(fitted.count), self.sizes))
+        known = Clustered(clustering=fitted, clusters=np.repeat(np.arange(fitted.count), self.sizes))
+        if name in SOURCES and self.config.data.test_share:  # the learner can then test its model
+            split = preparation.split_of(self.config, seed=None)
+            known = Clustered(clustering=fitted, clusters=fitted.assign(split.train_features))
         config = preparation.with_deployed_adversary(self.config)
         local = preparation.prepare(config, engine="processes", seed=None, split=split, clustered=known)
         unset = [phase for phase in _MIN_PHASE_SECONDS if getattr(self.config.exchange.deadlines, phase) is None]
@@ -102,8 +114,11 @@ def of(prepared: PreparedRun) -> PublicRound:
     """
     # The default period depends on the number of cores, and a learner can resume its round on another computer.
     network = msgspec.structs.replace(prepared.config.network, gossip_period=prepared.pace.gossip_period)
+    config = _without_data(msgspec.structs.replace(prepared.config, network=network))
+    if prepared.config.clusters.size is not None and prepared.config.data.name in SOURCES:
+        config = msgspec.structs.replace(config, data=prepared.config.data)
     return PublicRound(
-        config=_without_data(msgspec.structs.replace(prepared.config, network=network)),
+        config=config,
         reading=reading_of(prepared),
         clustering=prepared.study.terms.clustering,
         sizes=prepared.sizes.tolist(),
@@ -142,7 +157,14 @@ def read(file: str, overrides: Sequence[str] = ()) -> PublicRound:
     return msgspec.structs.replace(public, config=settings)
 
 
-def of_table(config: Config, *, suggest: bool, say: Callable[[str], None], label: str | None = None) -> PublicRound:
+def of_table(
+    config: Config,
+    *,
+    suggest: bool,
+    say: Callable[[str], None],
+    label: str | None = None,
+    signed: Clustering | None = None,
+) -> PublicRound:
     """Reads the table ``data.csv`` as public features for the classes ``data.classes``, and calls ``of_features``.
 
     Every column is a feature, unless it is left out. ``say`` receives notes on the table, and warnings. ``label`` is
@@ -152,8 +174,8 @@ def of_table(config: Config, *, suggest: bool, say: Callable[[str], None], label
         ConfigurationError: The table cannot be read or is ambiguous, or a setting does not fit it.
     """
     rows, reading = read_features(config, say=say, label=label)
-    public_round = of_features(config, rows, reading, suggest=suggest)
-    if single_rows := clustering.Clustering.from_payload(public_round.clustering).single_row_centres(rows):
+    public_round = of_features(config, rows, reading, suggest=suggest, signed=signed)
+    if single_rows := Clustering.from_payload(public_round.clustering).single_row_centres(rows):
         say(
             f"note: the public centres of the clusters repeat {counted(single_rows, 'whole row')} of the table; if its"
             " rows are not public, use invented ones or fewer clusters"
@@ -166,10 +188,18 @@ def of_table(config: Config, *, suggest: bool, say: Callable[[str], None], label
     expected_peers = config.exchange.quorum or len(rows)
     rows_are_sample = expected_peers != len(rows)  # `of_features` has then left a margin on the minimum size
     minimum_size = preparation.minimum_size(config)
+    size = config.clusters.size
+    sizes = public_round.sizes
+    notes = []
+    if rows_are_sample and size is not None:
+        notes.append(cluster_remarks.about_sample(size, sizes, rows=len(rows), peers=expected_peers))
+    else:
+        notes.append(cluster_remarks.remark(config.clusters, sizes, rows, count_is_given=not suggest))
     if not rows_are_sample:
-        note = low_turnout.note(public_round.sizes, minimum_size, sizes_with, merges=bool(config.exchange.mail))
-        if note:
-            say(f"note: {note}")
+        merges = bool(config.exchange.mail)
+        notes.append(low_turnout.note(sizes, minimum_size, sizes_with if size is None else None, merges=merges))
+    for note in filter(None, notes):
+        say(f"note: {note}")
     return public_round
 
 
@@ -244,11 +274,18 @@ def label_warnings(reading: TableReading) -> list[str]:
     ]
 
 
-def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableReading, *, suggest: bool) -> PublicRound:
+def of_features(
+    config: Config,
+    rows: npt.NDArray[np.float64],
+    reading: TableReading,
+    *,
+    suggest: bool,
+    signed: Clustering | None = None,
+) -> PublicRound:
     """Fits the clusters to public features, shape (n, d): those of the peers, or a sample of similar ones.
 
     The clusters are made for ``exchange.quorum`` peers, by default one for each row. With ``suggest``, their number is
-    chosen here instead of by ``clusters.count``.
+    chosen here instead of by ``clusters.count``. ``signed`` is as in ``prepare_deployed``.
 
     Raises:
         ConfigurationError: There are too few peers for one cluster, or more clusters than rows or a manifest allow.
@@ -256,6 +293,7 @@ def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableRea
     peers = config.exchange.quorum or len(rows)
     minimum_size = preparation.minimum_size(config)
     mechanism = config.mechanism
+    config_checks.check_cluster_size(config, peers)
     if peers < minimum_size:
         raise ConfigurationError(
             f"{minimum_size} members are needed in a cluster, but {peers} peers are expected; choose a smaller size,"
@@ -282,11 +320,18 @@ def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableRea
         )
         clusters = msgspec.structs.replace(config.clusters, count=min(usual, len(rows) // minimum_rows))
         config = msgspec.structs.replace(config, clusters=clusters)
-    manifest_size.check_count(min(config.clusters.count, len(rows)), rows.shape[1], reading.classes)
     rows = rows[np.lexsort(rows.T)]  # tables are often sorted by their label, and the centres would depend on that
-    clustered = clustering.clustered(
-        rows, count=config.clusters.count, minimum_size=minimum_rows, seed=preparation.PUBLIC_SEED
-    )
+    if config.clusters.size is None:
+        manifest_size.check_count(min(config.clusters.count, len(rows)), rows.shape[1], reading.classes)
+        clustered = clustering.clustered(
+            rows, count=config.clusters.count, minimum_size=minimum_rows, seed=preparation.PUBLIC_SEED
+        )
+    else:
+        size_in_rows = max(math.ceil(config.clusters.size * len(rows) / peers), minimum_rows)
+        if len(rows) // size_in_rows > manifest_size.max_clusters(rows.shape[1], reading.classes):
+            manifest_size.check_size(config.clusters.size, peers, rows.shape[1], reading.classes)
+        kept = None if signed is None else sized_clusters.kept(signed, rows, size=size_in_rows)
+        clustered = kept or fitted_clusters.of_size(rows, size_in_rows, reading.classes)
     sizes = np.ceil(np.bincount(clustered.clusters) * peers / len(rows)).astype(np.int64)
     return PublicRound(
         config=_without_data(config),
@@ -302,13 +347,23 @@ def _without_data(config: Config) -> Config:
     return msgspec.structs.replace(config, data=configs.Data(name=name, test_share=0.0), topology=configs.Topology())
 
 
-def prepare_deployed(source: Config | PublicRound, *, seed: int | None = None) -> PreparedRun:
-    """Prepares a new round of real parties. ``seed`` is for the split of a configuration's data."""
+def prepare_deployed(
+    source: Config | PublicRound, *, seed: int | None = None, signed: Clustering | None = None
+) -> PreparedRun:
+    """Prepares a round of real parties. ``seed`` is for the split of a configuration's data.
+
+    ``signed`` are the clusters of a round that the learner resumes. They are kept if they have ``clusters.size``,
+    because the search for such clusters can end with others on another processor.
+    """
     if isinstance(source, PublicRound):
         return source.prepared()
     config_checks.check_run_by_peers(source)
     config = _without_limit_on_processes(preparation.with_deployed_adversary(source))
-    return preparation.prepare(config, engine="processes", seed=seed)
+    kept = None
+    if signed is not None and config.clusters.size is not None:
+        features = preparation.split_of(config, seed=seed).train_features
+        kept = sized_clusters.kept(signed, features, size=config.clusters.size)
+    return preparation.prepare(config, engine="processes", seed=seed, clustered=kept)
 
 
 def _without_limit_on_processes(config: Config) -> Config:

@@ -73,6 +73,8 @@ def _advise_more_clusters(prepared: PreparedRun) -> str:
     if prepared.split.train_groups is not None:
         return "give several groups, or leave out groups"
     features = prepared.split.train_features
+    if prepared.config.clusters.size is not None:
+        return _advise_smaller_size(prepared, prepared.config.clusters.size)
     usual_size = prepared.config.clusters.minimum_size
     size = usual_size
     while size >= prepared.config.policy.minimum_size:
@@ -85,3 +87,14 @@ def _advise_more_clusters(prepared: PreparedRun) -> str:
             return "use more peers, or smaller clusters, which have a larger delta" + options
         size = size * 3 // 4
     return "use more peers, so that they form several clusters"
+
+
+def _advise_smaller_size(prepared: PreparedRun, size: int) -> str:
+    half = len(prepared.clusters) // 2
+    if size <= half:  # there are enough peers for two clusters, but they cannot be told apart
+        return "use features in which the rows differ more, so that they form several clusters"
+    if half < prepared.config.policy.minimum_size:
+        return "use more peers, so that they form several clusters"
+    return "use more peers, or smaller clusters, which have a larger delta" + remedy(
+        f": --cluster-size {half}", python=f": cluster_size={half}"
+    )

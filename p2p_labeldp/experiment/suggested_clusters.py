@@ -57,6 +57,9 @@ MIN_MEMBERS = 25
 """The size to which many classes may shrink a cluster at any epsilon."""
 CALLED_MEMBERS = 50
 """The size to which clusters shrink at epsilon 1 and above, if each peer calls all members."""
+EQUAL_MEMBERS = 30
+"""The size of equal clusters that is suggested to save calls, at epsilon 1 and above. On average they are as accurate
+as the uneven clusters for ``CALLED_MEMBERS``."""
 MOST_TO_SAVE_CALLS = 2000
 """Number up to which clusters are added to save calls, because k-means and merging get slow with more."""
 MEMBERS_BY_SCALE = 10
@@ -123,6 +126,20 @@ def count_for(
 def _called_members(num_classes: int, target_epsilon: float) -> float:
     epsilon = min(target_epsilon, 1.0)
     return CALLED_MEMBERS / (math.sqrt(epsilon) if num_classes == 2 else epsilon)
+
+
+def size_to_save_calls(config: Config, split: Split, smallest_cluster: int) -> int | None:
+    """Suggests a ``clusters.size`` in place of uneven clusters, if each peer calls all members.
+
+    It is never below the ``smallest_cluster``, so that delta does not grow.
+    """
+    if config.clusters.size is not None or not config.resamples or config.exchange.adversary != "malicious":
+        return None
+    rows, features = split.train_features.shape
+    classes = split.label_space.classes
+    for_epsilon = _called_members(len(classes), config.mechanism.target_epsilon or 1.0) / CALLED_MEMBERS
+    smallest_that_fits = manifest_size.smallest_size(rows, features, classes)
+    return max(round(EQUAL_MEMBERS * for_epsilon), smallest_cluster, smallest_that_fits)
 
 
 def max_clusters_for_engine(engine: str, split: Split, file_bytes: int | None = None) -> int | None:

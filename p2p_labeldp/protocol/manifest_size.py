@@ -25,10 +25,28 @@ def max_clusters(features: int, classes: Sequence[str]) -> int:
     return max(0, room // (_NUMBER_BYTES * features + _MAX_OVERHEAD_PER_CENTRE))
 
 
+def smallest_size(peers: int, features: int, classes: Sequence[str]) -> int:
+    """Returns the smallest size whose clusters fit into a manifest, if so many ``peers`` are divided evenly."""
+    return peers // (max_clusters(features, classes) + 1) + 1
+
+
 def check_count(count: int, features: int, classes: Sequence[str]) -> None:
     """Raises ``ConfigurationError`` if the centres of ``count`` clusters are certainly too large for a manifest."""
     if count * (_NUMBER_BYTES * features + (4 if features > 15 else 2)) > _free_bytes(features, classes):
         raise _too_many_clusters_error(count, features, classes)
+
+
+def check_size(size: int, peers: int, features: int, classes: Sequence[str]) -> None:
+    """Raises ``ConfigurationError`` if so many ``peers`` form too many clusters of this size for a manifest."""
+    smallest = smallest_size(peers, features, classes)
+    if size < smallest:
+        advice = f"use a size of at least {smallest}, or fewer features" if smallest <= peers else "use fewer features"
+        raise ConfigurationError(
+            f"{size} given, but the centres of {peers // size:,} clusters with {features} features do not fit into the"
+            f" manifest that peers receive; {advice}",
+            field="clusters.size",
+            code=TOO_LARGE_FOR_PEERS,
+        )
 
 
 def check_encoded(manifest: Manifest) -> None:

@@ -12,30 +12,30 @@ from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
 from p2p_labeldp.mechanisms import kinds, masked_feature_sums, no_privacy, randomized_response
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
-from p2p_labeldp.remedies import Wording, joined
+from p2p_labeldp.remedies import Wording
 from p2p_labeldp.reports import epsilon_scale
 from p2p_labeldp.reports.result_warnings import SMALL_CLUSTER
 from p2p_labeldp.reports.rounding import places_up
 from p2p_labeldp.results import round_guarantees
 
 
-def of_simulation(prepared: PreparedRun, *, has_fixed_count: bool) -> list[str]:
-    """Returns the warnings for a local run. Without ``has_fixed_count``, its number of clusters was suggested."""
+def of_simulation(prepared: PreparedRun) -> list[str]:
+    """Returns the warnings for a local run."""
     sizes = prepared.sizes.tolist()
-    of_delta = about_delta(prepared.config, sizes, has_fixed_count=has_fixed_count)
+    of_delta = about_delta(prepared.config, sizes)
     return [*_about_simulation(prepared), *_about_epsilon(prepared, sizes), *of_delta]
 
 
-def of_real_round(prepared: PreparedRun, *, has_fixed_count: bool) -> list[str]:
+def of_real_round(prepared: PreparedRun) -> list[str]:
     """Like ``of_simulation``, for the peers that a deployed learner expects. Its rows may be only a sample of them."""
     rows = int(prepared.sizes.sum())
     peers = prepared.config.exchange.quorum or rows
     sizes = [round(size * peers / rows) for size in prepared.sizes.tolist()]
-    of_delta = about_delta(prepared.config, sizes, has_fixed_count=has_fixed_count, peers=peers)
+    of_delta = about_delta(prepared.config, sizes, peers=peers)
     return [*_about_epsilon(prepared, sizes), *of_delta]
 
 
-def about_delta(config: Config, sizes: Sequence[int], *, has_fixed_count: bool, peers: int | None = None) -> list[str]:
+def about_delta(config: Config, sizes: Sequence[int], *, peers: int | None = None) -> list[str]:
     """Returns the warning for a delta that is too large, if it is due. ``peers`` is by default the sum of ``sizes``."""
     peers = peers or sum(sizes)
     delta = config.mechanism.delta or 0.0
@@ -52,11 +52,11 @@ def about_delta(config: Config, sizes: Sequence[int], *, has_fixed_count: bool, 
     problem = f"delta will be 1/{smallest**2:,} in a cluster of {smallest}, which is too large for strong protection"
     if peers < needed:
         return [f"{problem}; that needs {needed} peers or more"]
-    most_clusters = peers // needed
-    count = most_clusters if has_fixed_count and config.clusters.count > most_clusters else None
-    options = _options_for(needed, count)
-    if most_clusters < 3:  # of two unequal clusters, the smaller one would be merged
-        single = ", although that can leave a single cluster, from which no model can be learned"
+    options = (
+        Wording(f"--cluster-size {needed}", python=f"cluster_size={needed}") + " as the only setting of the clusters"
+    )
+    if peers < 2 * needed:
+        single = ", although that leaves a single cluster, from which no model can be learned"
         return [f"{problem}; use more peers, or " + options + single]
     return [f"{problem}; use " + options + f", although {epsilon_scale.COST_OF_LARGER_CLUSTERS}"]
 
@@ -65,13 +65,6 @@ def _smallest_roster(config: Config, sizes: Sequence[int]) -> int:
     """Returns the size of the smallest cluster that can take part."""
     least = minimum_size(config)
     return min((size for size in sizes if size >= least), default=least)
-
-
-def _options_for(size: int, count: int | None) -> Wording:
-    options = [Wording(f"--set clusters.minimum_size={size}", python=f"settings={{'clusters.minimum_size': {size}}}")]
-    if count is not None:
-        options.append(Wording(f" --clusters {count}", python=f" and clusters={count}"))
-    return joined("", options)
 
 
 def _about_simulation(prepared: PreparedRun) -> Iterator[str]:

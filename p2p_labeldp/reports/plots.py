@@ -57,8 +57,7 @@ class Band:
         auc_estimate: The same for the AUC, which only two classes have.
         auc_non_private: AUC of models trained on true labels.
         paper: The order of magnitude of epsilon that arXiv 2110.02159 gives; infinite or None where it gives none.
-        accuracy_cluster_size: Median size of the merged clusters behind the accuracy. Default: ``cluster_size``.
-        has_single_cluster_runs: Whether merging left only one cluster in a run behind the accuracy.
+        has_single_cluster_runs: Whether a run behind the accuracy had only one cluster.
         has_failed: Whether the rounds failed a check, so that ``exact`` may not hold for them.
     """
 
@@ -75,7 +74,6 @@ class Band:
     auc_estimate: tuple[float, float, float] | None = None
     auc_non_private: float | None = None
     paper: float | None = None
-    accuracy_cluster_size: float | None = None
     has_single_cluster_runs: bool = False
     has_failed: bool = False
 
@@ -86,8 +84,7 @@ def bands_against_size(
     """Returns a Matplotlib figure of epsilon by cluster size, with accuracy and AUC next to it if there are any.
 
     Exact epsilons are lines, measured ones points with error bars, and lower bounds triangles. A strip below enlarges
-    the error bars. If the flip probability depends on the size, it gets a panel too. Accuracy and AUC are drawn at the
-    size that the clusters really had.
+    the error bars. If the flip probability depends on the size, it gets a panel too.
 
     ``bands`` are ordered by size; infinite epsilons are left out. ``stated`` names the line of exact epsilons, and
     ``measured`` the points. Sizes that failed a check are marked in red, and so is the title.
@@ -95,7 +92,7 @@ def bands_against_size(
     import matplotlib
     from matplotlib.figure import Figure
 
-    modelled = sorted((band for band in bands if band.accuracy is not None), key=_real_size)
+    modelled = [band for band in bands if band.accuracy is not None]
     finite = [band for band in bands if math.isfinite(band.exact)]
     estimated = [band for band in finite if band.estimate and band.exact > 0]
     shown = {"epsilon": True, "flip": len({band.flip_probability for band in bands}) > 1, "accuracy": bool(modelled)}
@@ -122,10 +119,7 @@ def bands_against_size(
         if ranked:
             _draw_auc(axes["auc"], ranked)
         for name in mosaic[-1]:
-            is_merged = name in ("accuracy", "auc") and any(band.accuracy_cluster_size for band in modelled)
-            axes[name].set(
-                xscale="log", xlabel="median cluster size after merging" if is_merged else "cluster size $s$"
-            )
+            axes[name].set(xscale="log", xlabel="cluster size $s$")
             _sizes_as_ticks(axes[name], [band.cluster_size for band in bands])
         _add_title(figure, title, bands)
         # below the axes, because curves can be anywhere inside
@@ -143,7 +137,7 @@ def overview_against_size(bands: Sequence[Band], *, title: str, stated: str, mea
     import matplotlib
     from matplotlib.figure import Figure
 
-    modelled = sorted((band for band in bands if band.accuracy is not None), key=_real_size)
+    modelled = [band for band in bands if band.accuracy is not None]
     sizes = [band.cluster_size for band in bands]
     with matplotlib.rc_context(_STYLE | {"font.size": 10, "legend.fontsize": 10}):
         figure = Figure(figsize=(8, 3.2 + 0.15 * title.count("\n")), layout="constrained")
@@ -173,10 +167,10 @@ def _draw_main_epsilons(axis: Any, bands: Sequence[Band], stated: str, measured:
 
 
 def _draw_main_accuracy(axis: Any, bands: Sequence[Band]) -> None:
-    sizes = [_real_size(band) for band in bands]
+    sizes = [band.cluster_size for band in bands]
     axis.plot(sizes, [band.accuracy_non_private for band in bands], ":", color=LOCAL, label="without privacy")
     axis.plot(sizes, [band.accuracy for band in bands], "o-", color=MODEL, linewidth=2, label="private")
-    axis.set(title="Accuracy of the model", xlabel="median cluster size after merging")
+    axis.set(title="Accuracy of the model", xlabel="cluster size")
 
 
 def _mark_failures(axis: Any, bands: Sequence[Band]) -> None:
@@ -294,13 +288,8 @@ def _draw_estimates(axis: Any, bands: Sequence[Band], units: Sequence[float]) ->
     return axis.errorbar([band.cluster_size for band in bands], middle, (middle - low, high - middle), **_POINTS)
 
 
-def _real_size(band: Band) -> float:
-    """Returns the size of the clusters in which the models were trained."""
-    return band.accuracy_cluster_size or band.cluster_size
-
-
 def _draw_accuracy(axis: Any, bands: Sequence[Band], largest: int) -> None:
-    sizes = [_real_size(band) for band in bands]
+    sizes = [band.cluster_size for band in bands]
     private = [band.accuracy for band in bands]
     non_private = [band.accuracy_non_private for band in bands]
     axis.plot(sizes, non_private, ":", color=MODEL, label="trained on true labels")
@@ -317,13 +306,13 @@ def _draw_accuracy(axis: Any, bands: Sequence[Band], largest: int) -> None:
 
 def _ring_single_clusters(axis: Any, bands: Sequence[Band], values: Sequence[Any], label: str | None = None) -> None:
     """Marks the points that include runs with one cluster, because these pull the mean down to guessing."""
-    points = [(_real_size(band), y) for band, y in zip(bands, values, strict=True) if band.has_single_cluster_runs]
+    points = [(band.cluster_size, y) for band, y in zip(bands, values, strict=True) if band.has_single_cluster_runs]
     if points:
         axis.plot(*zip(*points, strict=True), label=label, **_RING)
 
 
 def _draw_auc(axis: Any, bands: Sequence[Band]) -> None:
-    sizes = [_real_size(band) for band in bands]
+    sizes = [band.cluster_size for band in bands]
     estimates = [band.auc_estimate for band in bands]
     aucs = list(np.array(estimates)[:, 1])
     axis.plot(sizes, [band.auc_non_private for band in bands], ":", color=MODEL)
@@ -336,7 +325,7 @@ def _draw_auc(axis: Any, bands: Sequence[Band]) -> None:
 def _draw_intervals(axis: Any, bands: Sequence[Band], estimates: Sequence[Any]) -> None:
     low, middle, high = np.array(estimates).T
     errors = np.maximum((middle - low, high - middle), 0)  # rounding can put the mean of equal values beyond an end
-    axis.errorbar([_real_size(band) for band in bands], middle, errors, fmt="none", color=MODEL, capsize=3)
+    axis.errorbar([band.cluster_size for band in bands], middle, errors, fmt="none", color=MODEL, capsize=3)
 
 
 def _sizes_as_ticks(axis: Any, sizes: Sequence[int]) -> None:

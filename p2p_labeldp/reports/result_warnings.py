@@ -117,12 +117,14 @@ def _about_delta(result: Result, claims: Claims) -> Iterator[Caution]:
             remedy=f"Choose a smaller delta.{_AGAIN}",
         )
     if small := [cluster.size for cluster in flipping if cluster.size < SMALL_CLUSTER]:
+        can_be_larger = sum(cluster.size for cluster in flipping) >= SMALL_CLUSTER
         subject = "1 cluster has" if len(small) == 1 else f"{len(small):,} clusters have"
         yield Caution(
             code="small-clusters",
             text=f"{subject} fewer than {SMALL_CLUSTER} members; the smallest has {min(small)}. Small clusters have a"
             " large delta, so they protect less.",
-            remedy="Use fewer clusters or more participants." if len(result.clusters) > 1 else "Use more participants.",
+            remedy="Use larger clusters or more participants." if can_be_larger else "Use more participants.",
+            option=f"--cluster-size {SMALL_CLUSTER}" if can_be_larger else "",
         )
 
 

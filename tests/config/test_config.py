@@ -15,6 +15,7 @@ from p2p_labeldp.config import (
     Config,
     Data,
     Mechanism,
+    clusters,
     conditions,
     config_hash,
     data,
@@ -243,7 +244,7 @@ def test_overrides_are_read_as_toml_or_plain_text():
 
 
 def test_wrong_types_of_sections_are_refused():
-    assert complaint({"clusters": 5}).endswith("clusters: 5 given; it must be a table of count, minimum_size")
+    assert complaint({"clusters": 5}).endswith("clusters: 5 given; it must be a table of count, minimum_size, size")
     assert complaint({}) == "data: missing; it has no default"
     assert complaint({"data": {"peers": 5}}) == "data.name: neither given; one of data.name and data.csv is needed"
 
@@ -265,7 +266,7 @@ def test_hash_depends_only_on_the_meaning():
 
 
 def test_every_field_of_every_section_has_a_docstring():
-    modules = (sections, data, mechanism, conditions, updates)
+    modules = (sections, clusters, data, mechanism, conditions, updates)
     body = [node for module in modules for node in ast.parse(inspect.getsource(module)).body]
     found = [n for n in body if isinstance(n, ast.ClassDef) and any("Section" in ast.unparse(b) for b in n.bases)]
     assert len(found) == 13

@@ -37,7 +37,7 @@ VALUES = {
         "test_share": 0.3,
         "verify": False,
     },
-    "clusters": {"count": 2, "minimum_size": 10},
+    "clusters": {"count": 2, "minimum_size": 10, "size": 25},
     "topology": {"kind": "ring", "degree": 4, "path": "edges"},
     "mechanism": {
         "kind": "masked_counts",
@@ -141,9 +141,8 @@ def unused(use, *, refused):
     keys = [key for key in KEYS if key not in COMPANIONS and use not in SCOPES[key].uses]
     if use.pipeline == "labels" and use.command in ("learner", "deploy"):  # such keys choose the other pipeline
         keys = [key for key in keys if not key.startswith("updates.")]
-    keys = [
-        key for key in keys if key not in ("network.discovery", "mechanism.flip_probability")
-    ]  # they exclude others
+    excluding_others = ("network.discovery", "mechanism.flip_probability", "clusters.size")
+    keys = [key for key in keys if key not in excluding_others]
     return {key: VALUE[key] for key in keys if (use in SCOPES[key].refused) == refused}
 
 

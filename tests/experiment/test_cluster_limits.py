@@ -2,7 +2,7 @@
 
 import asyncio
 import re
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import numpy as np
@@ -12,9 +12,9 @@ from support.network.free_ports import free_ports
 import p2p_labeldp
 from p2p_labeldp import ConfigurationError, open_round
 from p2p_labeldp.cli import main
-from p2p_labeldp.data import clustering
+from p2p_labeldp.data import clustering, sized_clusters
 from p2p_labeldp.deployment import kubernetes
-from p2p_labeldp.experiment import deployed_learner, suggested_clusters
+from p2p_labeldp.experiment import deployed_learner, public_round, suggested_clusters
 from p2p_labeldp.network import learner
 from p2p_labeldp.protocol import manifest_size
 
@@ -176,6 +176,60 @@ def test_the_command_opens_a_manifest_for_which_another_number_was_suggested(mon
     assert "the manifest is accepted" in capsys.readouterr().err
     main([*command, "--clusters", "13"])
     assert "differs from the configuration in clustering" in capsys.readouterr().err
+
+
+@pytest.mark.usefixtures("_small_manifest")
+@pytest.mark.parametrize("command", COMMANDS[1:], ids=" ".join)
+def test_a_size_that_is_too_small_for_a_manifest_is_refused_with_the_smallest_that_fits(command, capsys):
+    assert main([*command, "--cluster-size", "20"]) == 2
+    [smallest] = re.findall(r"--cluster-size: 20 given, .* use a size of at least (\d+)", capsys.readouterr().err)
+    rows = 400 if "features.csv" in command else 320
+    assert rows // int(smallest) == 5 < rows // (int(smallest) - 1)
+
+
+@contextmanager
+def on_another_processor(monkeypatch):
+    """Lets the search for clusters of a size end with other centres, as different rounding can."""
+    with monkeypatch.context() as other:
+        other.setattr(sized_clusters, "_USUAL_GAIN", 0.5)
+        yield
+
+
+def test_a_function_resumes_a_round_with_the_clusters_of_a_size_that_it_has_signed(monkeypatch):
+    kept = {"key": "k", "resumable": True, "listen": "127.0.0.1:0"}
+    with on_another_processor(monkeypatch):
+        asyncio.run(opened(cluster_size=25, **kept))
+    with pytest.raises(ConfigurationError, match="a round with other parameters"):
+        asyncio.run(opened(cluster_size=40, **kept))
+    asyncio.run(opened(cluster_size=25, **kept))
+
+
+@pytest.mark.parametrize("source", [FEATURES, ["breast-cancer"]], ids=["table", "configuration"])
+def test_the_command_opens_a_manifest_with_the_clusters_of_a_size_that_it_has_signed(monkeypatch, capsys, source):
+    options = [*source, "--cluster-size", "25", "--key", "k"]
+    with on_another_processor(monkeypatch):
+        assert main(["manifest", "create", *options, "--out", "m"]) == 0
+
+    async def checked(prepared, setup, *_, **__):
+        learner.check_proposal(setup.proposal, terms=prepared.deployed_terms, keys=setup.keys)
+        raise ConfigurationError("the manifest is accepted", field="test")
+
+    monkeypatch.setattr(deployed_learner, "lead", checked)
+    main(["learner", *options, "--manifest", "m"])
+    assert re.search("of 25 or more that it was signed with.*the manifest is accepted", capsys.readouterr().err, re.S)
+    monkeypatch.setattr(sized_clusters, "kept", lambda *_, **__: None)
+    main(["learner", *options, "--manifest", "m"])
+    assert "differs from the configuration in clustering" in capsys.readouterr().err
+
+
+def test_a_deployed_learner_gets_the_centres_of_a_size_and_can_still_test_its_model(monkeypatch):
+    options = ["breast-cancer", "--peers", "100", "--shards", "2", "--cluster-size", "20"]
+    assert main(["deploy", "compose", *options, "--out", "d"]) == 0
+    monkeypatch.setattr(sized_clusters, "clustered", None)
+    [file] = Path("d").rglob("*.public.json")
+    prepared = public_round.read(str(file)).prepared()
+    assert prepared.sizes.tolist() == [20] * 5
+    assert len(prepared.split.test_labels) == 114
 
 
 def test_the_suggestion_for_kubernetes_fits_into_its_config_map(monkeypatch):

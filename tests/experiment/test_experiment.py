@@ -19,7 +19,7 @@ from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Asked, Ended, Joined, Outcome, Reason, transcript
-from p2p_labeldp.experiment import preparation, prepare, run
+from p2p_labeldp.experiment import prepare, run
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.runtime.processes import supervisor
 
@@ -385,7 +385,7 @@ def test_an_unknown_engine_or_seed_is_refused(engine, seed):
 
 
 def test_a_cluster_larger_than_a_peers_tables_is_refused_by_real_peers_only(monkeypatch):
-    monkeypatch.setattr(preparation, "MAX_CLUSTER_SIZE", 20)
+    monkeypatch.setattr("p2p_labeldp.experiment.config_checks.MAX_CLUSTER_SIZE", 20)
     for engine in ("processes", "virtual"):
         with pytest.raises(ConfigurationError, match=r"^clusters.count: 6 gives a cluster of \d\d peers"):
             prepare(small(), engine=engine, seed=0)

@@ -53,7 +53,7 @@ def features(tmp_path, monkeypatch):
 def test_the_warnings_before_a_round_agree_with_its_report(settings, code, words):
     chosen = load("breast-cancer", settings)
     engine = "virtual" if chosen.conditions.affect_round else "population"
-    early = early_warnings.of_simulation(prepare(chosen, engine=engine, seed=0), has_fixed_count=True)
+    early = early_warnings.of_simulation(prepare(chosen, engine=engine, seed=0))
     done = run(chosen, engine=engine, seed=0, warn=False)
     codes = {caution.code for caution in result_warnings.due(done.result) if caution.remedy} - {"study"}
     if code is None:
@@ -66,8 +66,8 @@ def test_the_warnings_before_a_round_agree_with_its_report(settings, code, words
 
 def test_only_a_delta_that_is_too_large_for_strong_protection_gets_a_warning():
     config = load("breast-cancer", ["clusters.minimum_size=8"])
-    assert early_warnings.about_delta(config, [20, 80_000], has_fixed_count=False) == []
-    assert "minimum_size=20," in early_warnings.about_delta(config, [19, 870], has_fixed_count=False)[0]
+    assert early_warnings.about_delta(config, [20, 80_000]) == []
+    assert "--cluster-size 20 " in early_warnings.about_delta(config, [19, 870])[0]
 
 
 @pytest.mark.slow
@@ -85,8 +85,10 @@ def test_only_a_delta_that_is_too_large_for_strong_protection_gets_a_warning():
 def test_the_advised_options_end_the_warning(capsys, command, clusters):
     assert main(["keygen", "learner.key"]) == 0
     assert main([*command, *clusters, *SMALL_CLUSTERS, "--out", "first"]) == 0
-    [options] = re.findall("warning: delta will be .*; use (.*?), although .* longer", capsys.readouterr().err)
-    assert main([*command, *clusters, *options.split(), "--out", "second"]) == 0
+    [options] = re.findall(
+        "warning: delta will be .*; use (.*?) as the only setting .* longer", capsys.readouterr().err
+    )
+    assert main([*command, *options.split(), "--out", "second"]) == 0
     assert "warning: delta" not in capsys.readouterr().err
 
 
@@ -110,7 +112,7 @@ def test_open_round_warns_before_it_stores_a_round(features):
 
     with warnings.catch_warnings():
         warnings.filterwarnings("error", "delta will be")
-        with pytest.raises(UserWarning, match=r"use settings=\{'clusters.minimum_size': 20\}, although"):
+        with pytest.raises(UserWarning, match="use cluster_size=20 as the only setting"):
             asyncio.run(opened(settings={"clusters.minimum_size": 5}))
         asyncio.run(opened())
 
@@ -136,14 +138,14 @@ def test_a_learner_warns_at_its_start(capsys, monkeypatch):
 
     monkeypatch.setattr(deployed_learner, "lead", only_announce)
     main(["learner", *FEATURES, *SMALL_CLUSTERS, "--quiet"])
-    assert "use --set clusters.minimum_size=20," in capsys.readouterr().err
+    assert "use --cluster-size 20 " in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(("tolerated_loss", "count"), [(0.05, 1), (0.25, 0)])
 def test_more_leaving_peers_than_are_tolerated_get_a_warning(tolerated_loss, count):
     settings = ["mechanism.kind=masked_counts", "conditions.leaving=0.1", f"mechanism.tolerated_loss={tolerated_loss}"]
     prepared = prepare(load("iris", settings), engine="virtual", seed=0)
-    warnings = early_warnings.of_simulation(prepared, has_fixed_count=True)
+    warnings = early_warnings.of_simulation(prepared)
     assert sum("raise mechanism.tolerated_loss" in warning for warning in warnings) == count
 
 

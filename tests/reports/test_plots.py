@@ -53,15 +53,12 @@ def test_accuracy_has_its_own_axis_if_there_is_any():
     assert [list(line.get_xdata()) for line in figure.axes[1].lines] == [[8, 64], [8, 64]]
 
 
-def test_accuracy_is_drawn_at_the_real_size_and_single_clusters_are_marked():
-    merged = [
-        replace(BANDS[0], accuracy_cluster_size=13.0),
-        replace(BANDS[1], accuracy_cluster_size=455.0, has_single_cluster_runs=True),
-    ]
-    accuracy = bands_against_size(merged, title="t").axes[1]
+def test_accuracy_is_drawn_at_the_sizes_of_epsilon_and_single_clusters_are_marked():
+    bands = [BANDS[0], replace(BANDS[1], has_single_cluster_runs=True)]
+    accuracy = bands_against_size(bands, title="t").axes[1]
     sizes = {line.get_label(): list(line.get_xdata()) for line in accuracy.lines}
-    assert sizes["trained on reports"] == [13, 455]
-    assert sizes["runs with a single cluster"] == [455]
+    assert sizes["trained on reports"] == [8, 64]
+    assert sizes["runs with a single cluster"] == [64]
 
 
 def test_the_rate_of_the_paper_is_visible_where_the_paper_gives_one():

@@ -115,7 +115,7 @@ def notes(rows: Sequence[Row]) -> Iterator[str]:
     if any(row.pool for row in rows):
         yield f"pool: the members that stay; {measurements.POOL}"
     if any(row.accuracy_low is not None for row in rows):
-        yield f"accuracy: mean of {ACCURACY_ROUNDS} runs with arrays, in clusters that have this size or a larger one"
+        yield f"accuracy: mean of {ACCURACY_ROUNDS} runs with arrays, in equal clusters of at least this size"
     for row in rows:
         if row.single_cluster_runs:
             yield (

@@ -134,7 +134,6 @@ def band(row: Row) -> plots.Band:
         auc_estimate=_estimate(row.auc_low, row.auc, row.auc_high),
         auc_non_private=row.auc_non_private,
         paper=row.paper_epsilon,
-        accuracy_cluster_size=row.accuracy_cluster_size,
         has_single_cluster_runs=bool(row.single_cluster_runs),
         has_failed=row.verdict == "fail",
     )

@@ -65,12 +65,13 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     least_p_value: float | None
     """Smallest p-value of the conformance tests."""
     accuracy: float | None
-    """Mean accuracy on held-out rows, with flip probability f and clusters of at least s members; null if the data has
-    fewer than s rows. Its rounds are computed with arrays, whatever ``engine`` is."""
+    """Mean accuracy on held-out rows, with flip probability f and the clusters of ``clusters.size`` = s; null if the
+    data has fewer than s rows. Its rounds are computed with arrays, whatever ``engine`` is."""
     accuracy_non_private: float | None
     """Accuracy of a model trained on the true labels."""
     accuracy_cluster_size: float | None
-    """Median cluster size in the runs that measured the accuracy. Merging makes it larger than s."""
+    """Median cluster size in the runs that measured the accuracy. The rows are divided into whole clusters, so it is
+    above s, by much if there are rows for only one or two."""
     config_hash: str
     """SHA-256 of the configuration."""
     seed: int
@@ -118,7 +119,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     no_accuracy: str | None = None
     """The reason, if an accuracy was wanted but could not be measured."""
     single_cluster_runs: int | None = None
-    """Number of the runs behind ``accuracy`` in which merging left one cluster. Their reported labels are independent
+    """Number of the runs behind ``accuracy`` that had only one cluster. Their reported labels are independent
     of the features, so their models can only guess."""
     adversary: str | None = None
     """The rule that real peers ran, ``malicious`` or ``curious``; null for the population engine, which runs no peer,

@@ -33,7 +33,8 @@ def for_updates(
     shortcuts: Mapping[str, tuple[str, Any]] | None = None,
 ) -> Subject:
     """Reads the options again as `federate` does: ``--epsilon`` is the central epsilon, and there are no clusters."""
-    refuse_given({"clusters": options.clusters}, "given, but private updates have no clusters; leave it out")
+    of_clusters = {"clusters": options.clusters, "cluster_size": options.cluster_size}
+    refuse_given(of_clusters, "given, but private updates have no clusters; leave it out")
     if options.epsilon is None:
         return source
     plain = replace(options, epsilon=None, csv=source.title if source.own else None)

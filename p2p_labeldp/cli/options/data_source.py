@@ -11,6 +11,7 @@ import typer
 
 from p2p_labeldp.cli.output.answers import options_of, refuse_given
 from p2p_labeldp.config import Config, from_mapping, load, unused_keys
+from p2p_labeldp.config.clusters import check_one_of
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import class_lists
@@ -23,12 +24,13 @@ DEFAULT = "breast-cancer"
 _READING = ("classes", "leave_out", "keep", "separator", "decimal", "encoding", "read", "sheet")
 OF_A_TABLE = {f"data.{name}": option for name, option in options_of(("csv", "label", *_READING)).items()}
 OF_ROUNDS = {"seed": "--seed", "engine": "--engine"}
-OF_BOTH = {"clusters.count": "--clusters", "mechanism.target_epsilon": "--epsilon"}
+OF_BOTH = {"clusters.count": "--clusters", "clusters.size": "--cluster-size", "mechanism.target_epsilon": "--epsilon"}
 """Option that sets each configuration key or parameter, for error messages."""
 
 AS_IN_RUN = {
     "configuration": "csv label classes leave_out keep separator decimal encoding clusters epsilon",
     "quiet": "read sheet",
+    "verbose": "cluster_size",
 }
 """Places of the ``TableOptions`` in `run` and `compare`."""
 TABLES = (
@@ -69,6 +71,9 @@ Sheet = Annotated[str | None, typer.Option(metavar="NAME", help="Sheet of a work
 Clusters = Annotated[
     int | None, typer.Option(metavar="N", help="Clusters before merging. Default: as configured, or suggested.")
 ]
+ClusterSize = Annotated[
+    int | None, typer.Option(metavar="S", help="Clusters of S members or a few more, in place of --clusters.")
+]
 Epsilon = Annotated[
     float | None, typer.Option(metavar="E", help="Target epsilon against the learner. Default: as configured, or 1.")
 ]
@@ -100,10 +105,10 @@ class Subject:
         title: Name or path that the user gave.
         config: The configuration. For a table without ``--clusters``, the number of clusters is not chosen yet.
         own: Whether the input is a user's table.
-        fixed: Whether the number of clusters was given.
+        fixed: Whether the number of clusters or their size was given.
         seed: Seed of all random choices. None takes them from the operating system.
         options: Option that sets each configuration key, for error messages.
-        changes: The values of ``--set``, followed by ``--clusters`` and ``--epsilon`` in the same form.
+        changes: The values of ``--set``, followed by the options of ``OF_BOTH`` in the same form.
         given: The keys that the user gave, in the file or on the command line.
     """
 
@@ -154,6 +159,7 @@ class TableOptions:
     sheet: Sheet = None
     clusters: Clusters = None
     epsilon: Epsilon = None
+    cluster_size: ClusterSize = None
 
     def choices(self) -> Choices:
         """Returns the options for the reader of tables."""
@@ -182,7 +188,7 @@ class TableOptions:
             csv = configuration
             configuration = None
         changes = list(overrides or [])
-        both = zip(OF_BOTH.items(), (self.clusters, self.epsilon), strict=True)
+        both = zip(OF_BOTH.items(), (self.clusters, self.cluster_size, self.epsilon), strict=True)
         shortcuts = {**(shortcuts or {}), **{key: (option, value) for (key, option), value in both}}
         typed = {key: pair for key, pair in shortcuts.items() if pair[1] is not None}
         of_table = OF_A_TABLE if self.csv is not None else {**OF_A_TABLE, "data.csv": "TABLE"}
@@ -199,6 +205,7 @@ class TableOptions:
         own = csv is not None
         title = csv or configuration or DEFAULT
         with renaming_field(options):
+            check_one_of(self.cluster_size, self.clusters, count_name="--clusters")
             sections = {"data": {"csv": csv, **data}, "clusters": {"count": 1}}
             if own:
                 chosen = from_mapping(sections, changes, deployed=deployed)
@@ -206,7 +213,8 @@ class TableOptions:
                 chosen = load(title, changes, deployed=deployed)
         if seed is None and not own and chosen.data.csv is None:
             seed = 0
-        fixed = not own or any(change.partition("=")[0].strip() == "clusters.count" for change in changes)
+        has_count = any(change.partition("=")[0].strip() == "clusters.count" for change in changes)
+        fixed = not own or has_count or chosen.clusters.size is not None
         # The label of a deployed learner's table can be a placeholder, which the user has not typed.
         reading = {"csv": csv, **(self._reading_options() if deployed else data)}
         earlier = {f"data.{name}": (of_table[f"data.{name}"], value) for name, value in reading.items()}

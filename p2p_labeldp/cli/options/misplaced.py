@@ -22,6 +22,8 @@ _MEANINGS = {
     "--mechanism": ("mechanism.kind",),
     "--topology": ("topology.kind",),
     "--test-size": ("data.test_share",),
+    "--cluster-size": ("--sizes",),
+    "--size": ("--cluster-size", "--sizes"),
     "--repeats": ("--trials",),
     "--repetitions": ("--trials",),
     "--runs": ("--trials",),

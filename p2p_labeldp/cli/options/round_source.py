@@ -22,6 +22,7 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.network.options import keys_of
 
 if TYPE_CHECKING:
+    from p2p_labeldp.data.clustering import Clustering
     from p2p_labeldp.experiment.preparation import PreparedRun
     from p2p_labeldp.experiment.public_round import PublicRound
     from p2p_labeldp.network.store import Store
@@ -89,7 +90,9 @@ class CommandSource:
     options: RoundOptions
     say: _Say
 
-    def plan(self, clusters: int | None = None, *, notes: _Say = lambda _note: None) -> Plan:
+    def plan(
+        self, clusters: int | None = None, *, signed: Clustering | None = None, notes: _Say = lambda _note: None
+    ) -> Plan:
         """Like ``chosen``, but returns a run of private updates if the settings ask for one."""
         if clusters is not None:
             return replace(self, options=replace(self.options, clusters=clusters)).plan(notes=notes)
@@ -98,7 +101,7 @@ class CommandSource:
             return run
         asked = _subject(self.name, self.overrides, self.options)
         if asked is None or not update_source.is_asked_for(asked):
-            return _of_labels(self, asked, notes)
+            return _of_labels(self, asked, notes, signed)
         _warn_of_split_name(options, notes)
         named = replace(options, label="label") if asked.own else options
         return update_source.of_learner(update_source.for_updates(asked, named, overrides), notes, label=options.label)
@@ -119,7 +122,7 @@ class CommandSource:
         """Returns what the report of this round would warn of, as far as that is known before it opens."""
         from p2p_labeldp.reports.early_warnings import of_real_round
 
-        warnings = of_real_round(prepared, has_fixed_count=self.has_fixed_count())
+        warnings = of_real_round(prepared)
         if self.name.endswith(_PUBLIC):  # its clusters are fitted, and a larger minimum would only exclude small ones
             return [f"{warning}; give these options to `deploy`, which wrote this round" for warning in warnings]
         return warnings
@@ -134,13 +137,17 @@ def _subject(source: str, overrides: list[str] | None, options: RoundOptions) ->
     if is_table:  # a configuration with a table must name a label, but no column is read as such
         options = replace(options, label="label")
     else:
-        unused = replace(options, epsilon=None, clusters=options.clusters if is_public_round else None)
+        unused = replace(options, epsilon=None)
+        if not is_public_round:
+            unused = replace(unused, clusters=None, cluster_size=None)
         not_a_table = f"given, but {source!r} is not a table; leave it out"
         refuse_given(asdict(unused), _NEEDS_TABLE if source == DEFAULT else not_a_table)
     return None if is_public_round else options.subject(source, seed=None, overrides=overrides, deployed=True)
 
 
-def _of_labels(source: CommandSource, asked: data_source.Subject | None, say: _Say) -> Config | PublicRound:
+def _of_labels(
+    source: CommandSource, asked: data_source.Subject | None, say: _Say, signed: Clustering | None = None
+) -> Config | PublicRound:
     overrides, options = source.overrides, source.options
     if asked is not None:
         asked.check_keys(Use("learner", source="features" if asked.own else "data"), say)
@@ -163,7 +170,9 @@ def _of_labels(source: CommandSource, asked: data_source.Subject | None, say: _S
         return public
     _warn_of_split_name(options, say)
     with renaming_field({**asked.options, "data.csv": "TABLE"}):
-        public = public_round.of_table(asked.config, suggest=not asked.fixed, say=say, label=options.label)
+        public = public_round.of_table(
+            asked.config, suggest=not asked.fixed, say=say, label=options.label, signed=signed
+        )
     say(f"{update_source.FEATURE_ORDER}: {', '.join(public.reading.features)}")
     return public
 

@@ -5,12 +5,15 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
+from p2p_labeldp.deployment import duration
 from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.deployment.plan import Plan
 
 LONG_SECONDS = 1800.0
+_ABOVE_EQUAL_PARTS = 1.1  # clusters of a given size have a few members more
+_WORTH_SAVING_SECONDS = 180.0
 
 
 def summary(plan: Plan, *, cores: float) -> str:
@@ -19,6 +22,22 @@ def summary(plan: Plan, *, cores: float) -> str:
     computer = f"this computer's {cores:g} {'core' if cores == 1 else 'cores'}"
     calls = f", for {plan.effort.calls:,} calls between peers" if plan.effort.calls else ""
     return f"They need roughly {plan.total_mib:,} MiB and {time} on {computer}{calls}."
+
+
+def about_clusters(plan: Plan, *, cores: float) -> str:
+    """Says if equal clusters would save many minutes on so many ``cores``, and otherwise returns the plan's remark."""
+    if plan.equal_size is None:
+        return plan.remark
+    members = plan.peers / max(plan.peers // plan.equal_size, 1)
+    saved_calls = plan.effort.calls - plan.peers * _ABOVE_EQUAL_PARTS * (members - 1)
+    saved_seconds = duration.CALL_SECONDS * saved_calls / min(cores, len(plan.shards))
+    if saved_seconds < _WORTH_SAVING_SECONDS:
+        return plan.remark
+    instead = "" if plan.fixed_count is None else " in place of the number of clusters"
+    return (
+        f"the clusters have up to {max(plan.cluster_sizes):,} members; --cluster-size {plan.equal_size}{instead} would"
+        f" save roughly {_rough_time(saved_seconds)}, but can cost some accuracy, above all for a rare label"
+    )
 
 
 def warning_for_compose(plan: Plan, *, cores: float, memory_mib: int | None) -> str | None:

@@ -23,7 +23,13 @@ _TONES = {Usefulness.USEFUL: Tone.GOOD, Usefulness.HARDLY: Tone.WARNING, Usefuln
 
 
 def sections(
-    result: Result, *, verbose: bool = False, title: str = "", reader: Reader = str, strict_epsilon: float | None = None
+    result: Result,
+    *,
+    verbose: bool = False,
+    title: str = "",
+    reader: Reader = str,
+    strict_epsilon: float | None = None,
+    remark: str = "",
 ) -> list[TextSection]:
     """Returns the sections "Round", "Model" and "Privacy".
 
@@ -33,9 +39,13 @@ def sections(
         title: The data and the engine, for the verbose form.
         reader: Chooses the words of remedies.
         strict_epsilon: Epsilon at delta = 1/n, for the verbose form.
+        remark: A clause about the sizes of the clusters.
     """
+    about_round = _whole_round(result, title, reader) if verbose else _short_round(result, reader)
+    if remark := reader(remark):
+        about_round.append(f"{remark[0].upper()}{remark[1:]}.")
     return [
-        TextSection("Round", _whole_round(result, title, reader) if verbose else _short_round(result, reader)),
+        TextSection("Round", about_round),
         TextSection("Model", list(_model(result, reader, verbose=verbose))),
         privacy_section.of_result(result, verbose=verbose, reader=reader, strict_epsilon=strict_epsilon),
     ]

@@ -221,10 +221,10 @@ def test_each_warning_appears_exactly_under_its_condition(code):
 
 
 @pytest.mark.parametrize("count", [1, 2])
-def test_only_several_clusters_get_a_chart_of_sizes_and_the_advice_to_use_fewer(count):
+def test_only_several_clusters_get_a_chart_of_sizes_and_the_advice_to_use_larger_ones(count):
     text = rendered(kept(changed(clusters=[cluster(size=SMALL - 1)] * count), happened=[]))
     assert ("Sizes of the clusters" in text) == (count > 1)
-    assert ("Use fewer clusters" in text) == (count > 1)
+    assert ("Use larger clusters" in text) == (count > 1)
 
 
 def test_the_page_of_a_deployment_does_not_depend_on_labels_or_label_requests():

@@ -1,0 +1,31 @@
+"""The beginning of the ``run`` command that has the data and the settings of another command."""
+
+from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.output.next_commands import as_argument
+from p2p_labeldp.config import Config
+from p2p_labeldp.config.reading import parsed
+from p2p_labeldp.config.scopes import SCOPES
+from p2p_labeldp.config.uses import Use
+from p2p_labeldp.data.user_tables.ready_command import reading_options
+
+
+def of_data(source: data_source.Subject, table: data_source.TableOptions) -> list[str]:
+    """Returns the words that name the configuration, or the table and how it is read."""
+    name = as_argument(source.title)
+    if not source.own:
+        return ["run", name]
+    named = [name] if source.title.lower().endswith(data_source.TABLES) else ["--csv", name]
+    return ["run", *named, "--label", str(table.label), *reading_options(table.choices())]
+
+
+def settings(source: data_source.Subject, config: Config, *, engine: str, without: str) -> list[str]:
+    """Returns the user's settings that have an effect on a run of ``config``.
+
+    Those whose key begins with ``without`` are left out.
+    """
+    words = []
+    for setting in source.changes:
+        key = parsed(setting)[0]
+        if not key.startswith(without) and SCOPES[key].includes(config, Use("run", engine=engine)):
+            words += ["--set", setting]
+    return words

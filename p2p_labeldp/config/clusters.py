@@ -1,0 +1,81 @@
+"""The section ``clusters``, and the rules for giving their size together with their count or their minimum."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Annotated, Any
+
+import msgspec
+
+from p2p_labeldp.config.fields import Section, Whole
+from p2p_labeldp.errors import ConfigurationError
+
+USUAL_MINIMUM_SIZE = 20
+
+
+class Clusters(Section, frozen=True, kw_only=True):
+    """How peers with similar features are grouped into clusters. Give either their ``count`` or their ``size``."""
+
+    count: Annotated[int, Whole(at_least=1)] = 15
+    """Number of clusters that KMeans forms, before small ones are merged. With more clusters, the members of each are
+    more alike, so they more often have the same label. With fewer clusters, each is larger and needs less noise. On the
+    breast cancer data, the default gives about 30 members per cluster. If you name a table on the command line and
+    leave this key unset, the program chooses a number that suits the table.
+    docs/reference/operations.md#a-learner-without-labels has the limit for a round with peers."""
+
+    minimum_size: Annotated[int, Whole(at_least=2)] = USUAL_MINIMUM_SIZE
+    """Smallest number of members of a cluster. A smaller cluster of KMeans is merged into the nearest one, and in a
+    real round, a cluster in which fewer peers have joined takes no part. A cluster of 20 needs a flip probability of
+    about 0.06 for epsilon = 1. Smaller clusters need much more noise. With a smaller ``size``, that is the default."""
+
+    size: Annotated[int | None, Whole(at_least=2)] = None
+    """Number of members of each cluster, as with ``--cluster-size``. No cluster is smaller, and most have a few members
+    more; see docs/guide/tables.md#choose-the-size-of-the-clusters. On the command line, it replaces the ``count`` and
+    the ``minimum_size`` of a file. For a real round, choose it above the minimum size, so that a cluster can do without
+    some peers that never join."""
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        if self.size is not None and self.minimum_size == USUAL_MINIMUM_SIZE:
+            msgspec.structs.force_setattr(self, "minimum_size", min(self.size, USUAL_MINIMUM_SIZE))
+        check_minimum(self.size, self.minimum_size)
+
+
+def check_minimum(size: int | None, minimum_size: int) -> None:
+    """Refuses a minimum that clusters of this size would not reach."""
+    if size is not None and minimum_size > size:
+        raise ConfigurationError(
+            f"{minimum_size} given, but the clusters are to have {size} members; leave it out, or raise their size",
+            field="clusters.minimum_size",
+        )
+
+
+def check_one_of(size: object, count: object, *, count_name: str) -> None:
+    """Refuses a size together with a count, for which the user has written ``count_name``."""
+    if size is not None and count is not None:
+        raise ConfigurationError(
+            f"{size} given together with {count_name}, but the size decides the number of clusters; leave one of"
+            " them out",
+            field="clusters.size",
+        )
+
+
+def settle(clusters: dict[str, Any], *, overridden: Collection[str]) -> None:
+    """Lets an override of the size or the count replace what a file says about the clusters, and refuses conflicts.
+
+    ``clusters`` has the values of the section, and is changed. ``overridden`` has the dotted keys of all overrides.
+    """
+    given = {key for key, value in clusters.items() if value is not None}
+    typed = {key for key in given if f"clusters.{key}" in overridden}
+    if "size" not in given:
+        return
+    if "count" in typed and "size" not in typed:
+        del clusters["size"]
+        return
+    if "size" in typed and "count" not in typed:
+        clusters.pop("count", None)
+    if "size" in typed and "minimum_size" in given - typed:
+        # The minimum also protects the peers of a real round, so a file's higher one is kept as far as possible.
+        clusters["minimum_size"] = min(clusters["size"], max(clusters["minimum_size"], USUAL_MINIMUM_SIZE))
+    check_one_of(clusters["size"], clusters.get("count"), count_name="clusters.count")
+    check_minimum(clusters["size"], clusters.get("minimum_size", 0))

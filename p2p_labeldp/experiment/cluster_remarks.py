@@ -1,0 +1,68 @@
+"""Says if the clusters have become much larger than the user asked for, and why. It reads no label."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from p2p_labeldp.config import Clusters
+from p2p_labeldp.data import clustering
+from p2p_labeldp.data.clustering import Floats
+from p2p_labeldp.experiment.preparation import PreparedRun
+from p2p_labeldp.remedies import Wording
+
+_MUCH_LARGER = 1.2
+"""Ratio of the mean size of a peer's cluster to that of equal parts, above which the user is told."""
+
+
+def of_round(prepared: PreparedRun, *, count_is_given: bool) -> str:
+    """Returns the ``remark`` for a round whose rows are at hand."""
+    features = prepared.split.train_features
+    return remark(prepared.config.clusters, prepared.sizes.tolist(), features, count_is_given=count_is_given)
+
+
+def remark(clusters: Clusters, sizes: Sequence[int], features: Floats, *, count_is_given: bool) -> str:
+    """Returns a clause about the ``sizes`` of the clusters of these rows; empty if they are about as asked for.
+
+    A number of clusters counts as asked for only if the user gave it, and not if it is a default or a suggestion.
+    """
+    if clusters.size is not None:
+        return about_size(clusters.size, sizes, features)
+    return about_merging(clusters, sizes) if count_is_given else ""
+
+
+def about_merging(clusters: Clusters, sizes: Sequence[int]) -> str:
+    """Returns a clause if merging has left at most half of the clusters."""
+    if 2 * len(sizes) > clusters.count:
+        return ""
+    size = max(sum(sizes) // clusters.count, clusters.minimum_size)
+    option = Wording(f"--cluster-size {size}", python=f"cluster_size={size}")
+    problem = f"merging the small clusters has left {len(sizes):,} of {clusters.count:,}"
+    return f"{problem}; for clusters of equal size, use " + option + " instead"
+
+
+def about_size(size: int, sizes: Sequence[int], features: Floats) -> str:
+    """Returns a clause if a peer's cluster is on average much larger than equal parts of at least ``size`` would be."""
+    peers = sum(sizes)
+    equal_size = peers / max(peers // size, 1)
+    mean_size = sum(members**2 for members in sizes) / peers
+    if mean_size <= _MUCH_LARGER * equal_size:
+        return ""
+    problem = f"a peer's cluster has {mean_size:,.0f} members on average instead of {size:,}"
+    _, repeats = clustering.distinct_rows(clustering.standardise(features, *clustering.mean_and_scale(features)))
+    if repeats.max() == len(features):
+        return f"{problem}, because all rows are equal, and equal rows always share a cluster"
+    if 2 * len(repeats) <= len(features) or 2 * repeats.max() >= size * len(features) / peers > 2:
+        return f"{problem}, because up to {repeats.max():,} rows are equal, and equal rows always share a cluster"
+    return f"{problem}, because no centres were found that divide these rows more evenly"
+
+
+def about_sample(size: int, sizes: Sequence[int], *, rows: int, peers: int) -> str:
+    """Says which ``sizes`` to expect, if the clusters were fitted to other rows than those of the peers."""
+    mean_size = peers / len(sizes)
+    text = (
+        f"the clusters were fitted to {rows:,} rows for {peers:,} expected peers, so each will have about"
+        f" {mean_size:,.0f} members, and some can have fewer than {size:,}"
+    )
+    if mean_size > _MUCH_LARGER * size:
+        text += "; smaller ones would need more rows, or would too often end below clusters.minimum_size"
+    return text
