@@ -80,14 +80,15 @@ def test_nodes_run_and_an_error_of_one_reaches_the_caller():
         run_nodes(Failing, [None, "start"], engine="processes")
 
 
-# test_local_round_clock.py has all four fates for forks, so the usual depth repeats one death and one hang.
+# test_local_round_clock.py has all four fates for forks, so the usual depth repeats only one of the two deaths. The
+# endless loop must stay: here a thread ends it, with a status of its own, while a fork gets a signal.
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "fate"),
     [
         pytest.param("os._exit(3)", "ended with status 3", marks=pytest.mark.full_depth),
         ("raise SystemExit('on purpose')", "crashed:\nTraceback"),
-        pytest.param("while True: pass", "computed without progress", marks=pytest.mark.full_depth),
+        ("while True: pass", "computed without progress"),
         ("time.sleep(1e6)", "did not respond and was killed"),
     ],
 )
