@@ -113,6 +113,22 @@ def test_a_coalition_has_a_loss_distribution_above_its_exact_profile(view):
         assert exact * (1 - 1e-9) <= losses.get_delta_for_epsilon(epsilon) <= 1.3 * exact
 
 
+@pytest.mark.parametrize("view", [EVERYBODY, "learner+20"])
+def test_against_all_members_the_loss_distribution_is_that_of_the_flip(view):
+    flip = 0.1
+    losses = LabelRounds(clusters=(Members(size=20, flip_probability=flip),)).losses(view)
+    for epsilon in (0.5, 1.0, 1.5):
+        exact = 1 - flip - math.exp(epsilon) * flip
+        assert exact * (1 - 1e-9) <= losses.get_delta_for_epsilon(epsilon) <= 1.01 * exact
+
+
+@pytest.mark.parametrize(("sampling", "is_exact"), [(1, True), (0.01, False)])
+def test_noisy_steps_name_their_parameters_and_are_exact_only_without_sampling(sampling, is_exact):
+    steps = NoisySteps(noise_multiplier=2.0, sampling_probability=sampling, steps=100)
+    assert steps.describe() == f"DP-SGD, 100 steps, noise 2, sampling {sampling}"
+    assert steps.is_exact(LEARNER) is is_exact
+
+
 @pytest.mark.slow
 def test_a_roster_has_a_loss_distribution_between_that_of_a_full_round_and_its_bound():
     all_answer = LabelRounds(clusters=(Members(size=30, flip_probability=0.05),))

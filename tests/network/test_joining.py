@@ -17,7 +17,7 @@ from p2p_labeldp.network import manifest_request
 from p2p_labeldp.network.learner import Proposal
 from p2p_labeldp.network.manifest_request import FIRST_ANSWER_SECONDS, fetch_manifest
 from p2p_labeldp.network.scout import ASKING_AT_ONCE, Scout
-from p2p_labeldp.protocol.messages import GetManifest, ManifestReply, Refusal
+from p2p_labeldp.protocol.messages import GetManifest, ManifestReply, Reading, Refusal
 from p2p_labeldp.protocol.wire import encode
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.http import HttpClient
@@ -72,6 +72,19 @@ async def test_after_a_lost_request_a_peer_gives_the_reason_that_holds_now(monke
     assert told == [manifest_request._NO_ROUND]
     Scout().waits("lost")
     assert caplog.messages == ["no manifest from the learner yet; asking again: lost"]
+
+
+async def test_the_request_for_the_description_is_repeated_until_the_reply_is_final(monkeypatch):
+    monkeypatch.setattr(manifest_request, "RETRY_SECONDS", (0.0, 0.0))
+    replies = [Reading(b"columns"), Refusal("not_ready", retry=True), None]
+
+    async def retry_until_reply(*_, end):
+        if (reply := replies.pop()) is None:
+            raise PeerUnreachable("lost")
+        return encode(reply)
+
+    monkeypatch.setattr(manifest_request, "retry_until_reply", retry_until_reply)
+    assert await manifest_request.fetch_reading(None, None, Address(LEARNER.peer_id, "learner", 1)) == b"columns"
 
 
 @pytest.mark.parametrize(("named", "connections"), [(True, 1), (False, 3)])

@@ -36,7 +36,7 @@ from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.stored_events import JoinedAs
-from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.address import NOWHERE, Address
 from p2p_labeldp.runtime.sockets.host import Host
 from p2p_labeldp.runtime.sockets.http import HttpClient
 
@@ -318,6 +318,21 @@ async def test_a_peer_that_gives_up_its_learner_stores_the_outcome(tmp_path, mon
     expected = (Outcome.ABSTAINED, Reason.NOT_READY) if told_to_end else (Outcome.FAILED, Reason.CRASHED)
     assert (end.outcome, end.reason) == expected
     assert past.outcome == end
+
+
+@on_own_clock
+async def test_a_peer_without_a_port_that_is_stopped_before_it_can_join_abstains(tmp_path):
+    *ports, unused_port = free_ports(4)
+    stopped = asyncio.Event()
+    stopped.set()
+    heard = []
+    with ExitStack() as keep:
+        party = parties(tmp_path, ports, Address(LEARNER.peer_id, "127.0.0.1", unused_port), keep=keep)[0]
+        party = dataclasses.replace(party, host=NOWHERE[0], port=NOWHERE[1], contacts=())
+        await run_peers([party], heard.append, stopped=stopped)
+        assert not party.is_in_a_round
+    (end,) = (event for event in heard if isinstance(event, Ended))
+    assert (end.outcome, end.reason) == (Outcome.ABSTAINED, Reason.NOT_READY)
 
 
 @pytest.mark.parametrize("fails", [False, True])
