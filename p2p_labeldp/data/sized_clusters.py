@@ -5,7 +5,8 @@ delta, while the large ones cost accuracy and calls. It would be easy to deal th
 tells a peer its cluster: it takes that of the nearest centre in the manifest. So we need centres whose *cells*, the
 rows that are nearest to them, have the right sizes. They are found in three steps, which read only the public features:
 
-1. ``equal_parts`` cuts the rows into parts of equal size, and the mean of each part becomes a centre.
+1. ``equal_parts`` cuts the rows into parts of equal size, and the mean of each part becomes a centre. A few steps of
+   k-means then undo the straight cuts through groups of similar rows, unless the table is large.
 2. The cells of these centres only resemble the parts. So the centres move in small steps (``borders``), until no
    cluster is too small. Among many clusters, a few are left out from the start, because the others then have members
    to spare, and need far fewer steps.
@@ -23,7 +24,7 @@ and then end with other centres, so whoever needs the same clusters must be give
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 import numpy.typing as npt
@@ -37,29 +38,32 @@ from p2p_labeldp.errors import ConfigurationError
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Effort:
-    """How much time is spent on even sizes.
+    """How much time is spent on even and compact clusters.
 
     Args:
         left_out: Fraction of the possible clusters that are left out from the start.
         given_up: The last clusters that are too small are dissolved at once, if they are at most this fraction of all.
+        recentrings: Number of steps of k-means that make the parts more compact.
         moves: Number of moves after which the nearby centres of each row are searched again, and progress is judged.
         evens_out: Whether the moves go on if no cluster is too small, but some are much larger than the others.
     """
 
     left_out: float
     given_up: float
+    recentrings: int
     moves: int
     evens_out: bool
 
 
-_THOROUGH = _Effort(left_out=1 / 20, given_up=0, moves=20, evens_out=True)
-_QUICK = _Effort(left_out=1 / 11, given_up=1 / 50, moves=8, evens_out=False)
+_THOROUGH = _Effort(left_out=1 / 20, given_up=0, recentrings=6, moves=20, evens_out=True)
+_QUICK = _Effort(left_out=1 / 11, given_up=1 / 50, recentrings=0, moves=8, evens_out=False)
 _MANY_POINTS = 10_000
 """Number of distinct rows above which the search is quick instead of thorough."""
 _SAMPLED_MEMBERS = 32
 """A quick search for larger clusters first moves the centres among about so many rows of each."""
 _PROGRESS = 0.7
 """A series of moves must reduce the number of missing members to this fraction. Otherwise the clusters are stuck."""
+_RECENTRING_MOVES = 3  # between two steps of k-means, which alone would make the sizes uneven
 _MOST_SERIES = 40  # of moves; then the clusters that are still too small are dissolved
 _FURTHER_CENTRES = 3
 """Number of times that stuck clusters get a further centre, before they are dissolved instead."""
@@ -183,11 +187,28 @@ def _search(table: _Table, most_centres: int) -> _Centres:
     means = np.add.reduceat(table.points, np.cumsum(lengths) - lengths) / lengths[:, None]
     centres = _Centres(means.astype(np.float32), np.arange(len(parts)))
 
+    for _ in range(effort.recentrings if count > 1 else 0):
+        centres = _recentred(table, centres)
+
     stride = int(lengths.min()) // _SAMPLED_MEMBERS
     if effort is _QUICK and stride > 1:
         sample = table.select(np.arange(0, len(table.points), stride), weight_factor=stride)
         centres = _balanced(sample, centres, effort, most_centres)
     return _balanced(table, centres, effort, most_centres)
+
+
+def _recentred(table: _Table, centres: _Centres) -> _Centres:
+    """Evens out the cells a little, and moves each centre to the mean of its cell, as a step of k-means does."""
+    candidates = borders.nearby_centres(table.points, centres.positions)
+    division = _Division.of(table, centres, candidates)
+    division = _after_moves(table, division, candidates, replace(_THOROUGH, moves=_RECENTRING_MOVES))
+    cells = division.sides.nearest
+    sums = np.zeros_like(centres.positions)
+    np.add.at(sums, cells, table.points)
+    points_in_cell = np.bincount(cells, minlength=len(sums))[:, None]
+    is_mean_of_several = points_in_cell > 1
+    means = np.divide(sums, points_in_cell, out=division.centres.positions.copy(), where=is_mean_of_several)
+    return _Centres(means, centres.cluster)
 
 
 def _count_without_dividing(table: _Table) -> int:
