@@ -1,13 +1,13 @@
 """The sizes, the score and the time of clusters of a given size, beside those of k-means with merging.
 
-    python benchmarks/cluster_sizes.py DATA ... [--sizes 20 50 200] [--scored 50] [--seeds 8]
+    python benchmarks/cluster_sizes.py DATA ... [--sizes 20 50 200] [--scored 50] [--seeds 8] [--deployed]
     python benchmarks/cluster_sizes.py DATA ... --rows 100000
 
 For n training rows and the size S, k-means gets n // S centres and the minimum S. "Members" is the mean size of a
 peer's cluster, divided by that of equal parts; the first form prints the largest ratio of all seeds. At the size
 ``--scored``, each seed also runs a round at epsilon 1. Its score is the AUC for two classes, and otherwise the
 accuracy. The exit status is 1 if a cluster is below S, a ratio is above 1.2, or the mean score is lower than with
-merging.
+merging. With ``--deployed``, the rounds have the flips of a deployment, and are compared with its default clusters.
 
 With ``--rows``, the rows of each table are drawn again and again, with some noise on their measurements. Only the
 CPU time of the clustering is then compared, and the peak memory of the process is printed.
@@ -23,7 +23,7 @@ from pathlib import Path
 
 import msgspec
 import numpy as np
-from smaller_clusters import play, read
+from smaller_clusters import play, read, suggested
 
 from p2p_labeldp import experiment
 from p2p_labeldp.config import Clusters, Config
@@ -31,7 +31,7 @@ from p2p_labeldp.data import clustering
 from p2p_labeldp.data.clustering import Clustered, Floats
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import PrivacyWarning
-from p2p_labeldp.experiment import fitted_clusters
+from p2p_labeldp.experiment import fitted_clusters, preparation
 
 LARGEST_RATIO = 1.2
 NOISE = 0.15  # as a fraction of a measurement's standard deviation
@@ -55,11 +55,13 @@ def check_sizes(name: str, base: Config, table: UserTable, size: int, seeds: int
     return bool(sizes.min() >= size and ratio <= LARGEST_RATIO)
 
 
-def score_change(name: str, base: Config, table: UserTable, size: int, seeds: int) -> float:
+def score_change(name: str, base: Config, table: UserTable, size: int, seeds: int, *, deployed: bool) -> float:
     """Prints the calls and the score of merged and of equal clusters, and returns the change of the score."""
     rows = len(experiment.split_of(base, seed=0, table=table).train_labels)
-    both = Clusters(count=rows // size, minimum_size=size), Clusters(size=size)
-    configs = [msgspec.structs.replace(base, clusters=clusters) for clusters in both]
+    merged = msgspec.structs.replace(base, clusters=Clusters(count=rows // size, minimum_size=size))
+    if deployed:
+        merged = suggested(preparation.with_deployed_adversary(base), table, epsilon=1.0, seed=0)
+    configs = [merged, msgspec.structs.replace(merged, clusters=Clusters(size=size))]
     trials = np.array([[play(config, table, seed) for config in configs] for seed in range(seeds)])
     (merged_score, merged_calls), (equal_score, equal_calls) = trials.mean(axis=0)
     changes = trials[:, 1, 0] - trials[:, 0, 0]
@@ -97,6 +99,7 @@ def main() -> int:
     parser.add_argument("--sizes", nargs="*", type=int, default=[20, 50, 200])
     parser.add_argument("--scored", type=int, default=50)
     parser.add_argument("--seeds", type=int, default=8)
+    parser.add_argument("--deployed", action="store_true")
     parser.add_argument("--rows", type=int)
     given = parser.parse_args()
     warnings.simplefilter("ignore", PrivacyWarning)  # these labels are public
@@ -112,7 +115,7 @@ def main() -> int:
                 compare_times(name, features, table.label_space.classes, size)
         else:
             are_even += [check_sizes(name, base, table, size, given.seeds) for size in given.sizes]
-            changes.append(score_change(name, base, table, given.scored, given.seeds))
+            changes.append(score_change(name, base, table, given.scored, given.seeds, deployed=given.deployed))
     if given.rows:
         print(f"peak memory: {resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024} MiB")  # in KiB on Linux
         return 0

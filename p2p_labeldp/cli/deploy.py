@@ -24,6 +24,7 @@ from p2p_labeldp.cli.output import next_commands, planned_effort
 from p2p_labeldp.cli.output.answers import Verbose
 from p2p_labeldp.cli.output.new_file import warn_about_secrets
 from p2p_labeldp.config import Config, locate, text_files
+from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.deployment import image_names, needs
 from p2p_labeldp.deployment.shard import ShardContent, read_content
@@ -438,6 +439,14 @@ def _about_losses(plan: Plan, chosen: Config) -> Iterator[str]:
             f"one shard holds up to {share:.0%} of a cluster, and mechanism.tolerated_loss is {plan.tolerated_loss:g},"
             f" so losing a shard can spend labels without reports; {more_shards}raise the tolerated loss"
         )
+    elif shards > 1 and plan.minimum_size is not None and (chosen.clusters.size or 0) >= USUAL_MINIMUM_SIZE:
+        # A smaller size is its own minimum, and has a warning about delta.
+        needed = math.ceil(plan.minimum_size * shards / (shards - 1))
+        if plan.smallest_cluster < needed:
+            yield (
+                f"if a shard never starts, clusters fall below the minimum size of {plan.minimum_size} and cannot"
+                f" report; --cluster-size {needed} avoids that"
+            )
 
 
 def _long_step(what: str) -> AbstractContextManager[object]:

@@ -8,6 +8,7 @@ changes if the centres move a little. ``Borders`` has these derivatives, and mak
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 
 import numpy as np
@@ -21,6 +22,7 @@ _CANDIDATES = 4
 """Number of centres with which a point is compared while they move."""
 _DISTANCES_PER_BLOCK = 2**18  # computed at a time, so that they stay in the processor's cache
 _MIN_BLOCK_POINTS = 128  # with fewer, a matrix product spends its time reading the centres
+_POINTS_PER_REGION = 2048  # that share an origin
 _BORDER_WIDTH = 0.08
 """Distance up to which points count as near a border, as a fraction of the distance between neighbouring centres."""
 _LONGEST_MOVE = 0.25
@@ -41,17 +43,25 @@ class Sides:
 
 def nearby_centres(points: Points, centres: Points) -> Ids:
     """Returns a few nearest centres of each point, shape (n, m). Points that follow each other should be neighbours."""
+    regions = np.array_split(points, math.ceil(len(points) / _POINTS_PER_REGION))
+    return np.concatenate([_nearby_centres_in_region(region, centres) for region in regions])
+
+
+def _nearby_centres_in_region(points: Points, centres: Points) -> Ids:
+    # Far from the origin, the rounding errors of the products below would exceed the size of small cells.
+    origin = points[len(points) // 2]
+    shifted = centres - origin
+    # The product of these two is the squared distance, apart from the squared length of the point.
+    of_points = np.column_stack([points - origin, np.ones(len(points), dtype=np.float32)])
+    of_centres = np.vstack([-2 * shifted.T, squared_lengths(shifted)])
+
     candidates = np.empty((len(points), min(_CANDIDATES, len(centres))), dtype=np.int64)
     block_size = max(_MIN_BLOCK_POINTS, _DISTANCES_PER_BLOCK // len(centres))
     for start in range(0, len(points), block_size):
-        block = points[start : start + block_size]
-        # Far from the origin, the rounding errors of the product below would exceed the size of small cells.
-        origin = block[len(block) // 2]
-        shifted = centres - origin
-        distances = (block - origin) @ (-2 * shifted.T)  # without the point's own squared length
-        distances += squared_lengths(shifted)
-        positions = np.arange(len(block))
-        for column in candidates[start : start + block_size].T:
+        block = slice(start, start + block_size)
+        distances = of_points[block] @ of_centres
+        positions = np.arange(len(distances))
+        for column in candidates[block].T:
             column[:] = distances.argmin(axis=1)
             distances[positions, column] = np.inf
     return candidates

@@ -233,7 +233,8 @@ def _balanced(table: _Table, centres: _Centres, effort: _Effort, most_centres: i
         division = _Division.of(table, centres, candidates)
         has_moved = missing_before < math.inf
         if len(division.too_small) <= effort.given_up * centres.count and (has_moved or not effort.evens_out):
-            return centres.select(np.unique(division.sides.nearest))  # a centre without rows only takes room
+            used = np.unique(division.sides.nearest)  # a centre without rows only takes room
+            return centres.select(used[~np.isin(centres.cluster[used], division.too_small)])
 
         # The moves see only the candidates, so the last series can have ended better than this one begins.
         enough_progress = _PROGRESS * min(division.missing, missing_before or math.inf)

@@ -138,6 +138,14 @@ def test_deploy_names_a_size_that_saves_calls_only_if_that_is_worth_it(capsys, m
     assert "--cluster-size" not in notes
 
 
+def test_deploy_names_a_size_with_which_the_clusters_can_do_without_a_shard(capsys):
+    command = ["deploy", "compose", "breast-cancer", "--peers", "100", "--shards", "8", "--cluster-size"]
+    assert main([*command, "20", "--out", "tight"]) == 0
+    [size] = re.findall(r"if a shard never starts.* --cluster-size (\d+) avoids that", capsys.readouterr().err)
+    assert main([*command, size, "--out", "roomy"]) == 0
+    assert "never starts" not in capsys.readouterr().err
+
+
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files")
 def test_measure_trains_in_clusters_of_the_size_and_ends_with_their_run(capsys):

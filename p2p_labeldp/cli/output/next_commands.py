@@ -98,7 +98,7 @@ def with_configuration(
         """Returns the configuration, with those settings that the next command does not ignore."""
         scopes = {setting: SCOPES.get(parsed(setting)[0]) for setting in settings}
         used = [setting for setting, scope in scopes.items() if scope is None or use in scope.uses]
-        return [as_argument(configuration), *(word for setting in used for word in ("--set", setting))]
+        return [as_argument(configuration), *(word for setting in used for word in as_option(setting))]
 
     # A deployment gets the number of peers from --peers, and a measurement needs all rows for its large clusters.
     has_chosen_peers = any(parsed(setting)[0] == "data.peers" for setting in settings)
@@ -233,6 +233,12 @@ def _near(program: str) -> str:
     if sys.platform != "win32" or not Path(program).absolute().is_relative_to(Path.cwd()):
         return program
     return os.path.join(os.curdir, os.path.relpath(program))
+
+
+def as_option(setting: str) -> list[str]:
+    """Returns the words that give a setting of the form KEY=VALUE."""
+    key, _, value = (part.strip() for part in setting.partition("="))
+    return ["--cluster-size", value] if key == "clusters.size" and value.isdecimal() else ["--set", setting]
 
 
 def as_argument(path: str) -> str:

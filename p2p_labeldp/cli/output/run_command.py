@@ -1,7 +1,7 @@
 """The beginning of the ``run`` command that has the data and the settings of another command."""
 
 from p2p_labeldp.cli.options import data_source
-from p2p_labeldp.cli.output.next_commands import as_argument
+from p2p_labeldp.cli.output.next_commands import as_argument, as_option
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.reading import parsed
 from p2p_labeldp.config.scopes import SCOPES
@@ -27,5 +27,5 @@ def settings(source: data_source.Subject, config: Config, *, engine: str, withou
     for setting in source.changes:
         key = parsed(setting)[0]
         if not key.startswith(without) and SCOPES[key].includes(config, Use("run", engine=engine)):
-            words += ["--set", setting]
+            words += as_option(setting)
     return words
