@@ -48,12 +48,14 @@ class _Connector(aiohttp.TCPConnector):
 
     aiohttp would create a socket, race it against those for other addresses (Happy Eyeballs), and then hand it to the
     loop. That detour is a twentieth of the CPU time of a request, and every request to a peer has a new connection.
+    The method is private to aiohttp, so a call in any other form than today's is left to aiohttp.
     """
 
     async def _wrap_create_connection(self, *arguments: Any, **options: Any) -> tuple[asyncio.Transport, Any]:
-        addresses = options["addr_infos"]
-        request = options["req"]
-        if len(addresses) != 1 or options.get("ssl") or self._local_addr_infos:
+        addresses = options.get("addr_infos", ())
+        request = options.get("req")
+        is_plain = not options.get("ssl") and not getattr(self, "_local_addr_infos", True)
+        if request is None or len(arguments) != 1 or len(addresses) != 1 or not is_plain:
             return await super()._wrap_create_connection(*arguments, **options)
         host, port = addresses[0][4][:2]
         try:
