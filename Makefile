@@ -10,7 +10,7 @@ STEP := env VENV=$(VENV) $(PYTHON) make.py
 TESTING := $(STEP) testing
 # Many slow tests wait for deadlines, so they get more workers than there are cores. Each worker collects all tests.
 # The last option keeps TESTS=--last-failed from running all tests if it knows of no failed one.
-WORKERS := -n 4 --dist loadfile --no-loadscope-reorder --last-failed-no-failures=none
+WORKERS := -n 5 --dist loadfile --no-loadscope-reorder --last-failed-no-failures=none
 # tests/file_times.txt has the times of all slow tests at the usual depth, so no other run can be compared with it.
 GROWTH := $(if $(TESTS)$(filter full,$(TEST_DEPTH)),,--growth)
 
