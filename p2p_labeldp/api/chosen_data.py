@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -84,6 +85,7 @@ def check_given(
         f" {ARGUMENTS[key]}={user_settings.in_file[key]!r}"
         for key in _ALWAYS_REPLACED
         if key in user_settings.in_file and user_settings.in_file[key] != value_of(config, key) == value_of(usual, key)
+        if key != "clusters.minimum_size" or user_settings.in_file[key] <= (config.clusters.size or math.inf)
     ]
     if "mechanism.flip_probability" in user_settings.in_file:
         replaced.append("mechanism.flip_probability of the file has no effect, because epsilon= replaces it")

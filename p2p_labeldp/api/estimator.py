@@ -75,7 +75,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         clusters: Number of public clusters of the features. Default: a number that suits the number of rows.
         cluster_size: Clusters of this many rows or a few more, in place of ``clusters``.
-        minimum_size: Clusters with fewer rows are merged.
+        minimum_size: Clusters with fewer rows are merged. A smaller ``cluster_size`` lowers the value 20.
         tolerated_loss: Fraction of a cluster that may fail to answer in a real round of this ``rule``.
         accountant: Records the releases. Default: a new one, shared by all clones.
         random_state: None uses randomness of the operating system. With a seed, the fit is repeatable and not private.

@@ -434,9 +434,7 @@ def _remark_on_clusters(run: experiment.Run, *, count_is_given: bool) -> str:
     if len(reports.clusters) < run.result.peers:
         return ""
     sizes = np.bincount(reports.clusters).tolist()
-    return for_python(
-        cluster_remarks.remark(run.config.clusters, sizes, reports.features, count_is_given=count_is_given)
-    )
+    return for_python(cluster_remarks.remark(run.config, sizes, reports.features, count_is_given=count_is_given))
 
 
 def _refuse_duplicate_settings(settings: Mapping[str, Any], method: LearnerMethod | None) -> None:

@@ -78,6 +78,8 @@ def command(
                 table_notes.say_suggestion(suggestion, noise=True, verbose=verbose)
         else:
             table_notes.warn_of_revealing_columns(config, say=not quiet)
+        if not quiet:
+            _say_if_clusters_are_larger(source, data_dir)
         with progress.long_step(f"0 of {trials} trials done", say=not quiet) as step:
 
             def on_trial(number: int) -> None:
@@ -108,3 +110,19 @@ def command(
     words += ["--out", next_commands.first_free_name("trained")]
     following = next_commands.section([next_commands.NextCommand(purpose, words)])
     layout.show([*comparison_table.compared(record, title=source.title, verbose=verbose), following])
+
+
+def _say_if_clusters_are_larger(source: data_source.Subject, data_dir: str | None) -> None:
+    """Tries the clusters that the user has asked for. Those of the trials differ only by their held-out rows."""
+    from p2p_labeldp import experiment
+    from p2p_labeldp.cli.output import progress
+    from p2p_labeldp.experiment import cluster_remarks
+    from p2p_labeldp.reports.terminal import layout
+
+    count_is_given = "clusters.count" in source.given
+    if not count_is_given and source.config.clusters.size is None:
+        return
+    with progress.long_step("finding clusters"):
+        prepared = experiment.prepare(source.config, engine="population", seed=source.seed, data_directory=data_dir)
+    if remark := cluster_remarks.of_round(prepared, count_is_given=count_is_given):
+        layout.say(f"note: {remark}")

@@ -443,9 +443,10 @@ def _about_losses(plan: Plan, chosen: Config) -> Iterator[str]:
         # A smaller size is its own minimum, and has a warning about delta.
         needed = math.ceil(plan.minimum_size * shards / (shards - 1))
         if plan.smallest_cluster < needed:
+            more_peers = "" if plan.peers >= 2 * needed else f", with {2 * needed} peers or more"
             yield (
                 f"if a shard never starts, clusters fall below the minimum size of {plan.minimum_size} and cannot"
-                f" report; --cluster-size {needed} avoids that"
+                f" report; --cluster-size {needed} avoids that{more_peers}"
             )
 
 

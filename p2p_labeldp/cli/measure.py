@@ -218,14 +218,14 @@ def _print_answer(
 ) -> None:
     from p2p_labeldp.api.measuring import printed_tables, short_answer
 
-    saved = _saved(directory)
     if verbose:
         tables = printed_tables.sections(rows, resamples=settings.resamples)
         sections = short_answer.with_verdict(rows, [layout.TextSection("", [about]), *tables])
-        saved += " The figure is also there as SVG and PDF, and a simpler one as measure-overview.png."
+        other_forms = "The figure is also there as SVG and PDF, and a simpler one as measure-overview.png."
+        saved = f"{_saved(directory)} {other_forms}"
     else:
         sections = short_answer.sections(rows, resamples=settings.resamples)
-        saved += " The same command with --verbose prints all figures at once."
+        saved = f"{directory / 'measure.png'} and measure.csv. Add --verbose to print all figures."
     sections.append(layout.TextSection("Saved", [saved]))
     layout.show([*sections, next_commands.section(following)] if following else sections)
 

@@ -64,6 +64,10 @@ _SAMPLED_MEMBERS = 32
 _PROGRESS = 0.7
 """A series of moves must reduce the number of missing members to this fraction. Otherwise the clusters are stuck."""
 _RECENTRING_MOVES = 3  # between two steps of k-means, which alone would make the sizes uneven
+_TYPICAL_ROWS = 500  # that give the origin and the unit of the search
+_FARTHEST = 1e4  # in this unit; a row beyond it is searched as if it were there
+_KEPT_CLUSTERS = 0.75
+"""Earlier clusters count as those of a size only if they are at least this fraction of the possible number."""
 _MOST_SERIES = 40  # of moves; then the clusters that are still too small are dissolved
 _FURTHER_CENTRES = 3
 """Number of times that stuck clusters get a further centre, before they are dissolved instead."""
@@ -145,13 +149,13 @@ def clustered(features: npt.ArrayLike, *, size: int, most_centres: int | None = 
             f"{size} given; it must be from 1 to {len(rows)}, the number of rows", field="clusters.size"
         )
     mean, scale = clustering.mean_and_scale(rows)
-    table = _distinct_rows(clustering.standardise(rows, mean, scale), size)
+    table, origin, unit = _distinct_rows(clustering.standardise(rows, mean, scale), size)
     with clustering.thread_pools().limit(limits=1):  # the number of threads could change the rounding
         centres = _search(table, most_centres or len(rows))
 
     # The search has only estimated the distances. A peer computes them exactly, and that decides.
     while True:
-        positions = centres.positions.astype(np.float64)
+        positions = origin + unit * centres.positions.astype(np.float64)
         fitted = Clustering(mean=mean, scale=scale, centroids=positions, cluster_of_centroid=centres.cluster)
         clusters = fitted.assign(rows)
         too_small = np.flatnonzero(np.bincount(clusters, minlength=fitted.count) < size)
@@ -162,19 +166,32 @@ def clustered(features: npt.ArrayLike, *, size: int, most_centres: int | None = 
 
 def kept(earlier: Clustering, features: Floats, *, size: int) -> Clustered | None:
     """Returns the ``earlier`` clusters if they were fitted to these rows and have the size, and otherwise None."""
-    mean, _ = clustering.mean_and_scale(features)
+    mean, scale = clustering.mean_and_scale(features)
     if mean.shape != earlier.mean.shape or not np.allclose(mean, earlier.mean, rtol=1e-9, atol=0):
         return None
     clusters = earlier.assign(features)
     has_size = np.bincount(clusters, minlength=earlier.count).min() >= size
-    return Clustered(clustering=earlier, clusters=clusters) if has_size else None
+    table, _, _ = _distinct_rows(clustering.standardise(features, mean, scale), size)
+    are_enough = earlier.count >= _KEPT_CLUSTERS * _count_without_dividing(table)
+    return Clustered(clustering=earlier, clusters=clusters) if has_size and are_enough else None
 
 
-def _distinct_rows(rows: Floats, size: int) -> _Table:
-    """Joins equal rows. They count for at most one cluster, because they cannot be divided among several."""
+def _distinct_rows(rows: Floats, size: int) -> tuple[_Table, Floats, float]:
+    """Joins equal rows. They count for at most one cluster, because they cannot be divided among several.
+
+    Also returns the origin and the unit of the points, which follow the typical rows. One extreme value squeezes all
+    other standardised values together, and single precision could otherwise not tell them apart.
+    """
     first, repeats = clustering.distinct_rows(rows)
-    points = rows.astype(np.float32).take(first, axis=0)
-    return _Table(points, np.minimum(repeats, size).astype(np.float64), size)
+    sample = rows[first[:: 1 + len(first) // _TYPICAL_ROWS]]
+    origin = np.median(sample, axis=0)
+    unit = max(float(np.median(np.linalg.norm(sample - origin, axis=1))), 1e-30)
+    shifted = np.empty(rows.shape, dtype=np.float32)
+    np.subtract(rows, origin, out=shifted)
+    points = shifted.take(first, axis=0)
+    points /= unit
+    points.clip(-_FARTHEST, _FARTHEST, out=points)
+    return _Table(points, np.minimum(repeats, size).astype(np.float64), size), origin, unit
 
 
 def _search(table: _Table, most_centres: int) -> _Centres:

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from ipaddress import IPv4Network
 from typing import TYPE_CHECKING
 
+import numpy as np
 from msgspec.structs import replace
 
 from p2p_labeldp import experiment
@@ -35,6 +36,7 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import (
     cluster_remarks,
     config_checks,
+    fitted_clusters,
     public_round,
     single_cluster,
     suggested_clusters,
@@ -292,6 +294,8 @@ def make(
     if peers > config_checks.MAX_PROCESSES:  # that limit is for local runs; here a container is one process
         chosen = replace(chosen, network=replace(chosen.network, peers_per_process=peers))
     prepared = public_round.prepare_deployed(chosen)
+    if examples is not None and chosen.clusters.size is not None:
+        prepared = _with_clusters_of(examples, prepared, chosen.clusters.size)
     study = prepared.study
     parameters = study.terms
     smallest_cluster = int(prepared.sizes.min())
@@ -383,6 +387,19 @@ def make(
         remark=str(cluster_remarks.of_round(prepared, count_is_given=count_is_given)),
         equal_size=suggested_clusters.size_to_save_calls(prepared.config, prepared.split, smallest_cluster),
     )
+
+
+def _with_clusters_of(
+    examples: Sequence[ShardContent], prepared: experiment.PreparedRun, size: int
+) -> experiment.PreparedRun:
+    """Fits the clusters to the peers' own features, because clusters have their size only among the fitted rows."""
+    split = prepared.split
+    classes = split.label_space.classes
+    check_examples(examples, classes=classes, dimension=split.train_features.shape[1])
+    rows = np.array(sorted(example.features for example in examples))  # the order of the files could follow the labels
+    with renaming_field({"features": "--examples"}):
+        clustered = fitted_clusters.of_size(rows, size, classes)
+    return experiment.prepare(prepared.config, engine="processes", seed=None, clustered=clustered)
 
 
 def _effort(prepared: experiment.PreparedRun, sizes: Sequence[int], *, shards: int) -> duration.Effort:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from p2p_labeldp.config import Clusters
+from p2p_labeldp.config import Config
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.clustering import Floats
-from p2p_labeldp.experiment.preparation import PreparedRun
+from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
 from p2p_labeldp.remedies import Wording
 
 _MUCH_LARGER = 1.2
@@ -17,26 +17,26 @@ _MUCH_LARGER = 1.2
 def of_round(prepared: PreparedRun, *, count_is_given: bool) -> str:
     """Returns the ``remark`` for a round whose rows are at hand."""
     features = prepared.split.train_features
-    return remark(prepared.config.clusters, prepared.sizes.tolist(), features, count_is_given=count_is_given)
+    return remark(prepared.config, prepared.sizes.tolist(), features, count_is_given=count_is_given)
 
 
-def remark(clusters: Clusters, sizes: Sequence[int], features: Floats, *, count_is_given: bool) -> str:
+def remark(config: Config, sizes: Sequence[int], features: Floats, *, count_is_given: bool) -> str:
     """Returns a clause about the ``sizes`` of the clusters of these rows; empty if they are about as asked for.
 
     A number of clusters counts as asked for only if the user gave it, and not if it is a default or a suggestion.
     """
-    if clusters.size is not None:
-        return about_size(clusters.size, sizes, features)
-    return about_merging(clusters, sizes) if count_is_given else ""
+    if config.clusters.size is not None:
+        return about_size(config.clusters.size, sizes, features)
+    return about_merging(config, sizes) if count_is_given else ""
 
 
-def about_merging(clusters: Clusters, sizes: Sequence[int]) -> str:
+def about_merging(config: Config, sizes: Sequence[int]) -> str:
     """Returns a clause if merging has left at most half of the clusters."""
-    if 2 * len(sizes) > clusters.count:
+    if 2 * len(sizes) > config.clusters.count:
         return ""
-    size = max(sum(sizes) // clusters.count, clusters.minimum_size)
+    size = max(sum(sizes) // config.clusters.count, minimum_size(config))
     option = Wording(f"--cluster-size {size}", python=f"cluster_size={size}")
-    problem = f"merging the small clusters has left {len(sizes):,} of {clusters.count:,}"
+    problem = f"merging the small clusters has left {len(sizes):,} of {config.clusters.count:,}"
     return f"{problem}; for clusters of equal size, use " + option + " instead"
 
 

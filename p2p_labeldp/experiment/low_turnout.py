@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 
 import numpy as np
 
+from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
 from p2p_labeldp.defaults import DIALOGUE_MINIMUM_SIZE
 from p2p_labeldp.protocol.learner.merging import Grouping
 from p2p_labeldp.remedies import remedy
@@ -50,7 +51,9 @@ def note(
     if sizes_with is None:
         for size in range(min(sizes) + 1, sum(sizes) + 1):
             if lost_fraction([size], minimum_size) < _MAX_LOST_FRACTION:
-                return cost + remedy(f". --cluster-size {size} avoids that")
+                # A small size lowers the minimum, and a larger one would raise it again.
+                kept = f" --set clusters.minimum_size={minimum_size}" if minimum_size < USUAL_MINIMUM_SIZE else ""
+                return cost + remedy(f". --cluster-size {size}{kept} avoids that")
         return f"{cost}. More peers avoid that, or a lower clusters.minimum_size"
     count = len(sizes)
     while count > 1:

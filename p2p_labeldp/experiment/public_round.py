@@ -97,7 +97,6 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         known = Clustered(clustering=fitted, clusters=np.repeat(np.arange(fitted.count), self.sizes))
         if name in SOURCES and self.config.data.test_share:  # the learner can then test its model
             split = preparation.split_of(self.config, seed=None)
-            known = Clustered(clustering=fitted, clusters=fitted.assign(split.train_features))
         config = preparation.with_deployed_adversary(self.config)
         local = preparation.prepare(config, engine="processes", seed=None, split=split, clustered=known)
         unset = [phase for phase in _MIN_PHASE_SECONDS if getattr(self.config.exchange.deadlines, phase) is None]
@@ -194,7 +193,7 @@ def of_table(
     if rows_are_sample and size is not None:
         notes.append(cluster_remarks.about_sample(size, sizes, rows=len(rows), peers=expected_peers))
     else:
-        notes.append(cluster_remarks.remark(config.clusters, sizes, rows, count_is_given=not suggest))
+        notes.append(cluster_remarks.remark(config, sizes, rows, count_is_given=not suggest))
     if not rows_are_sample:
         merges = bool(config.exchange.mail)
         notes.append(low_turnout.note(sizes, minimum_size, sizes_with if size is None else None, merges=merges))

@@ -14,7 +14,7 @@ from p2p_labeldp.results.turnout import UNKNOWN, Cause, LostCluster, Turnout, co
 _MOST_LISTED = 15  # clusters in a line
 _NAMED_MEMBERS = 3
 _WAIT_LONGER = Wording("raise exchange.patience", plain="let the round wait longer")
-_FEWER_CLUSTERS = Wording("use a smaller clusters.count", plain="use fewer clusters")
+_FEWER_CLUSTERS = Wording("use a smaller clusters.count or a larger clusters.size", plain="use fewer clusters")
 _THEIR_IDS = (
     Wording("result.json and --json have", python="the result has", plain="the saved result has") + " their ids"
 )

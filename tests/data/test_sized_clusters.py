@@ -49,6 +49,7 @@ def test_rows_that_are_just_enough_give_exactly_the_size(first):
         pytest.param(normal(800, 4).round(), 50, id="some equal rows"),
         pytest.param(np.c_[normal(300, 2), np.full(300, 7.0)], 30, id="a constant feature"),
         pytest.param(1e140 * normal(300, 2), 30, id="huge values"),
+        pytest.param(np.r_[normal(400, 1), [[999_999_999]]], 20, id="one extreme value"),
         pytest.param(normal(12_000, 3), 100, id="many rows"),
     ],
 )
@@ -123,5 +124,6 @@ def test_earlier_clusters_are_kept_only_for_their_rows_and_their_size():
     earlier = sized_clusters.clustered(rows, size=20)
     assert sized_clusters.kept(earlier.clustering, rows, size=20).clusters.tolist() == earlier.clusters.tolist()
     assert sized_clusters.kept(earlier.clustering, rows, size=26) is None
-    assert sized_clusters.kept(earlier.clustering, rows + 0.001, size=2) is None
-    assert sized_clusters.kept(earlier.clustering, rows[:, :2], size=2) is None
+    assert sized_clusters.kept(earlier.clustering, rows, size=10) is None
+    assert sized_clusters.kept(earlier.clustering, rows + 1e-6, size=20) is None
+    assert sized_clusters.kept(earlier.clustering, rows[:, :2], size=20) is None

@@ -13,6 +13,7 @@ from support import depth
 from p2p_labeldp import ConfigurationError, LabelDPClassifier, compare, load, release_labels, run, simulate
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.output import planned_effort
+from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.experiment import public_round
 
 pytestmark = [pytest.mark.medium, pytest.mark.filterwarnings("ignore::UserWarning")]
@@ -85,6 +86,20 @@ def test_the_answer_says_if_equal_rows_force_larger_clusters(capsys):
     assert re.search(r"on average instead of 20, because up to \d\d rows are equal", capsys.readouterr().out)
 
 
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_figure_files")
+@pytest.mark.parametrize(
+    ("command", "words"),
+    [
+        ("compare --cluster-size 10 --trials 2", "on average instead of 10, because up to"),
+        ("measure --sizes 10 --trials 100 --steps 0 --out m", "size 10: the accuracy is that of clusters of about"),
+    ],
+)
+def test_a_comparison_and_a_measurement_say_so_too(capsys, command, words):
+    assert main([*command.split(), *write_table((X[:, :2] > 0).astype(int))]) == 0
+    assert words in "".join(capsys.readouterr())
+
+
 def test_a_single_cluster_gets_a_size_that_gives_two(capsys):
     assert main([*RUN, "--cluster-size", "60"]) == 0
     assert "a larger delta: --cluster-size 50" in capsys.readouterr().out
@@ -118,9 +133,21 @@ def test_a_learner_plans_the_size_for_the_peers_that_it_expects():
     sizes, notes = planned("clusters.size=50", "exchange.quorum=500")
     assert sizes == [50] * 10
     assert "each will have about 50 members" in notes
-    sizes, notes = planned("clusters.size=20")
-    [advised] = re.findall(r"cannot report.* --cluster-size (\d+) avoids that", notes)
-    assert "cannot report" not in planned(f"clusters.size={advised}")[1]
+    for size in (10, 20):
+        [advice] = re.findall("cannot report.* --cluster-size (.*) avoids that", planned(f"clusters.size={size}")[1])
+        assert "cannot report" not in planned(*f"clusters.size={advice}".split(" --set "))[1]
+
+
+def test_deploy_fits_the_size_to_the_given_examples():
+    Path("examples").mkdir()
+    for number, row in enumerate(np.random.default_rng(0).lognormal(size=(60, 30)).tolist()):
+        Path(f"examples/{number}.json").write_text(json.dumps({"features": row, "label": "benign"}))
+    options = ["--peers", "60", "--shards", "2", "--examples", "examples", "--cluster-size", "20"]
+    assert main(["deploy", "compose", "breast-cancer", *options, "--out", "d"]) == 0
+    [file] = Path("d").rglob("*.public.json")
+    signed = Clustering.from_payload(public_round.read(str(file)).prepared().deployed_terms.clustering)
+    rows = [json.loads(example.read_text())["features"] for example in Path("examples").iterdir()]
+    assert np.bincount(signed.assign(rows)).tolist() == [20] * 3
 
 
 def test_deploy_names_a_size_that_saves_calls_only_if_that_is_worth_it(capsys, monkeypatch):

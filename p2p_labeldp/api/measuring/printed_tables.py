@@ -47,6 +47,7 @@ _COMPARED = ("size", "shuffle", "1 colluder", "at delta", "local", "paper ~", "t
 _BOUNDED = ("size", "flip", "delta", "at most", "at least", "conforms")
 _SPREAD = ("size", "median size", "accuracy, 95 % interval")
 _AUC = ("AUC", "AUC, 95 % interval", "non-private AUC")
+_MOST_OF_EQUAL_PARTS = 1.5  # times the size, which two equal parts have if the rows are just too few for three
 _STATED = ("size", "delta", "stated", "at least", "verdict")
 
 
@@ -115,13 +116,8 @@ def notes(rows: Sequence[Row]) -> Iterator[str]:
     if any(row.pool for row in rows):
         yield f"pool: the members that stay; {measurements.POOL}"
     if any(row.accuracy_low is not None for row in rows):
-        yield f"accuracy: mean of {ACCURACY_ROUNDS} runs with arrays, in equal clusters of at least this size"
-    for row in rows:
-        if row.single_cluster_runs:
-            yield (
-                f"size {row.cluster_size}: {row.single_cluster_runs} of the {ACCURACY_ROUNDS} runs had a single"
-                " cluster, whose reported labels are independent of the features"
-            )
+        yield f"accuracy: mean of {ACCURACY_ROUNDS} runs with arrays, in clusters of at least this size"
+    yield from larger_clusters(rows)
     for method in dict.fromkeys(row.learner_method for row in rows if row.learner_method):
         yield f"the models were trained with the method {method}"
     if warning := unconverged(rows):
@@ -130,6 +126,22 @@ def notes(rows: Sequence[Row]) -> Iterator[str]:
         yield "the accuracy was computed from the true labels of your table, so it is not private"
     yield from missing_figures(rows)
     yield from contradictions(rows)
+
+
+def larger_clusters(rows: Sequence[Row]) -> Iterator[str]:
+    """Yields a finding for each size whose accuracy comes from a single cluster, or from much larger ones."""
+    for row in rows:
+        median = row.accuracy_cluster_size or 0
+        if row.single_cluster_runs:
+            yield (
+                f"size {row.cluster_size}: {row.single_cluster_runs} of the {ACCURACY_ROUNDS} runs had a single"
+                " cluster, whose reported labels are independent of the features"
+            )
+        elif median > _MOST_OF_EQUAL_PARTS * row.cluster_size:
+            yield (
+                f"size {row.cluster_size}: the accuracy is that of clusters of about {median:,.0f}, because the rows"
+                " could not be divided further; equal rows always share a cluster"
+            )
 
 
 def missing_figures(rows: Sequence[Row]) -> Iterator[str]:

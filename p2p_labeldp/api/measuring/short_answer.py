@@ -25,6 +25,8 @@ def sections(rows: Sequence[Row], *, resamples: bool) -> list[TextSection]:
     figures: list[Part] = [_introduction(rows, has_flips="flip" in columns), printed_tables.table(rows, columns)]
     if comparison := " ".join(_comparison(rows)):
         figures.append(comparison)
+    if larger := list(printed_tables.larger_clusters(rows)):
+        figures.append(layout.Bullets(larger))
     return with_verdict(rows, [TextSection("Privacy", figures)])
 
 
