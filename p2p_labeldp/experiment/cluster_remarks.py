@@ -51,7 +51,9 @@ def about_size(size: int, sizes: Sequence[int], features: Floats) -> str:
     _, repeats = clustering.distinct_rows(clustering.standardise(features, *clustering.mean_and_scale(features)))
     if repeats.max() == len(features):
         return f"{problem}, because all rows are equal, and equal rows always share a cluster"
-    if 2 * len(repeats) <= len(features) or 2 * repeats.max() >= size * len(features) / peers > 2:
+    most_rows_repeat = len(repeats) <= len(features) / 2
+    can_fill_half_a_cluster = repeats.max() >= max(size / 2, 2)
+    if most_rows_repeat or can_fill_half_a_cluster:
         return f"{problem}, because up to {repeats.max():,} rows are equal, and equal rows always share a cluster"
     return f"{problem}, because no centres were found that divide these rows more evenly"
 

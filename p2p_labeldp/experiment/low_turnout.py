@@ -51,9 +51,7 @@ def note(
     if sizes_with is None:
         for size in range(min(sizes) + 1, sum(sizes) + 1):
             if lost_fraction([size], minimum_size) < _MAX_LOST_FRACTION:
-                # A small size lowers the minimum, and a larger one would raise it again.
-                kept = f" --set clusters.minimum_size={minimum_size}" if minimum_size < USUAL_MINIMUM_SIZE else ""
-                return cost + remedy(f". --cluster-size {size}{kept} avoids that")
+                return cost + _advise_size(size, minimum_size)
         return f"{cost}. More peers avoid that, or a lower clusters.minimum_size"
     count = len(sizes)
     while count > 1:
@@ -65,6 +63,12 @@ def note(
             advice = remedy(f". --clusters 1 --set clusters.minimum_size={smaller} avoids that, with more noise")
             return cost + advice + _dialogue_caveat(smaller)
     return f"{cost}. Only more peers avoid that"
+
+
+def _advise_size(size: int, minimum_size: int) -> str:
+    if minimum_size < USUAL_MINIMUM_SIZE:  # it can come from a small size, and would then rise with the advised one
+        return remedy(f". --cluster-size {size} --set clusters.minimum_size={minimum_size} avoids that")
+    return remedy(f". --cluster-size {size} avoids that")
 
 
 def explain_declined_merging(grouping: Grouping) -> str:

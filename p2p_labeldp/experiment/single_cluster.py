@@ -95,7 +95,7 @@ def _advise_smaller_size(prepared: PreparedRun, size: int) -> str:
         return "use features in which the rows differ more, so that they form several clusters"
     if half < prepared.config.policy.minimum_size:
         return "use more peers, so that they form several clusters"
-    options = remedy(f": --cluster-size {half}", python=f": cluster_size={half}")
+    options = remedy(f": --cluster-size {half}")
     if prepared.config.clusters.minimum_size > half:
-        options += remedy(f" --set clusters.minimum_size={half}", python=f", minimum_size={half}")
+        options += remedy(f" --set clusters.minimum_size={half}")
     return "use more peers, or smaller clusters, which have a larger delta" + options

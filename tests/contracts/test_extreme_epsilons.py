@@ -185,16 +185,18 @@ def separated(direction, magnitude):
 
 
 ROUND = {"cluster_size": 20, "adversary": "malicious"}
+# At the smallest epsilon the reports are pure noise, and about one fit in 300 rightly warns that it has not converged.
+# So the calls that fit risks have a seed.
 CALLS = {
     **{
         f"release_labels(epsilon) {key}": lambda e, key=key: package.release_labels(X, Y, epsilon=e, mechanism=key)
         for key in MECHANISMS
     },
     **{
-        f"simulate(epsilon) {key}": lambda e, key=key: package.simulate(X=X, y=Y, epsilon=e, mechanism=key)
+        f"simulate(epsilon) {key}": lambda e, key=key: package.simulate(X=X, y=Y, epsilon=e, mechanism=key, seed=0)
         for key in MECHANISMS
     },
-    "simulate(epsilon) risk": lambda e: package.simulate(X=X, y=Y, epsilon=e, method="risk").predict_proba(X),
+    "simulate(epsilon) risk": lambda e: package.simulate(X=X, y=Y, epsilon=e, method="risk", seed=0).predict_proba(X),
     "LabelDPClassifier(epsilon)": lambda e: package.LabelDPClassifier(epsilon=e).fit(X, Y).accountant_,
     "LabelDPClassifier(epsilon) 3 classes": lambda e: package.LabelDPClassifier(epsilon=e).fit(X, THREE).accountant_,
     "plan(epsilon)": lambda e: package.plan(epsilon=e, **ROUND),
@@ -210,7 +212,7 @@ CALLS = {
     "Accountant.delta(epsilon)": lambda e: accounted(lambda one: one.labels(epsilon=1.0, **ROUND))[0].delta(e),
     "audit(epsilon)": lambda e: package.audit(cluster_size=8, mechanism="uniform_rr", trials=20, epsilon=e),
     "measure(epsilon)": lambda e: package.measure(X=X, y=Y, sizes=[8], trials=20, steps=0, epsilon=e),
-    "compare(epsilon)": lambda e: package.compare(X=X, y=THREE, trials=2, epsilon=e),
+    "compare(epsilon)": lambda e: package.compare(X=X, y=THREE, trials=2, epsilon=e, seed=0),
     "federate(epsilon)": lambda e: package.federate(X=X, y=Y, epsilon=e, settings={"updates.rounds": 2}),
     "open_round(epsilon)": lambda e: round_of_three(e, max_epsilon=None),
     "take_part(max_epsilon)": lambda e: round_of_three(max_epsilon=e),

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 from sklearn.datasets import load_breast_cancer
 from support import depth
 
-from p2p_labeldp.data import sized_clusters
+from p2p_labeldp.data import centre_search, sized_clusters
 from p2p_labeldp.data.clustering import Clustering, standardise
 from p2p_labeldp.errors import ConfigurationError
 
@@ -94,7 +94,7 @@ def test_no_centre_is_a_row():
 
 
 def test_clusters_that_the_search_leaves_too_small_are_dissolved(monkeypatch):
-    monkeypatch.setattr(sized_clusters, "_MOST_SERIES", 0)
+    monkeypatch.setattr(centre_search, "_MOST_SERIES", 0)
     sizes = sizes_of(CANCER, 20)
     assert sizes.min() >= 20
     assert len(sizes) < 25

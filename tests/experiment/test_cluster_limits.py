@@ -12,7 +12,7 @@ from support.network.free_ports import free_ports
 import p2p_labeldp
 from p2p_labeldp import ConfigurationError, open_round
 from p2p_labeldp.cli import main
-from p2p_labeldp.data import clustering, sized_clusters
+from p2p_labeldp.data import centre_search, clustering, sized_clusters
 from p2p_labeldp.deployment import kubernetes
 from p2p_labeldp.experiment import deployed_learner, public_round, suggested_clusters
 from p2p_labeldp.network import learner
@@ -191,7 +191,7 @@ def test_a_size_that_is_too_small_for_a_manifest_is_refused_with_the_smallest_th
 def on_another_processor(monkeypatch):
     """Lets the search for clusters of a size end with other centres, as different rounding can."""
     with monkeypatch.context() as other:
-        other.setattr(sized_clusters, "_USUAL_GAIN", 0.5)
+        other.setattr(centre_search, "_USUAL_GAIN", 0.5)
         yield
 
 
