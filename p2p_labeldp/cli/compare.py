@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import answers, next_commands
+from p2p_labeldp.config import Config
 from p2p_labeldp.config.uses import Use
 
 HELP = """\
@@ -61,7 +62,7 @@ def command(
     source.check_keys(Use("compare"))
 
     from p2p_labeldp.api import comparing, own_mechanism
-    from p2p_labeldp.cli.output import progress, run_command, table_notes
+    from p2p_labeldp.cli.output import progress, table_notes
     from p2p_labeldp.reports.terminal import comparison_table, layout
 
     config = source.config
@@ -78,8 +79,6 @@ def command(
                 table_notes.say_suggestion(suggestion, noise=True, verbose=verbose)
         else:
             table_notes.warn_of_revealing_columns(config, say=not quiet)
-        if not quiet:
-            _say_if_clusters_are_larger(source, data_dir)
         with progress.long_step(f"0 of {trials} trials done", say=not quiet) as step:
 
             def on_trial(number: int) -> None:
@@ -95,34 +94,52 @@ def command(
                 kind=kind,
                 dask=dask,
             )
+    if not quiet:
+        _say_if_clusters_are_larger(source, data_dir)
     record = comparing.plain(comparison)
     if as_json:
         answers.answer(record, as_json=True)
         return
     best = comparison_table.recommended(record)
     purpose = f"train {comparison_table.name_of(best)}, the best private mechanism that `run` has"
-    trained = replace(config, mechanism=replace(config.mechanism, kind=best["key"]))
-    words = run_command.of_data(source, table)
-    words += [] if source.fixed else ["--clusters", str(config.clusters.count)]
-    words += run_command.settings(source, trained, engine="population", without="learner.method")
-    words += [] if data_dir is None else ["--data-dir", data_dir]
-    words += ["--mechanism", best["key"], "--set", f"learner.method={best['method']}", "--engine", "population"]
-    words += ["--out", next_commands.first_free_name("trained")]
+    words = _training_words(source, table, config, mechanism=best["key"], method=best["method"], data_dir=data_dir)
     following = next_commands.section([next_commands.NextCommand(purpose, words)])
     layout.show([*comparison_table.compared(record, title=source.title, verbose=verbose), following])
 
 
+def _training_words(
+    source: data_source.Subject, table: _Options, config: Config, *, mechanism: str, method: str, data_dir: str | None
+) -> list[str]:
+    """Returns the ``run`` command that trains a row of the comparison, with the same clusters and the same method."""
+    from p2p_labeldp.cli.output import run_command
+
+    trained = replace(config, mechanism=replace(config.mechanism, kind=mechanism))
+    words = run_command.of_data(source, table)
+    words += [] if source.fixed else ["--clusters", str(config.clusters.count)]
+    words += run_command.settings(source, trained, engine="population", without="learner.method")
+    words += [] if data_dir is None else ["--data-dir", data_dir]
+    words += ["--mechanism", mechanism, "--set", f"learner.method={method}", "--engine", "population"]
+    return [*words, "--out", next_commands.first_free_name("trained")]
+
+
 def _say_if_clusters_are_larger(source: data_source.Subject, data_dir: str | None) -> None:
     """Tries the clusters that the user has asked for. Those of the trials differ only by their held-out rows."""
+    import numpy as np
+
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.output import progress
-    from p2p_labeldp.experiment import cluster_remarks
+    from p2p_labeldp.experiment import cluster_remarks, fitted_clusters
     from p2p_labeldp.reports.terminal import layout
 
+    config = source.config
     count_is_given = "clusters.count" in source.given
-    if not count_is_given and source.config.clusters.size is None:
+    if not count_is_given and config.clusters.size is None:
         return
     with progress.long_step("finding clusters"):
-        prepared = experiment.prepare(source.config, engine="population", seed=source.seed, data_directory=data_dir)
-    if remark := cluster_remarks.of_round(prepared, count_is_given=count_is_given):
+        split = experiment.split_of(config, seed=source.seed, data_directory=data_dir)
+        features = split.train_features
+        seed = experiment.PUBLIC_SEED if source.seed is None else source.seed
+        clustered = fitted_clusters.fit(features, config.clusters, split.label_space.classes, seed=seed)
+    sizes = np.bincount(clustered.clusters).tolist()
+    if remark := cluster_remarks.remark(config, sizes, features, count_is_given=count_is_given):
         layout.say(f"note: {remark}")

@@ -57,7 +57,6 @@ EXCEPTIONS = {
         ("optional.nodes.node_checks.build_codec", "tag=", ANYONE),
     ],
     "it is part of the next command": [
-        ("cli.compare.command", "--out", "compare"),
         ("cli.measure._next", "--cluster-size", "measure"),
         ("cli.output.next_commands.as_option", "--cluster-size", "measure"),
         ("cli.output.planned_round._planning", "--adversary", "deploy"),
