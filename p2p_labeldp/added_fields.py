@@ -19,7 +19,7 @@ _Class = TypeVar("_Class", bound=type)
 def fills_added_fields(cls: _Class) -> _Class:
     """Gives the fields that a pickle lacks their defaults. Write it above ``@dataclass(frozen=True, slots=True)``."""
     # A base class could not do this, because `dataclass` overrides an inherited `__setstate__`.
-    cls.__setstate__ = _restore  # type: ignore[attr-defined]
+    cls.__setstate__ = _restore  # type: ignore[attr-defined]  # `type` does not declare it, but pickle reads it
     return cls
 
 

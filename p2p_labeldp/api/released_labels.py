@@ -30,6 +30,7 @@ from p2p_labeldp.api.accountant import Accountant, distinct_clusters
 from p2p_labeldp.api.arguments import Default, check_cluster_arguments, own_errors, warn_of_unused
 from p2p_labeldp.api.groups import BESIDE_GROUPS
 from p2p_labeldp.api.seeds import Seed, seed_of
+from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
 from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.data import clustering, sized_clusters
 from p2p_labeldp.data.labels import MAX_CLASSES
@@ -44,7 +45,7 @@ from p2p_labeldp.results import central_mechanisms
 
 Ids: TypeAlias = npt.NDArray[np.int64]
 Floats: TypeAlias = npt.NDArray[np.float64]
-MINIMUM_SIZE = Default(20)
+MINIMUM_SIZE = Default(USUAL_MINIMUM_SIZE)
 MECHANISMS = tuple(key for key in kinds.table() if key != no_privacy.KIND.key)
 
 

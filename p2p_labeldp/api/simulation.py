@@ -33,6 +33,7 @@ from p2p_labeldp.api.frames import Tabular, feature_matrix
 from p2p_labeldp.api.groups import BESIDE_GROUPS, as_clusters, with_groups
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config import tolerated_loss as default_loss
+from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.labels import LabelSpace
@@ -61,7 +62,7 @@ Engine: TypeAlias = Literal["population", "virtual", "processes"]
 Predictions: TypeAlias = Literal["text", "as given"]
 _TOLERATED_LOSS = DefaultShare(default_loss.IF_ALL_STAY)
 _EPSILON = DefaultShare(1.0)
-MINIMUM_SIZE = Default(20)
+MINIMUM_SIZE = Default(USUAL_MINIMUM_SIZE)
 TEST_SIZE = DefaultShare(0.2)
 _TEXT = cast("Predictions", DefaultText("text"))
 _TEXT_WARNING = (

@@ -26,7 +26,8 @@ class Clusters(Section, frozen=True, kw_only=True):
     minimum_size: Annotated[int, Whole(at_least=2)] = USUAL_MINIMUM_SIZE
     """Smallest number of members of a cluster. A smaller cluster of KMeans is merged into the nearest one, and in a
     real round, a cluster in which fewer peers have joined takes no part. A cluster of 20 needs a flip probability of
-    about 0.06 for epsilon = 1. Smaller clusters need much more noise. With a smaller ``size``, that is the default."""
+    about 0.06 for epsilon = 1. Smaller clusters need much more noise. If ``size`` is below 20, the default of this key
+    is ``size`` instead."""
 
     size: Annotated[int | None, Whole(at_least=2)] = None
     """Number of members of each cluster, as with ``--cluster-size``. No cluster is smaller, and most have a few members

@@ -72,9 +72,9 @@ def _advise_more_clusters(prepared: PreparedRun) -> str:
         return "a model needs reports from several clusters, so more of their members must take part"
     if prepared.split.train_groups is not None:
         return "give several groups, or leave out groups"
-    features = prepared.split.train_features
     if prepared.config.clusters.size is not None:
         return _advise_smaller_size(prepared, prepared.config.clusters.size)
+    features = prepared.split.train_features
     usual_size = prepared.config.clusters.minimum_size
     size = usual_size
     while size >= prepared.config.policy.minimum_size:

@@ -47,8 +47,9 @@ _COMPARED = ("size", "shuffle", "1 colluder", "at delta", "local", "paper ~", "t
 _BOUNDED = ("size", "flip", "delta", "at most", "at least", "conforms")
 _SPREAD = ("size", "median size", "accuracy, 95 % interval")
 _AUC = ("AUC", "AUC, 95 % interval", "non-private AUC")
-_MOST_OF_EQUAL_PARTS = 1.5  # times the size, which two equal parts have if the rows are just too few for three
 _STATED = ("size", "delta", "stated", "at least", "verdict")
+_MOST_OF_EQUAL_PARTS = 1.5
+"""Equal clusters have at most this multiple of the size. That happens with two, if the rows are too few for three."""
 
 
 def text(rows: Sequence[Row], *, resamples: bool) -> str:

@@ -71,7 +71,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """Accuracy of a model trained on the true labels."""
     accuracy_cluster_size: float | None
     """Median cluster size in the runs that measured the accuracy. The rows are divided into whole clusters, so it is
-    above s, by much if there are rows for only one or two."""
+    at least s. It can be much larger if the rows are enough for only one or two clusters."""
     config_hash: str
     """SHA-256 of the configuration."""
     seed: int
