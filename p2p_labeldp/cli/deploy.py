@@ -413,14 +413,25 @@ def _about_machine(plan: Plan, *, this_one: bool) -> Iterator[str]:
 
 
 def _note_nodes(plan: Plan) -> None:
-    """Says how many shards may share a node, because they are lost together. ``_about_losses`` warns if none may."""
-    spare = 0 if plan.updates else plan.spare_shards
+    """Says how many nodes the round needs to outlast one of them, and with which tolerated loss three are enough.
+
+    The shards of a node are lost together. ``_about_losses`` warns if the round cannot even lose a single shard.
+    """
+    if plan.updates:
+        return
+    shards = len(plan.shards)
+    spare = plan.spare_shards
+    on_one_of_three = math.ceil(shards / 3)
+    loss = plan.losses.tolerated_loss_for(on_one_of_three) if spare < on_one_of_three else None
+    for_three = "" if loss is None else f"3 nodes are enough with --set mechanism.tolerated_loss={loss:g}"
     if spare:
-        shards = len(plan.shards)
         _note(
             f"the round can do without {spare} of its {shards} shards, so to outlast a node that never returns, at most"
             f" {counted(spare, 'shard')} may run on each, which takes {math.ceil(shards / spare)} nodes"
+            + (for_three and f"; {for_three}")
         )
+    elif for_three:
+        _note(f"to outlast a node that never returns, {for_three}")
 
 
 def _about_losses(plan: Plan, chosen: Config) -> Iterator[str]:
@@ -434,10 +445,13 @@ def _about_losses(plan: Plan, chosen: Config) -> Iterator[str]:
     shards_needed = plan.shards_needed
     if shards_needed is None or shards < shards_needed:
         share = max(math.ceil(size / shards) / size for size in plan.cluster_sizes)
-        more_shards = "" if shards_needed is None else f"use --shards {shards_needed} or more, or "
+        remedies = [] if shards_needed is None else [f"use --shards {shards_needed} or more"]
+        if plan.losses.tolerated_loss_for(1) is not None:
+            remedies.append("raise the tolerated loss")
+        remedy = ", or ".join(remedies) or "use more shards, and raise the tolerated loss"
         yield (
             f"one shard holds up to {share:.0%} of a cluster, and mechanism.tolerated_loss is {plan.tolerated_loss:g},"
-            f" so losing a shard can spend labels without reports; {more_shards}raise the tolerated loss"
+            f" so losing a shard can spend labels without reports; {remedy}"
         )
     elif shards > 1 and plan.minimum_size is not None and (chosen.clusters.size or 0) >= USUAL_MINIMUM_SIZE:
         # A smaller size is its own minimum, and has a warning about delta.

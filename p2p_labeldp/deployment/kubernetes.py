@@ -41,6 +41,8 @@ _NO_REPORTS = [3, 4]
 _SEND_SIGUSR1 = ("sh", "-c", "kill -USR1 1")  # the image has no program `kill`
 END_ROUND = ("exec", f"job/{LEARNER}", "--", *_SEND_SIGUSR1)
 """Arguments of ``kubectl`` that end a waiting round."""
+JOB_HAS_ENDED = "jsonpath=.status.conditions"
+"""What ``kubectl wait`` waits for. A running Job has no condition, and ``condition=complete`` would miss a failure."""
 _HEALTH = (
     "import http.client as h; c = h.HTTPConnection(*'{0}'.split(':'), timeout=5); c.request('GET', '/healthz');"
     " raise SystemExit(c.getresponse().status != 200)"

@@ -18,7 +18,6 @@ import numpy as np
 from msgspec.structs import replace
 
 from p2p_labeldp import experiment
-from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.public_features import UPDATES_SUFFIX
 from p2p_labeldp.config.uses import Use
@@ -31,6 +30,7 @@ from p2p_labeldp.deployment.example_file import class_named
 from p2p_labeldp.deployment.needs import PEER_FILES as PEER_FILES
 from p2p_labeldp.deployment.needs import SHARED_FILES as SHARED_FILES
 from p2p_labeldp.deployment.shard import HostsBySize, Member, Shard, ShardContent, member_bytes
+from p2p_labeldp.deployment.shard_losses import ShardLosses
 from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import (
@@ -44,6 +44,7 @@ from p2p_labeldp.experiment import (
 )
 from p2p_labeldp.network.learner import MAX_CONNECTIONS
 from p2p_labeldp.protocol import admission
+from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.round_parameters import MAX_JOIN_SECONDS
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.reports import early_warnings
@@ -94,6 +95,8 @@ class Plan:
         smallest_cluster: Number of members of the smallest cluster.
         cluster_sizes: Number of members of each cluster. They are spread evenly over the shards.
         tolerated_loss: Share of its members that a cluster may lose in this round.
+        needs_majority: Whether more than half of a cluster's members must remain in any case, to vote for its pool.
+        masking: The settings of the masked sums; None for resampling.
         longest_seconds: Time after which the learner has ended at the latest, if it is not interrupted.
         effort: Calls and time of the round if nothing fails.
         warnings: What the report of the round would warn of, as far as it is known already.
@@ -111,6 +114,8 @@ class Plan:
     smallest_cluster: int = 0
     cluster_sizes: tuple[int, ...] = ()
     tolerated_loss: float = 0.0
+    needs_majority: bool = False
+    masking: Masking | None = None
     longest_seconds: float = 0.0
     effort: duration.Effort = field(default_factory=duration.Effort)
     warnings: tuple[str, ...] = ()
@@ -147,28 +152,25 @@ class Plan:
         return max(len(shard.peers) for shard in self.shards)
 
     @property
+    def losses(self) -> ShardLosses:
+        """What the loss of shards does to the round."""
+        return ShardLosses(
+            shards=len(self.shards),
+            cluster_sizes=self.cluster_sizes,
+            tolerated_loss=self.tolerated_loss,
+            needs_majority=self.needs_majority,
+            masking=self.masking,
+        )
+
+    @property
     def shards_needed(self) -> int | None:
         """Smallest number of shards with which every cluster can lose one of them; None if no number is enough."""
-        spare = self._spare_members()
-        if not all(spare.values()):
-            return None
-        return max((math.ceil(size / members) for size, members in spare.items()), default=1)
+        return self.losses.shards_needed()
 
     @property
     def spare_shards(self) -> int:
         """Largest number of shards that every cluster can lose at once, whichever they are."""
-        shards = len(self.shards)
-        spare = self._spare_members()
-
-        def is_tolerated(lost: int) -> bool:
-            # Each shard has size // shards members of a cluster, and size % shards of them have one more.
-            return all(lost * (size // shards) + min(lost, size % shards) <= most for size, most in spare.items())
-
-        return max(filter(is_tolerated, range(shards)))
-
-    def _spare_members(self) -> dict[int, int]:
-        """Returns how many members a cluster can lose, by its size."""
-        return {size: size - holding_minimum(size, self.tolerated_loss) for size in self.cluster_sizes}
+        return max(filter(self.losses.outlasts, range(len(self.shards))))
 
     @property
     def shard_mib(self) -> int:
@@ -378,6 +380,8 @@ def make(
         smallest_cluster=smallest_cluster,
         cluster_sizes=sizes,
         tolerated_loss=prepared.deployed_terms.tolerated_loss,
+        needs_majority=chosen.resamples and prepared.deployed_terms.adversary == "malicious",
+        masking=None if parameters.masking is None else replace(parameters.masking, colluders=colluders),
         longest_seconds=longest_seconds,
         effort=effort,
         warnings=tuple(map(str, warnings)),

@@ -127,3 +127,10 @@ def test_each_epsilon_stands_beside_its_adversary(capsys, colluders, adversary):
     out = words_of(capsys.readouterr().out)
     assert f"learner {adversary} 1.000 1.00e-2" in out
     assert "learner and one or more malicious members" in out
+
+
+@pytest.mark.parametrize(("adversary", "needed"), [("malicious", "more than half of the"), ("curious", "at least 4")])
+def test_a_large_tolerated_loss_does_not_replace_the_majority(capsys, adversary, needed):
+    options = ["--cluster-size", "10", "--epsilon", "1", "--tolerated-loss", "0.6", "--adversary", adversary]
+    assert main(["plan", *options]) == 0
+    assert f"0.6, {needed} members must" in " ".join(capsys.readouterr().out.split())

@@ -370,6 +370,14 @@ def test_the_printed_commands_name_the_written_files_and_a_new_place_for_the_res
     assert main(shlex.split(re.search(r" (plan .* --leaving .*)", out)[1])) == 0
 
 
+@pytest.mark.medium
+def test_the_commands_for_kubernetes_show_the_learners_log_and_do_not_wait_for_a_failed_job(tmp_path, capsys):
+    assert main(["deploy", "k8s", *SMALL, "--out", str(tmp_path / "round")]) == 0
+    said = capsys.readouterr().out
+    assert "kubectl logs -f job/p2p-learner" in said
+    assert "--for=jsonpath=.status.conditions job/p2p-learner" in said
+
+
 def test_two_deployments_in_folders_of_one_name_share_no_volume(deployed):
     (first,) = documents((out := deployed("compose")) / "compose.yaml")
     out.rename(out.with_name("first"))

@@ -12,6 +12,8 @@ from p2p_labeldp.config import load
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.deployment import plan
 from p2p_labeldp.deployment.shard import ShardContent
+from p2p_labeldp.deployment.shard_losses import ShardLosses
+from p2p_labeldp.protocol.manifest import Masking
 
 PEERS = 200
 SETTINGS = ["clusters.count=4", "mechanism.target_epsilon=none", "mechanism.flip_probability=0.1"]
@@ -87,6 +89,40 @@ def test_kubernetes_says_how_many_shards_may_share_a_node(tmp_path, capsys, shar
     """The cluster can lose 6 of its 25 members, and two of eight shards have up to 7."""
     assert deploy(tmp_path, f"--shards={shards}", "--set=mechanism.tolerated_loss=0.25") == 0
     assert re.search(f"at most {spare} shards? may run on each, which takes {nodes} nodes", capsys.readouterr().err)
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(("adversary", "spare"), [("malicious", 3), ("curious", 5)])
+def test_spare_shards_leave_a_majority_where_the_pool_needs_votes(tmp_path, capsys, adversary, spare):
+    """Four of eight shards have up to 13 of the 25 members."""
+    settings = ["--set=mechanism.tolerated_loss=0.75", f"--set=exchange.adversary={adversary}"]
+    assert deploy(tmp_path, "--shards=8", *settings) == 0
+    assert f"can do without {spare} of its 8 shards" in capsys.readouterr().err
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(("shards", "loss"), [(8, "0.4"), (3, "0.4"), (5, "0.4")])
+def test_three_nodes_are_enough_with_the_tolerated_loss_that_is_named(tmp_path, capsys, shards, loss):
+    assert deploy(tmp_path / "first", f"--shards={shards}") == 0
+    assert f"3 nodes are enough with --set mechanism.tolerated_loss={loss}\n" in capsys.readouterr().err
+    assert deploy(tmp_path / "second", f"--shards={shards}", f"--set=mechanism.tolerated_loss={loss}") == 0
+    assert "which takes 3 nodes\n" in capsys.readouterr().err
+
+
+@pytest.mark.medium
+def test_no_tolerated_loss_is_advised_for_a_shard_with_half_of_the_votes(tmp_path, capsys):
+    assert deploy(tmp_path, "--shards=2") == 0
+    said = capsys.readouterr().err
+    assert "; use --shards 5 or more\n" in said
+    assert "3 nodes" not in said
+
+
+@pytest.mark.parametrize(("colluders", "loss"), [(2, 0.4), (10, None)])
+def test_no_tolerated_loss_is_advised_that_the_peers_of_a_masked_sum_would_refuse(colluders, loss):
+    """All 40 peers are one group, of which 22 or 26 must confirm the sum. Three shards have 15 of them."""
+    masking = Masking(colluding_share=0.0, one_group=True, colluders=colluders)
+    losses = ShardLosses(shards=8, cluster_sizes=(19, 21), tolerated_loss=0.05, needs_majority=False, masking=masking)
+    assert losses.tolerated_loss_for(3) == loss
 
 
 def test_an_example_that_has_no_cluster_is_refused(tmp_path, capsys):

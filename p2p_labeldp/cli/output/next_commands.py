@@ -142,17 +142,20 @@ def with_kubernetes(
     to the one of ``build-image`` that it stands for. With it, the commands begin with building and pushing them.
     """
     from p2p_labeldp.deployment.compose import RESULT
-    from p2p_labeldp.deployment.kubernetes import LEARNER, READER
+    from p2p_labeldp.deployment.kubernetes import JOB_HAS_ENDED, LEARNER, READER
 
     peers, learner, reader = (["-f", _file(directory, f"{name}.yaml")] for name in ("peers", "learner", "result"))
     result = _result_of(directory)
     timeout = f"--timeout={_START_MINUTES + math.ceil(longest_seconds / 60)}m"
     running = partial(NextCommand, "run the round")
+    following = partial(NextCommand, "follow its log (again if the learner had not started)")
+    waiting = partial(NextCommand, "wait for its end")
     fetching = partial(NextCommand, "fetch the result")
     return [
         *_publishing(images or {}),
         running(["kubectl", "create", *peers, *learner]),
-        running(["kubectl", "wait", timeout, "--for=condition=complete", f"job/{LEARNER}"]),
+        following(["kubectl", "logs", "-f", f"job/{LEARNER}", "--ignore-errors"]),
+        waiting(["kubectl", "wait", timeout, f"--for={JOB_HAS_ENDED}", f"job/{LEARNER}"]),
         fetching(["kubectl", "create", *reader]),
         fetching(["kubectl", "wait", "--timeout=5m", "--for=condition=Ready", f"pod/{READER}"]),
         fetching(["kubectl", "cp", f"{READER}:{RESULT}", result]),

@@ -21,6 +21,7 @@ import msgspec
 
 from p2p_labeldp import events
 from p2p_labeldp.events import Event, Name, Outcome, Reason
+from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.messages import Digest, Push
 
 LEARNER = "learner"
@@ -277,7 +278,8 @@ class Board:
 
     def _roster(self, event: events.Signed) -> None:
         row = self._cluster(event.cluster)
-        row.update(size=event.size, delta=event.delta, needed=event.holding_minimum)
+        votes = pool.majority(event.size) if event.adversary == "malicious" else 0
+        row.update(size=event.size, delta=event.delta, needed=max(event.holding_minimum, votes))
         if event.delta:  # members of a masked sum flip no label
             row["flip"] = event.flip_probability
             self._cell("rules", dict)["earlier" if event.adversary is None else "pool"] = True

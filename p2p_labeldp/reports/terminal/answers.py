@@ -111,10 +111,10 @@ def _conditions(rule: RuleClaims | None, *, verbose: bool) -> str:
 
 
 def _pool(record: Mapping[str, Any]) -> str:
-    return (
-        f"With a tolerated loss of {record['tolerated_loss']:g}, at least {record['holding_minimum']} members must"
-        " remain. Otherwise the cluster sends no report."
-    )
+    needed = f"at least {record['holding_minimum']} members must remain"
+    if record["adversary"] == "malicious" and record["tolerated_loss"] >= 0.5:
+        needed = "more than half of the members must still remain, to vote for the pool"
+    return f"With a tolerated loss of {record['tolerated_loss']:g}, {needed}. Otherwise the cluster sends no report."
 
 
 def audited(

@@ -26,8 +26,8 @@ from support.soak.local_cluster import NODES, Cluster, Pod, run
 
 WATCH_SECONDS = 0.25  # between two looks at the nodes; a container needs longer than that to start
 STEPS = (
-    *("start the round", "wait for its end", "mount the result", "wait for that pod", "fetch the result"),
-    *("check it", "use it", "clean up"),
+    *("start the round", "follow its log", "wait for its end", "mount the result", "wait for that pod"),
+    *("fetch the result", "check it", "use it", "clean up"),
 )
 """The commands that ``deploy k8s`` prints after those for the images."""
 
