@@ -104,7 +104,7 @@ soak-containers: install  ## kills, pauses, disconnects and restarts containers 
 	PYTHON=$(BIN)/python configs/deploy/build-image $(BASE)
 	PYTHONPATH=tests $(BIN)/python -m support.soak.containers $(SOAK)
 
-soak-kubernetes: install  ## drains and cuts off nodes and ends pods during rounds, on three nodes of its own; SOAK=--help lists its cases; needs root and says what else; most of an hour
+soak-kubernetes: install  ## drains, cuts off and loses nodes and ends pods during rounds, on three nodes of its own; SOAK=--help lists its cases; needs root and says what else; over an hour
 	PYTHONPATH=tests $(BIN)/python -m support.soak.kubernetes $(SOAK)
 
 clean:  ## remove what make made

@@ -199,6 +199,9 @@ def _shard_job(plan: Plan, index: int, *, image: str, secret_volume: dict[str, A
         volumes=[secret_volume],
     )
     pod["hostname"] = name
+    # The shards of a node are lost together. A strict rule could keep a pod from the only node that has its volume.
+    evenly = {"maxSkew": 1, "topologyKey": "kubernetes.io/hostname", "whenUnsatisfiable": "ScheduleAnyway"}
+    pod["topologySpreadConstraints"] = [evenly | {"labelSelector": {"matchLabels": {"app": PEERS}}}]
     if plan.updates:
         del pod["containers"][0]["ports"]
     else:

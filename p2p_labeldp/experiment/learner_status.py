@@ -1,7 +1,8 @@
 """Progress messages of a deployed learner. They are plain lines, so that they also suit the log of a container.
 
-While clusters wait for missing members, the lines say for whom and until when. There is a line at least once a minute.
-Only after an hour without any change do they become rare, because such a wait can last days.
+While clusters wait for missing members, the lines say for whom, and ``waiting_lines`` says what will happen. There is a
+line at least once a minute. Only after an hour without any change do they become rare, because such a wait can last
+days.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from p2p_labeldp.events import SHORT_ID, Accepted, Event, Pooled, Signed
 from p2p_labeldp.experiment import low_turnout
+from p2p_labeldp.experiment.waiting_lines import Forecast, in_about
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.learner.state import PhaseProgress
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -65,6 +67,9 @@ class LearnerStatus:
         self._meanwhile = meanwhile
         self._how_to_end = how_to_end
         self._awaited: dict[int, list[bytes]] = {}
+        self._forecast = Forecast()
+        self._said_forecast = Forecast()
+        self._joining_ends_at: float | None = None
         self._changed_at = 0.0
         self._rosters: dict[int, Signed] = {}
         self._pooled: set[int] = set()
@@ -128,9 +133,15 @@ class LearnerStatus:
         if progress is not None and now < self._changed_at + waiting.SLOW_SECONDS:
             self._say(f"{now:4.0f} s  {state}")  # a limit that is hours away would be taken for the time that is left
             return
-        joining = not self._rosters and now < self._deadlines.join
-        left = (self._deadlines.join if joining else self._deadlines.report + self._patience) - now
-        self._say(f"{now:4.0f} s  {state}; {'joining' if joining else 'the round'} ends within {duration(left)}")
+        self._say(f"{now:4.0f} s  {state}; {self._describe_future(now)}")
+
+    def _describe_future(self, now: float) -> str:
+        if self._rosters or now >= self._deadlines.join:
+            left = self._deadlines.report + self._patience - now
+            return self._forecast.summary(now) or f"the round ends within {duration(left)}"
+        if self._joining_ends_at is not None and self._joining_ends_at < self._deadlines.join:
+            return f"if nobody else joins, the round will go on {in_about(self._joining_ends_at - now)}"
+        return f"joining ends within {duration(self._deadlines.join - now)}"
 
     def _longest_silence(self, unchanged_seconds: float) -> float:
         if not self._patience or unchanged_seconds <= waiting.SLOW_SECONDS:
@@ -138,8 +149,12 @@ class LearnerStatus:
         return _WAITING_LINE_SECONDS if unchanged_seconds <= _LONG_WAIT_SECONDS else waiting.GONE_SECONDS
 
     def report_waits(self, collector: Collector, now: float) -> None:
-        """Says which clusters wait and for whom, if that has changed. With relaying, it adds the roster deadline."""
+        """Says which clusters wait, for whom, and what they will do, if that has changed.
+
+        With relaying, it adds the roster deadline.
+        """
         self._report_absence(collector, now)
+        self._joining_ends_at = collector.foresee_end_of_joining()
         awaited = collector.find_blocking_members(now)
         before = self._awaited
         self._awaited = awaited
@@ -148,13 +163,11 @@ class LearnerStatus:
             size = len(collector.rosters[cluster].members)
             places = _describe_members(collector, awaited[cluster])
             self._warn(f"{now:4.0f} s  cluster {cluster} waits for {len(awaited[cluster])} of {size} members: {places}")
-        if changed:
-            result = "with the reports so far" if self._reports else "without any report, although labels may be spent"
-            self._warn(
-                f"{now:4.0f} s  {_number(len(awaited), 'cluster')} waiting, at most until"
-                f" {clock_time(collector.opened.manifest.limit - now)}; to end the round {result},"
-                f" {self._how_to_end}"
-            )
+        self._forecast = Forecast.of(collector, awaited, now)
+        if changed or self._forecast.differs_from(self._said_forecast):
+            self._said_forecast = self._forecast
+            for line in self._forecast.lines(now, how_to_end=self._how_to_end):
+                self._warn(f"{now:4.0f} s  {line}")
         if (manifest := collector.opened.manifest).mail and (changed or not self._said_last_roster):
             self._said_last_roster = True
             (self._warn if changed else self._say)(

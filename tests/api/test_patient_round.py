@@ -106,7 +106,7 @@ def test_the_learner_says_for_whom_it_waits_and_saves_the_other_clusters_meanwhi
 
     run(play())
     assert "waits for 3 of 3 members: 3 at 127.0.0.1" in caplog.text
-    assert "1 cluster waiting, at most until 2100-01-0" in caplog.text
+    assert "can go on without the missing members" in caplog.text
     assert not Path("result/so-far").exists()
 
 

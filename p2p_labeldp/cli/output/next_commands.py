@@ -170,7 +170,9 @@ def ending(directory: str, *, kubernetes: bool) -> NextCommand:
     from p2p_labeldp.deployment.kubernetes import END_ROUND
 
     with_compose = ["docker", "compose", "-f", _file(directory, "compose.yaml"), *compose.END_ROUND]
-    return NextCommand("end a round that waits in vain", ["kubectl", *END_ROUND] if kubernetes else with_compose)
+    return NextCommand(
+        "end a round whose learner says that it cannot go on", ["kubectl", *END_ROUND] if kubernetes else with_compose
+    )
 
 
 def _building() -> NextCommand:

@@ -75,8 +75,13 @@ class CertifiedPool(ClusterPool):
 
     def _can_agree(self, since: float) -> bool:
         """Needs the votes of a majority. Without so many members, a poor pool would only stop the calls for nothing."""
-        recent_pollers = sum(polled_at >= since for polled_at in self._polled_at.values())
-        return recent_pollers >= self._majority
+        return self._has_voters(since)
+
+    def _has_voters(self, since: float) -> bool:
+        return self._pollers(since).bit_count() >= self._majority
+
+    def _pollers(self, since: float) -> int:
+        return to_bitset(place for place, polled_at in self._polled_at.items() if polled_at >= since)
 
     def is_hopeless(self) -> bool:
         if self._pool:
@@ -86,10 +91,10 @@ class CertifiedPool(ClusterPool):
             return True
         return self._has_no_pool_without(self._leavers)
 
-    def _done_before_agreement(self) -> int:
+    def _done_before_agreement(self, heard_since: float) -> int:
         if self._pool:
             return self._endorsers()
-        with_reach = to_bitset(self._reaches) & ~self._unreached_members()
+        with_reach = self._pollers(heard_since) & ~self._unreached_members()
         if with_reach == pool.everyone(self._size):
             return to_bitset(self._final)
         return with_reach

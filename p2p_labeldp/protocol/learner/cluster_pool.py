@@ -29,7 +29,7 @@ These timeouts affect only liveness, that is, the number of reports. The guarant
 import math
 from abc import ABC, abstractmethod
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 
 from p2p_labeldp.errors import ProtocolError, cause
@@ -37,6 +37,7 @@ from p2p_labeldp.events import Pooled, Settled
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner.calling_pauses import CallingPauses
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
+from p2p_labeldp.protocol.learner.outlook import Outlook, Prospect, longest_absence, stuck_from
 from p2p_labeldp.protocol.learner.pool_choice import Choice
 from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, Refusal
 from p2p_labeldp.protocol.stored_events import Certified, GaveUp
@@ -58,6 +59,7 @@ class Waiting:
         for_reports: Seconds for which it waits for reports, after ``for_most`` and after the cluster has agreed.
         signed_at: Time at which it signed the roster.
         patience: The manifest's grace period.
+        polls_from: Time at which the members begin to poll, unless they do so as soon as they have the roster.
     """
 
     for_all: float
@@ -67,6 +69,7 @@ class Waiting:
     for_reports: float
     signed_at: float
     patience: float
+    polls_from: float = 0.0
 
 
 class ClusterPool(ABC):
@@ -127,8 +130,11 @@ class ClusterPool(ABC):
         """Whether a pool could become final, judging by the members that have polled after ``since``."""
 
     @abstractmethod
-    def _done_before_agreement(self) -> int:
-        """Returns the members that have sent what the cluster needs next on its way to a final pool."""
+    def _done_before_agreement(self, heard_since: float) -> int:
+        """Returns the members that have sent what the cluster needs next on its way to a final pool.
+
+        Where members must keep polling, one that has not done so since ``heard_since`` does not count.
+        """
 
     # -- what both threat models share -----------------------------------------------------------------------------
 
@@ -157,18 +163,6 @@ class ClusterPool(ABC):
     def news_at(self) -> float:
         """Time of the last progress. It is later while members poll slowly at the learner's request."""
         return max(self._news_at, self.calling_pauses.excused_until, self.waiting.signed_at, self._agreed_at or 0.0)
-
-    def has_stalled(self, since: float) -> bool:
-        """Whether there was no progress after ``since``. Members that have waited long need time to see their pool."""
-        return max(self.news_at, self._pooled_at + waiting.QUIET_SECONDS) <= since
-
-    @property
-    def missing(self) -> list[bytes]:
-        """The members for which the cluster waits. Whether a member is among them does not depend on its selection."""
-        if self.done:
-            return []
-        done_members = self._finished | ~self._awaited if self.agreed else self._done_before_agreement()
-        return self._members_outside(done_members | self._leavers)
 
     @property
     def unfinished_members(self) -> list[bytes]:
@@ -316,26 +310,34 @@ class ClusterPool(ABC):
             self._give_up(now)
             return
 
-        gone_timeout = waiting.gone_timeout(times.patience)
-        quiet_timeout = min(waiting.quiet_timeout(news_at - times.signed_at), max(gone_timeout, times.quiet))
-        if now < times.for_all or quiet_seconds < quiet_timeout:
+        if now < times.for_all or quiet_seconds < self._quiet_timeout(news_at):
             return
         if self.agreed:
-            enough_have_ended = (self._finished | self._leavers).bit_count() >= self._minimum
-            if enough_have_ended and quiet_seconds >= times.for_reports:
+            if self._have_enough_ended() and quiet_seconds >= times.for_reports:
                 self._give_up(now)
         elif not self._pool:
-            is_overdue = quiet_seconds >= gone_timeout and now >= times.for_most
+            is_overdue = quiet_seconds >= waiting.gone_timeout(times.patience) and now >= times.for_most
             self._fix_pool_if_good_enough(now, is_overdue=is_overdue, pause=pause)
+
+    def _quiet_timeout(self, news_at: float) -> float:
+        """Returns how long the cluster waits for members that it can do without."""
+        times = self.waiting
+        longest = max(waiting.gone_timeout(times.patience), times.quiet)
+        return min(waiting.quiet_timeout(news_at - times.signed_at), longest)
+
+    def _have_enough_ended(self) -> bool:
+        return (self._finished | self._leavers).bit_count() >= self._minimum
+
+    def _has_expected_reports(self, choice: Choice) -> bool:
+        return choice.reporters >= min(self._minimum, self._size - self._leavers.bit_count())
 
     def _fix_pool_if_good_enough(self, now: float, *, is_overdue: bool, pause: float) -> None:
         """Takes a pool with the expected number of reports or, once the missing members are overdue, a poorer one."""
         choice = self._current_choice()
         if choice is None:
             return
-        expected_reporters = min(self._minimum, self._size - self._leavers.bit_count())
         polled_since = now - waiting.SLOW_SECONDS - pause
-        if choice.reporters >= expected_reporters or (is_overdue and self._can_agree(polled_since)):
+        if self._has_expected_reports(choice) or (is_overdue and self._can_agree(polled_since)):
             self._fix_pool(choice, now)
 
     def _give_up(self, now: float) -> None:
@@ -344,6 +346,94 @@ class ClusterPool(ABC):
     def _has_no_pool_without(self, lost: int) -> bool:
         """Whether too few members remain for a pool, and the reachable sets so far give none either."""
         return self._size - lost.bit_count() < self._minimum and self._current_choice() is None
+
+    # -- what the learner tells its operator; ``started`` and ``pause`` are those of ``tick`` ------------------------
+
+    def find_missing(
+        self, now: float, *, started: float, pause: float, without_roster: Collection[bytes]
+    ) -> list[bytes]:
+        """Returns the members for which the cluster waits, if it has made no progress for a while.
+
+        Whether a member is among them does not depend on its selection. ``without_roster`` has the peers to which the
+        learner could not send their roster. Until the members begin to poll, it knows of no other missing ones.
+        """
+        has_stalled = now >= self._idle_since(started) + waiting.QUIET_SECONDS + pause  # progress shows with a poll
+        if self.done or not has_stalled:
+            return []
+        if self.agreed:
+            done_members = self._finished | ~self._awaited
+        elif self._awaits_first_polls(now, pause):
+            done_members = self._with_roster(without_roster)
+        else:
+            heard_since = self._heard_since(now, started=started, pause=pause)
+            backoff = 2 * waiting.idle_backoff(self._idle_since(started) - self.waiting.signed_at)  # polls and calls
+            done_members = self._done_before_agreement(min(heard_since, now - backoff - waiting.PAUSE_SECONDS - pause))
+        return self._members_outside(done_members | self._leavers)
+
+    def foresee(self, now: float, *, started: float, pause: float, without_roster: Collection[bytes]) -> Outlook:
+        """Returns what ``_tick_patiently`` will do if the members of ``find_missing`` stay away."""
+        if self.is_hopeless():
+            return Outlook(Prospect.GIVES_UP, max(self.news_at, started) + pause + self.waiting.for_reports)
+        idle_since = self._idle_since(started)
+        all_heard_at = idle_since + self._longest_absence(idle_since) + pause
+        if self._awaits_first_polls(now, pause):
+            if (self._with_roster(without_roster) & ~self._leavers).bit_count() < self._minimum:
+                return stuck_from(all_heard_at, now)
+            return Outlook(Prospect.UNCLEAR, self.waiting.polls_from + waiting.SLOW_SECONDS + pause)
+        due = self._time_to_go_on(now, started=started, pause=pause)
+        if due is not None:
+            return Outlook(Prospect.GOES_ON, due)
+        return stuck_from(max(all_heard_at, self.waiting.polls_from + waiting.SLOW_SECONDS + pause), now)
+
+    def _time_to_go_on(self, now: float, *, started: float, pause: float) -> float | None:
+        """Returns when the cluster stops waiting for the missing members; None if it needs some of them."""
+        times = self.waiting
+        news_at = self._silent_since(now, started)
+        due = max(times.for_all, news_at + pause + max(self._quiet_timeout(news_at), self._shortest_wait()))
+        if self.agreed:
+            return max(due, news_at + pause + times.for_reports) if self._have_enough_ended() else None
+        choice = None if self._pool else self._current_choice()  # votes for a fixed pool come at once, or are missing
+        if choice is None or not self._has_voters(self._heard_since(now, started=started, pause=pause)):
+            return None
+        if self._has_expected_reports(choice):
+            return due
+        return max(due, times.for_most, news_at + pause + waiting.gone_timeout(times.patience))
+
+    def _idle_since(self, started: float) -> float:
+        """Returns the time of the last progress. Members that have waited long need time to see a new pool."""
+        return max(self.news_at, started, self._pooled_at + waiting.QUIET_SECONDS)
+
+    def _awaits_first_polls(self, now: float, pause: float) -> bool:
+        polls_from = self.waiting.polls_from
+        return bool(polls_from) and not self._pool and now < polls_from + waiting.QUIET_SECONDS + pause
+
+    def _with_roster(self, without_roster: Collection[bytes]) -> int:
+        places = (place for member, place in self._places.items() if member not in without_roster)
+        return to_bitset(places) | self._present
+
+    def _heard_since(self, now: float, *, started: float, pause: float) -> float:
+        """Returns the time since which a member must have polled to count as present.
+
+        Members that have just been lost were heard until about the last progress, so that time does not count.
+        """
+        after_last_progress = max(self.news_at, started) + waiting.QUIET_SECONDS / 2
+        return max(now - self._longest_absence(now) - pause, after_last_progress)
+
+    def _has_voters(self, since: float) -> bool:
+        """Whether the members that have polled after ``since`` are enough to make a pool final."""
+        return self._can_agree(since)
+
+    def _silent_since(self, _now: float, started: float) -> float:
+        """Returns the time from which the timeouts count."""
+        return max(self.news_at, started)
+
+    def _shortest_wait(self) -> float:
+        """Returns the seconds for which the cluster waits in any case."""
+        return 0.0
+
+    def _longest_absence(self, at: float) -> float:
+        """Returns the seconds within which every member polls that is still there at this time."""
+        return longest_absence(at - self.waiting.signed_at)
 
     def summarize(self, now: float) -> Settled:
         """Returns what the learner knows about the cluster at the end of the round."""

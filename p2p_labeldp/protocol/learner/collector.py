@@ -25,6 +25,7 @@ from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.leavers import Leavers
 from p2p_labeldp.protocol.learner.merging import Grouping
+from p2p_labeldp.protocol.learner.outlook import Outlook
 from p2p_labeldp.protocol.learner.pools import Pools
 from p2p_labeldp.protocol.learner.report_intake import ReportIntake
 from p2p_labeldp.protocol.learner.roster_signer import RosterSigner
@@ -407,7 +408,23 @@ class Collector(StateMachine):
         """Returns the members for which each cluster waits, if that cluster has made no progress for a while."""
         if self._signer.early.is_delivering(now):  # the last clusters of a large round have not even begun
             return {}
-        return self._pools.find_blocking_members(now)
+        return self._pools.find_blocking_members(now, without_roster=self._signer.early.without_roster)
+
+    def foresee(self, cluster: int, now: float) -> Outlook:
+        """Returns what a cluster of ``find_blocking_members`` will do if those members stay away."""
+        return self._pools.foresee(cluster, now, without_roster=self._signer.early.without_roster)
+
+    def foresee_end_of_joining(self) -> float | None:
+        """Returns when the learner will go on without the expected peers that have not joined, if it knows that."""
+        return self._signer.discovery.foresee_early_end() if self.early_start.is_joining() else None
+
+    @property
+    def open_clusters(self) -> set[int]:
+        """The clusters from which reports may still come."""
+        without_pool = {self._cluster_of[member] for member in self._stragglers.awaited}
+        least = self.opened.manifest.minimum_size
+        large_enough = {cluster for cluster in without_pool if len(self.rosters[cluster].members) >= least}
+        return large_enough | set(self._pools.open_clusters)
 
     def summarize_clusters(self, now: float) -> Iterator[Settled]:
         """Yields what the learner would say about each cluster if the round ended now."""

@@ -218,6 +218,11 @@ class EarlyEndings:
         if not self._to_deliver:
             self._machine.hasten_alarm(TIMETABLE_ALARM, now)
 
+    @property
+    def without_roster(self) -> set[bytes]:
+        """The ids of the members that have not yet replied to their roster, while the learner still sends it."""
+        return {member.peer_id for member in self._to_deliver} - self.informed
+
     def is_delivering(self, now: float) -> bool:
         """Whether a member has taken its roster or timetable a short while ago."""
         return bool(self.informed) and now < self._news_at + waiting.QUIET_SECONDS

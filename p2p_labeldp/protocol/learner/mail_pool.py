@@ -200,3 +200,23 @@ class MailPool(CertifiedPool):
             self._fix_pool(choice, now)
         elif self.is_hopeless():  # members have said that they leave, so this does not rest on their silence
             super().tick(now, started=started, pause=pause)
+
+    # -- what the learner tells its operator -----------------------------------------------------------------------
+
+    def _time_to_go_on(self, now: float, *, started: float, pause: float) -> float | None:
+        due = super()._time_to_go_on(now, started=started, pause=pause)
+        return due if due is None or self.agreed else min(due, self._pool_due)
+
+    def _heard_since(self, now: float, *, started: float, pause: float) -> float:
+        """A member counts as present between two visits. After a restart, its last visit may be forgotten."""
+        since = now - self._longest_absence(now) - pause
+        return since if since >= started else -math.inf
+
+    def _silent_since(self, now: float, started: float) -> float:
+        return now - self._silence.length_at(now, news_at=self.news_at, started=started)
+
+    def _shortest_wait(self) -> float:
+        return self._last_reports_timeout if self.agreed else self._visit_interval
+
+    def _longest_absence(self, at: float) -> float:
+        return self._visit_interval + super()._longest_absence(at)

@@ -1,6 +1,7 @@
 """The pools of all clusters of a round: their deadlines, their timer, and the rate of the polls."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
+from dataclasses import replace
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.events import Pooled, Settled
@@ -8,6 +9,7 @@ from p2p_labeldp.protocol.learner.certified_pool import CertifiedPool
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool, Waiting
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.mail_pool import MailPool
+from p2p_labeldp.protocol.learner.outlook import Outlook
 from p2p_labeldp.protocol.learner.ready_pool import ReadyPool
 from p2p_labeldp.protocol.learner.state import PhaseProgress
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines, Manifest
@@ -52,7 +54,7 @@ class Pools:
         if roster.adversary == "curious":
             # The members call and poll at fixed times, so the learner always waits until the closing deadline.
             times = self._waiting_times(signed_at, for_all=deadlines.closing, for_most=deadlines.closing)
-            return ReadyPool(roster, times, machine=self._out)
+            return ReadyPool(roster, replace(times, polls_from=deadlines.exchange), machine=self._out)
         # The calls begin with the roster, so the phases count from then.
         for_all = min(signed_at + deadlines.exchange - deadlines.join, deadlines.closing)
         for_most = min(signed_at + deadlines.closing - deadlines.join, deadlines.closing)
@@ -161,14 +163,27 @@ class Pools:
         calls = sum(agreement.calls for agreement in followed)
         return PhaseProgress("calls", finished, calls) if finished < calls else None
 
-    def find_blocking_members(self, now: float) -> dict[int, list[bytes]]:
+    def find_blocking_members(self, now: float, *, without_roster: Collection[bytes]) -> dict[int, list[bytes]]:
         """Returns the members for which each cluster waits, if that cluster has made no progress for a while."""
-        stalled_since = now - waiting.QUIET_SECONDS - self.pause  # progress shows only with the next poll
-        return {
-            cluster: agreement.missing
-            for cluster, agreement in self.by_cluster.items()
-            if agreement in self._expected and agreement.missing and agreement.has_stalled(stalled_since)
-        }
+        blocking = {}
+        for cluster in self.open_clusters:
+            missing = self.by_cluster[cluster].find_missing(
+                now, started=self._listens_since, pause=self.pause, without_roster=without_roster
+            )
+            if missing:
+                blocking[cluster] = missing
+        return blocking
+
+    def foresee(self, cluster: int, now: float, *, without_roster: Collection[bytes]) -> Outlook:
+        """Returns what a cluster will do if the members for which it waits stay away."""
+        agreement = self.by_cluster[cluster]
+        return agreement.foresee(now, started=self._listens_since, pause=self.pause, without_roster=without_roster)
+
+    @property
+    def open_clusters(self) -> list[int]:
+        """The clusters from which the learner still expects something."""
+        unfinished = {agreement for agreement in self._expected if not agreement.done}
+        return [cluster for cluster, agreement in self.by_cluster.items() if agreement in unfinished]
 
     @property
     def done(self) -> bool:

@@ -20,7 +20,9 @@ class ReadyPool(ClusterPool):
 
     def follow(self, timetable: Deadlines) -> None:
         """Applies the earlier deadlines of a timetable."""
-        self.waiting = replace(self.waiting, for_all=timetable.closing, for_most=timetable.closing)
+        self.waiting = replace(
+            self.waiting, for_all=timetable.closing, for_most=timetable.closing, polls_from=timetable.exchange
+        )
 
     def _keep_reach(self, place: int, reach: int, now: float) -> None:
         """A member that was ready has answered all calls, even if it has restarted since and now denies it."""
@@ -48,5 +50,5 @@ class ReadyPool(ClusterPool):
         not_ready = to_bitset(place for place, reach in self._reaches.items() if not reach)
         return not self._pool and self._has_no_pool_without(self._leavers | not_ready)
 
-    def _done_before_agreement(self) -> int:
+    def _done_before_agreement(self, _heard_since: float) -> int:
         return to_bitset(self._reaches)

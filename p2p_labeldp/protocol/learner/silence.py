@@ -30,13 +30,17 @@ class Silence:
         self._stored_seconds = event.seconds
         self._measured_at = event.at
 
-    def measure(self, now: float, *, news_at: float, started: float) -> float:
+    def length_at(self, now: float, *, news_at: float, started: float) -> float:
         """Returns the seconds of silence. ``started`` is the time since which the learner has run without a break."""
-        if news_at >= self._measured_at:
-            self._seconds = 0.0
-            self._stored_seconds = 0.0
+        counted = 0.0 if news_at >= self._measured_at else self._seconds
         counts_from = max(self._measured_at, news_at, started)
-        self._seconds += max(now - counts_from, 0.0)
+        return counted + max(now - counts_from, 0.0)
+
+    def measure(self, now: float, *, news_at: float, started: float) -> float:
+        """Returns what ``length_at`` returns, and stores it now and then."""
+        if news_at >= self._measured_at:
+            self._stored_seconds = 0.0
+        self._seconds = self.length_at(now, news_at=news_at, started=started)
         self._measured_at = now
 
         has_grown_a_step = self._seconds >= self._stored_seconds + self._step

@@ -30,6 +30,11 @@ class Stragglers:
         """Whether no report is missing from a roster without a pool."""
         return not self._unreported
 
+    @property
+    def awaited(self) -> frozenset[bytes]:
+        """The members for whose reports the learner still waits."""
+        return frozenset(() if self.are_given_up else self._unreported)
+
     def expect(self, members: Iterable[bytes]) -> None:
         """Waits for the reports of these members."""
         self._unreported.update(members)

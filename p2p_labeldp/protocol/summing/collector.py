@@ -23,6 +23,7 @@ from p2p_labeldp.mechanisms.masked_counts import drawn_labels
 from p2p_labeldp.protocol.learner import early_endings
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.outlook import Outlook
 from p2p_labeldp.protocol.learner.state import CollectorState, PhaseProgress
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
@@ -135,6 +136,15 @@ class SumCollector(Collector):
         """Returns the members for which each group waits, if that group has made no progress for a while."""
         missing_by_group = {group: group_sum.find_blocking_members(now) for group, group_sum in self._sums.items()}
         return {group: missing for group, missing in missing_by_group.items() if missing}
+
+    def foresee(self, cluster: int, now: float) -> Outlook:
+        """Returns what a group of ``find_blocking_members`` will do if those members stay away."""
+        return self._sums[cluster].foresee(now)
+
+    @property
+    def open_clusters(self) -> set[int]:
+        """The groups whose sums have not ended."""
+        return set(self._sums)
 
     def _on_refusal(self, member: bytes, now: float) -> None:
         """Stops waiting for the member, also in a round without a grace period, which stores no departures."""

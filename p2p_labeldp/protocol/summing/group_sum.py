@@ -16,6 +16,7 @@ from itertools import pairwise
 
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.protocol import wire
+from p2p_labeldp.protocol.learner.outlook import Outlook, Prospect, longest_absence, stuck_from
 from p2p_labeldp.protocol.messages import AnyMessage, Refusal
 from p2p_labeldp.protocol.stored_events import Replied, StepEnded
 from p2p_labeldp.protocol.summing.adder import Adder, Step
@@ -108,7 +109,11 @@ class GroupSum:
         if self._retries is None or now > self._ticked_at + self._retry_interval + waiting.PAUSE_SECONDS:
             self._news_at = now  # the learner itself was down or suspended
         self._ticked_at = now
-        return self.adder.has_enough and now >= self._news_at + waiting.quiet_timeout(self._news_at - self._started_at)
+        return self.adder.has_enough and now >= self._end_of_wait()
+
+    def _end_of_wait(self) -> float:
+        """Returns when a step with enough replies ends, in a round with a grace period."""
+        return self._news_at + waiting.quiet_timeout(self._news_at - self._started_at)
 
     def note_return(self, now: float) -> None:
         """Retries the open requests soon, because a member has asked for the manifest or its roster."""
@@ -138,6 +143,14 @@ class GroupSum:
         if not is_stalled:
             return []
         return [self.adder.parameters.members[place] for place in sorted(self.adder.waiting)]
+
+    def foresee(self, now: float) -> Outlook:
+        """Returns what this step will do if the missing members stay away, in a round with a grace period."""
+        if self.adder.has_enough:
+            return Outlook(Prospect.GOES_ON, self._end_of_wait())
+        if self.adder.waiting <= self._left_places:
+            return Outlook(Prospect.GIVES_UP, now)
+        return stuck_from(self._news_at + longest_absence(self._news_at - self._started_at), now)
 
     def _make_attempt(self, place: int) -> Try:
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:

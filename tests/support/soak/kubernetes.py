@@ -1,4 +1,4 @@
-"""Rounds on a real Kubernetes, for ``make soak-kubernetes``: nodes are drained and cut off, and pods are ended.
+"""Rounds on a real Kubernetes, for ``make soak-kubernetes``: nodes are drained, cut off and lost, and pods are ended.
 
     PYTHONPATH=tests python -m support.soak.kubernetes [CASE ...] [--image FILE]
 
@@ -6,9 +6,10 @@
 Both are removed at the end. Each case has a namespace with restricted Pod Security, and runs the commands that
 ``deploy k8s`` prints, on the unchanged files. Every fault happens during the exchange.
 
-Without a fault all peers must report, and after one at least 95 %. No label may be released twice, two pods of one Job
-may never run at once, and ``verify`` must accept the fetched result. Before each fault, every node is searched for the
-round's keys, and must have only those of its own pods.
+Without a fault all peers must report, and after one at least 95 %. If a node is lost for good, the round must instead
+do what its learner has announced. No label may be released twice, two pods of one Job may never run at once, and
+``verify`` must accept the fetched result. Before each fault, every node is searched for the round's keys, and must have
+only those of its own pods.
 """
 
 from __future__ import annotations
@@ -31,6 +32,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
+from p2p_labeldp import events
 from p2p_labeldp.deployment.kubernetes import LEARNER
 from support.soak.containers import wait_until
 from support.soak.kubernetes_faults import (
@@ -41,19 +43,22 @@ from support.soak.kubernetes_faults import (
     the_learner,
     the_learners_node,
 )
-from support.soak.kubernetes_round import Round, UpdatesRun
+from support.soak.kubernetes_round import AdvisedRound, Round, UpdatesRun
 from support.soak.local_cluster import SCRIPT, Cluster, run, started
 
 SCRIPTS = Path(__file__).parents[3] / "configs/deploy"
 IMAGE, SHARD_IMAGE = "localhost/p2p-labeldp:1", "localhost/p2p-labeldp-shard:1"
 LEAST_SHARE = 0.95  # of the peers that must report after a fault
 LATE_SECONDS = 40  # longer than the cluster's DNS remembers that the learner's name did not exist
+SHORT_PATIENCE = 600  # seconds; the learner then goes on after half as many if it can, instead of after 15 minutes
+LEEWAY_SECONDS = 90  # an announced time is rounded up to a minute, and the learner looks twice a minute
 AT_ONCE = 4  # cases that leave the nodes alone
 
 TABLE_ROWS = 75  # `deploy` makes 60 peers of them, in eight shards
 TABLE = "../patients.csv --label diagnosis"
 UPDATES = f"{TABLE} --set updates.central_epsilon=2"
 SMALL = "breast-cancer --peers 24 --shards 2 --clusters 1"
+SPREAD = "breast-cancer --peers 40 --shards 8"
 
 
 def without_fault(round_: Round) -> str:
@@ -81,24 +86,71 @@ def without_peers(round_: Round) -> str:
 def ended_by_hand(round_: Round) -> str:
     """Ends a round whose peers never come, with the command that the learner prints."""
     round_.kubectl("create", "-f", "round/learner.yaml")
-    advice = re.compile("to end it early, run `kubectl (.*?)`")
-    wait_until(lambda: advice.search(round_.learner_said()), "the learner named the command")
-    with suppress(AssertionError):  # the container can end before the command does
-        round_.kubectl(*shlex.split(advice.findall(round_.learner_said())[0]))
-    wait_until(lambda: "the round is over; reports" in round_.learner_said(), "the round was over")
-    round_.wait_for_end([LEARNER], expected="Failed")
+    _end_as_advised(round_, "to end it early")
     return "the printed command ended the round"
 
 
-def with_fault(fault: Callable[[Victims], None], choose: Choice, round_: Round) -> str:
-    """Runs a round in whose exchange the fault hits the chosen pods."""
+def _end_as_advised(round_: Round, purpose: str) -> None:
+    """Ends a round without reports by the command that follows these words. The printed wait must then return."""
+    advice = re.compile(f"{purpose}.*, run `kubectl (.*?)`")
+    wait_until(lambda: advice.search(round_.learner_said()), "the learner named the command")
+    with suppress(AssertionError):  # the container can end before the command does
+        round_.kubectl(*shlex.split(advice.findall(round_.learner_said())[0]))
+    wait_until(lambda: "the round is over; reports: 0" in round_.learner_said(), "the round was over")
+    round_.wait_for_end([LEARNER], expected="Failed")
+    round_.follow("wait for its end")
+
+
+def _paused_in_the_exchange(choose: Choice, round_: Round) -> Victims:
     round_.follow("start the round")
     wait_until(lambda: {pod.job for pod in round_.pods} == set(round_.secrets), "all pods ran", pause=0.25)
     victims = Victims(round_, choose(list(round_.pods)))
     victims.pause_in_the_exchange()
     round_.check_secrets()
+    return victims
+
+
+def with_fault(fault: Callable[[Victims], None], choose: Choice, round_: Round) -> str:
+    """Runs a round in whose exchange the fault hits the chosen pods."""
+    victims = _paused_in_the_exchange(choose, round_)
     fault(victims)
-    return f"it hit {victims}; {round_.check_result(least_share=LEAST_SHARE)}"
+    line = f"it hit {victims}; {round_.check_result(least_share=LEAST_SHARE)}"
+    assert "will end without reports" not in round_.learner_said(), "the learner gave up a cluster that reported"
+    return line + "".join(f"; the learner last said: {said.strip()}" for said in round_.announcements()[-1:])
+
+
+def going_on_without_a_node(round_: Round) -> str:
+    """Loses a node that the round can do without. It must go on when the learner first said that it would."""
+    announced = re.compile(r"(\d+) s  cluster 0 will go on without the missing members in about (\d+) min")
+    victims = _paused_in_the_exchange(another_node, round_)
+    with victims.lost():
+        wait_until(lambda: announced.search(round_.learner_said()), "the learner said when it would go on")
+        said_at, minutes = map(int, announced.findall(round_.learner_said())[0])
+        due = said_at + 60 * minutes
+        time.sleep(60 * (minutes - 2))
+        facts = (round_.fetch_result() / "facts.jsonl").read_bytes().splitlines()
+        round_.clean_up()  # before the node is back, which would start its shards again
+    saved = list(map(events.decode, facts))
+    (pooled_at,) = (event.at for event in saved if isinstance(event, events.Pooled))
+    reports = sum(isinstance(event, events.Accepted) for event in saved)
+    line = f"it lost {victims}; the pool was announced for {due} s and came at {pooled_at:.0f} s; {reports} reported"
+    assert abs(pooled_at - due) <= LEEWAY_SECONDS, line
+    assert reports, line
+    assert "to end the round" not in round_.learner_said(), "the learner offered to end a round that then finished"
+    return line
+
+
+def stuck_without_a_node(round_: Round) -> str:
+    """Loses a node that the round needs. The learner must say so, and must still wait when its timeouts are over."""
+    victims = _paused_in_the_exchange(another_node, round_)
+    with victims.lost():
+        wait_until(lambda: "cannot go on" in round_.learner_said(), "the learner said that it could not go on")
+        time.sleep(SHORT_PATIENCE / 2 + LEEWAY_SECONDS)
+        assert "will go on" not in round_.learner_said(), "the learner also said that it would go on"
+        assert not round_.is_ending(), "the round went on"
+        _end_as_advised(round_, "to end the round without any report")
+        round_.clean_up()
+    return f"it lost {victims}; the round was stuck as announced, and the printed command ended it"
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,6 +184,8 @@ CASES = {
     ),
     "cut": Case(TABLE, partial(with_fault, Victims.cut, another_node), alone=True),
     "cut-learner": Case(TABLE, partial(with_fault, Victims.cut, the_learners_node), alone=True),
+    "lost-node": Case(SPREAD, going_on_without_a_node, alone=True, kind=AdvisedRound),
+    "lost-node-stuck": Case(f"{SPREAD} --set exchange.patience={SHORT_PATIENCE}", stuck_without_a_node, alone=True),
 }
 
 

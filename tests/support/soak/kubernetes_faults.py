@@ -12,9 +12,9 @@ import re
 import signal
 import time
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from p2p_labeldp.deployment.kubernetes import LEARNER
@@ -26,6 +26,7 @@ DRAINED_SECONDS = 60  # twice as long as a cluster waits for members that it can
 CUT_SECONDS = 360
 DEFAULT_TOLERATION_SECONDS = 300  # after which Kubernetes evicts an ordinary pod from an unreachable node
 UNREACHABLE = "node.kubernetes.io/unreachable"
+OUT_OF_SERVICE = "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
 
 Choice = Callable[[list[Pod]], list[Pod]]
 """Picks the victims among all pods of a round."""
@@ -120,6 +121,23 @@ class Victims:
         finally:
             self._round.cluster.command("mend", node)
         wait_until(lambda: not self._taints(node), "the node was back")
+
+    @contextmanager
+    def lost(self) -> Iterator[None]:
+        """Switches their node off for the block, and taints it as the manual says. Their volumes are lost with it."""
+        (node,) = {pod.node for pod in self._pods}
+        self._round.cluster.command("cut", node)
+        try:
+            self._signal(signal.SIGKILL, self._pods)
+            self._check_moment()
+            wait_until(lambda: (UNREACHABLE, "NoExecute") in self._taints(node), "the node counted as unreachable")
+            self._round.kubectl("taint", "node", node, OUT_OF_SERVICE)
+            yield
+        finally:
+            with suppress(AssertionError):  # it may have failed before the taint
+                self._round.kubectl("taint", "node", node, f"{OUT_OF_SERVICE}-")
+            self._round.cluster.command("mend", node)
+            wait_until(lambda: not self._taints(node), "the node was back")
 
     def _signal(self, number: signal.Signals, pods: list[Pod]) -> None:
         for pod in pods:

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import sqlite3
+import subprocess
 import sys
 import tempfile
 import threading
@@ -139,6 +141,10 @@ class Round:
         """Returns the texts in the learner's log."""
         return "\n".join(str(value) for line in self.log([LEARNER]) for value in line.values())
 
+    def announcements(self) -> list[str]:
+        """Returns the lines in which the learner has said what its waiting clusters will do."""
+        return [line for line in self.learner_said().splitlines() if "go on without the missing members" in line]
+
     def has_begun(self, shards: Iterable[str]) -> bool:
         """Whether the exchange has begun for a peer of these shards."""
         return self.logged("committed", shards) > 0
@@ -173,7 +179,7 @@ class Round:
 
     def check_result(self, *, least_share: float) -> str:
         """Fetches and checks the result, in which this share of the peers must have reported. Returns a line."""
-        result = self._fetch_result()
+        result = self.fetch_result()
         self.wait_for_end(self.shards)
         outcomes = self._outcomes()
         assert len(outcomes) == self.peers, f"{len(outcomes)} of {self.peers} peers have an outcome"
@@ -191,10 +197,11 @@ class Round:
             check(([said] for said in outcomes.values()), found, learnt)
         return line
 
-    def _fetch_result(self) -> Path:
+    def fetch_result(self) -> Path:
+        """Waits for the learner's success, and returns the folder to which the printed commands have copied it."""
         self.wait_for_end([LEARNER])  # the printed command would wait for a day
-        self.follow("wait for its end", "mount the result", "wait for that pod", "fetch the result", "check it")
-        self.follow("use it")
+        self.follow("follow its log", "wait for its end", "mount the result", "wait for that pod", "fetch the result")
+        self.follow("check it", "use it")
         return self.folder / "round-result"
 
     def _outcomes(self) -> dict[str, dict[str, str]]:
@@ -213,6 +220,17 @@ class Round:
                 for file in (self.cluster.directory / "volumes" / volume_of[shard]).glob("*.state*"):
                     shutil.copy(file, copy)
             return [found for file in Path(copy).glob("*.state") for found in read(file)]
+
+
+class AdvisedRound(Round):
+    """A round with the tolerated loss that ``deploy`` names for three nodes."""
+
+    def deploy(self, arguments: str) -> None:
+        with tempfile.TemporaryDirectory() as trial:
+            command = [sys.executable, "-m", "p2p_labeldp", "deploy", "k8s", *arguments.split(), "--out", trial]
+            notes = subprocess.run(command, capture_output=True, text=True, check=True).stderr
+        (advice,) = re.findall(r"3 nodes are enough with (--set \S+)", notes)
+        super().deploy(f"{arguments} {advice}")
 
 
 def _contributions(state: Path) -> list[tuple[str, int, float]]:
@@ -238,7 +256,7 @@ class UpdatesRun(Round):
         self._spent.update(self._read_states(_contributions, shards))
 
     def check_result(self, *, least_share: float) -> str:
-        result = json.loads((self._fetch_result() / "result.json").read_text())
+        result = json.loads((self.fetch_result() / "result.json").read_text())
         assert result["complete"], f"the run ended after {result['rounds']} rounds"
         last = [line for line in self.log([LEARNER]) if line.get("event") == "averaged"][-1]
         line = f"all {result['rounds']} rounds finished, the last with {last['answers']} of {self.peers} answers"

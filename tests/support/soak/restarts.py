@@ -99,7 +99,7 @@ def is_ended(case: str, table: Path | None, label: str) -> str:
     """Stops half of the shards, ends the round with the command that the learner prints, and starts all again."""
     with in_the_exchange(case, table, label) as (deployment, _):
         docker("stop", *map(deployment.container, deployment.services[::2]))
-        wait_until(lambda: "waiting, at most until" in deployment.log(LEARNER), "the learner waited")
+        wait_until(lambda: "to end the round" in deployment.log(LEARNER), "the learner said that it was stuck")
         advised = re.findall("to end the round .*, run `docker compose (.*)`", deployment.log(LEARNER))
         words = shlex.split(advised[-1])
         subprocess.run([*deployment.program, *words], capture_output=True, check=True)

@@ -1,0 +1,126 @@
+"""Tells the operator what the waiting clusters will do if their missing members stay away.
+
+Ending a round loses the reports that have not arrived, although their labels are spent. So the lines name the command
+that ends it only if no cluster can report any more without missing members.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+
+from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.outlook import Outlook, Prospect
+from p2p_labeldp.wording import clock_time, counted, duration
+
+_MAX_NAMED = 10  # clusters in a line; more are only counted
+_NOTABLE_SECONDS = 60.0  # by which an announced time must move to be announced again
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Forecast:
+    """What the waiting clusters of a round will do. Times are in seconds since the round opened.
+
+    Args:
+        outlooks: The outlook of each waiting cluster.
+        can_others_report: Whether reports may still come although the missing members stay away.
+        has_reports: Whether the learner has accepted any report.
+        limit: Time at which the round ends in any case.
+        needs_visit: Whether a cluster goes on only when a member connects, as in a round with relaying.
+    """
+
+    outlooks: Mapping[int, Outlook] = field(default_factory=dict)
+    can_others_report: bool = True
+    has_reports: bool = False
+    limit: float = math.inf
+    needs_visit: bool = False
+
+    @classmethod
+    def of(cls, collector: Collector, clusters: Iterable[int], now: float) -> Forecast:
+        """Returns the forecast for these waiting clusters."""
+        manifest = collector.opened.manifest
+        outlooks = {}
+        for cluster in clusters:
+            outlook = collector.foresee(cluster, now)
+            comes_too_late = outlook.prospect is Prospect.GOES_ON and outlook.at >= manifest.limit
+            outlooks[cluster] = Outlook(Prospect.STUCK, manifest.limit) if comes_too_late else outlook
+        lost = {cluster for cluster, one in outlooks.items() if one.prospect in (Prospect.STUCK, Prospect.GIVES_UP)}
+        return cls(
+            outlooks=outlooks,
+            can_others_report=bool(collector.open_clusters - lost),
+            has_reports=bool(collector.reports),
+            limit=manifest.limit,
+            needs_visit=bool(manifest.mail),
+        )
+
+    def differs_from(self, earlier: Forecast) -> bool:
+        """Whether the operator who has read ``earlier`` should get these lines too."""
+        for cluster, outlook in self.outlooks.items():
+            before = earlier.outlooks.get(cluster)
+            if before is None or before.prospect is not outlook.prospect:
+                return True
+            if outlook.prospect is Prospect.GOES_ON and abs(outlook.at - before.at) > _NOTABLE_SECONDS:
+                return True
+        return bool(self._clusters(Prospect.STUCK)) and self.can_others_report != earlier.can_others_report
+
+    def lines(self, now: float, *, how_to_end: str) -> Iterator[str]:
+        """Yields one line for all clusters with the same prospect."""
+        if clusters := self._clusters(Prospect.GOES_ON):
+            yield f"{_named(clusters)} will go on without the missing members {self._when(clusters, now)}"
+        if clusters := self._clusters(Prospect.GIVES_UP):
+            yield (
+                f"{_named(clusters)} will end without reports {in_about(self._latest(clusters) - now)}, because too"
+                " many members have left or were not ready"
+            )
+        if clusters := self._clusters(Prospect.UNCLEAR):
+            yield (
+                f"within {_roughly(self._latest(clusters) - now)} it will be clear whether {_named(clusters)} can go on"
+                " without the missing members"
+            )
+        if clusters := self._clusters(Prospect.STUCK):
+            yield (
+                f"{_named(clusters)} cannot go on without the missing members, and will wait for them at most until"
+                f" {clock_time(self.limit - now)}; {self._advice(how_to_end)}"
+            )
+
+    def summary(self, now: float) -> str:
+        """Returns a few words for the recurring line of progress; none if no cluster is known to go on or be stuck."""
+        if clusters := self._clusters(Prospect.GOES_ON):
+            return f"{_named(clusters)} will go on {in_about(self._latest(clusters) - now)}"
+        if clusters := self._clusters(Prospect.STUCK):
+            return f"{_named(clusters)} cannot go on, and the round ends within {duration(self.limit - now)}"
+        return ""
+
+    def _clusters(self, prospect: Prospect) -> list[int]:
+        return [cluster for cluster, outlook in self.outlooks.items() if outlook.prospect is prospect]
+
+    def _latest(self, clusters: list[int]) -> float:
+        return max(self.outlooks[cluster].at for cluster in clusters)
+
+    def _when(self, clusters: list[int], now: float) -> str:
+        seconds = max(self._latest(clusters) - now, 0.0)
+        if self.needs_visit:
+            return f"if the others keep connecting, but not before {clock_time(seconds)}"
+        return f"{in_about(seconds)}, at {clock_time(seconds)}"
+
+    def _advice(self, how_to_end: str) -> str:
+        if self.can_others_report:
+            return "let the round run, because other clusters may still report"
+        result = "with the reports so far" if self.has_reports else "without any report, although labels may be spent"
+        return f"to end the round {result}, {how_to_end}"
+
+
+def in_about(seconds: float) -> str:
+    """Returns words such as "in about 15 min". The learner acts at its next timer, so a time can have just passed."""
+    return f"in about {_roughly(seconds)}" if seconds >= 1 else "in a moment"
+
+
+def _roughly(seconds: float) -> str:
+    return f"{math.ceil(seconds / 60)} min" if 120 <= seconds < 3600 else duration(seconds)
+
+
+def _named(clusters: list[int]) -> str:
+    if len(clusters) > _MAX_NAMED:
+        return counted(len(clusters), "cluster", separators=True)
+    return f"cluster{'s' if clusters[1:] else ''} {', '.join(map(str, clusters))}"
