@@ -40,7 +40,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.randomness import keyed_stream
 from p2p_labeldp.user_state import state_directory
 
-_FILE = "row-order.secret"
+SECRET_FILE = "row-order.secret"  # noqa: S105  the name of a file
 _SECRET_BYTES = 32
 
 _Integers = npt.NDArray[np.int64]
@@ -103,7 +103,7 @@ def _secret_words(table: UserTable, first_column: _Integers) -> npt.NDArray[np.u
 def _secret() -> bytes:
     """Returns the user's secret, which the first call creates. Without a state directory it lasts for this process."""
     try:
-        file = state_directory() / _FILE
+        file = state_directory() / SECRET_FILE
         if not file.exists():
             durable_files.create(file, os.urandom(_SECRET_BYTES))
         secret = file.read_bytes()

@@ -59,12 +59,11 @@ def clustered(features: npt.ArrayLike, *, size: int, most_centres: int | None = 
 
 def kept(earlier: Clustering, features: Floats, *, size: int) -> Clustered | None:
     """Returns the ``earlier`` clusters if they were fitted to these rows and have the size, and otherwise None."""
-    mean, scale = clustering.mean_and_scale(features)
-    if mean.shape != earlier.mean.shape or not np.allclose(mean, earlier.mean, rtol=1e-9, atol=0):
+    if not clustering.is_fitted_to(earlier, features):
         return None
     clusters = earlier.assign(features)
     has_size = np.bincount(clusters, minlength=earlier.count).min() >= size
-    table, _, _ = _distinct_rows(clustering.standardise(features, mean, scale), size)
+    table, _, _ = _distinct_rows(clustering.standardise(features, earlier.mean, earlier.scale), size)
     are_enough = earlier.count >= _KEPT_CLUSTERS * centre_search.count_without_dividing(table)
     return Clustered(clustering=earlier, clusters=clusters) if has_size and are_enough else None
 

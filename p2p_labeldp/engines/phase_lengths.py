@@ -34,8 +34,7 @@ CLUSTERS_A_PERIOD = 5  # further clusters per additional period; without it, 500
 COMMITS_A_SECOND = 40  # peers that check their roster (15 ms of CPU time) and request a label (about as much)
 CLOSINGS_A_SECOND = 25  # peers that finish about six exchanges (15 ms of CPU time); half of the time stays free
 REPORTS_A_SECOND = 150
-# About what three cores manage. A learner resumes only a round with the deadlines that it would choose itself, so this
-# number must stay. ``deploy`` writes its deadlines down, and so can follow the cores and the measured cost.
+# About what three cores manage. ``deploy`` knows more about its round, and follows the cores and the measured cost.
 CALLS_A_SECOND = 1000
 PAIRS_A_SECOND = 4000  # of a masked sum: a signature and two key exchanges (0.3 ms of CPU time); half stays free
 # Shortest phases with message loss or delay. With a join phase of 60 s, the last of 455 peers sometimes came too late
@@ -80,8 +79,7 @@ class Pace:
 
 def of_deadlines(ends: Deadlines) -> dict[str, float]:
     """Returns the length of each phase, by its name."""
-    lengths = ends.join, ends.exchange - ends.join, ends.closing - ends.exchange, ends.report - ends.closing
-    return dict(zip(("join", "exchange", "closing", "report"), lengths, strict=True))
+    return ends.lengths()
 
 
 def phases(

@@ -85,7 +85,8 @@ async def lead(
 
     began = time.monotonic() - prepared.seconds
     progress = progress or NoProgress()
-    prepared = tolerated_colluders.adopt_signed_threshold(prepared, learner.signed_manifest(setup))
+    signed = learner.signed_manifest(setup)
+    prepared = tolerated_colluders.adopt_signed_threshold(prepared, signed)
     parameters = prepared.deployed_terms
     keys = setup.keys
     opened_at: float | None = None
@@ -98,8 +99,10 @@ async def lead(
         config_checks.check_discovery(prepared.config, quorum=bool(parameters.quorum))
     if setup.proposal is not None and not resumed:
         opened_at = learner.check_proposal(setup.proposal, terms=parameters, keys=keys).opened  # before it listens
+    if setup.proposal is None and signed is not None:
+        learner.check_same_parameters(parameters, signed)  # before it says that it resumes
     stored = [] if setup.store is None else setup.store.facts()
-    warnings = ignored_settings.warnings(parameters, learner.signed_manifest(setup), stored, keys)
+    warnings = ignored_settings.warnings(parameters, signed, stored, keys)
     if not resumed and (announcement := single_cluster.announcement(prepared)):
         warnings.append(announcement)
     kept = KeptEvents()

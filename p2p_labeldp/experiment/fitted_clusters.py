@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from p2p_labeldp.config import Clusters
 from p2p_labeldp.data import clustering, sized_clusters
-from p2p_labeldp.data.clustering import Clustered, Floats
+from p2p_labeldp.data.clustering import Clustered, Clustering, Floats
 from p2p_labeldp.protocol import manifest_size
 
 
@@ -15,6 +15,13 @@ def fit(features: Floats, clusters: Clusters, classes: Sequence[str], *, seed: i
     if clusters.size is None:
         return clustering.clustered(features, count=clusters.count, minimum_size=clusters.minimum_size, seed=seed)
     return of_size(features, clusters.size, classes)
+
+
+def kept(signed: Clustering, features: Floats, clusters: Clusters) -> Clustered | None:
+    """Returns the ``signed`` clusters if ``fit`` can have given them on another computer, and otherwise None."""
+    if clusters.size is None:
+        return clustering.kept(signed, features, count=clusters.count, minimum_size=clusters.minimum_size)
+    return sized_clusters.kept(signed, features, size=clusters.size)
 
 
 def of_size(features: Floats, size: int, classes: Sequence[str]) -> Clustered:

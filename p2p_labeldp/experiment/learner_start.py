@@ -1,8 +1,9 @@
 """The start of a deployed learner, which the command ``learner`` and ``open_round`` share. It prints nothing.
 
-Both first plan the round that their user describes. But the learner may have signed that round already, and before an
-update, when the same input gave other columns, another number of clusters or other defaults. Peers may have spent their
-labels on it, so the plan must follow the manifest: first ``with_signed_columns``, and then ``plan_or_resume``.
+Both first plan the round that their user describes. But the learner may have signed that round already, on another
+computer or before an update, where the same input gave other columns, other clusters or other defaults. Peers may have
+spent their labels on it, so the plan must follow the manifest: first ``with_signed_columns``, and then
+``plan_or_resume``. What the user has changed stays in the plan, and the learner then refuses it.
 """
 
 from collections.abc import Callable, Iterator
@@ -13,8 +14,10 @@ from typing import Any, Protocol, TypeVar
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.experiment import signed_times
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound, prepare_deployed
+from p2p_labeldp.network import changed_settings
 from p2p_labeldp.network.learner import stored_round
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.manifest import Manifest
@@ -67,22 +70,26 @@ def with_signed_columns(source: RoundSource, planned: _Plan, envelope: bytes | N
 def with_signed_clusters(source: RoundSource, planned: _Labels, signed: Manifest | None) -> _Labels:
     """Returns the plan with the clusters that the learner has ``signed`` for these rows, if they can have changed.
 
-    A suggested number can change with the version, and clusters of a given size with the processor. A configuration
+    A suggested number can change with the version, and the centres with the processor. A configuration
     has no clusters yet, and gets the signed ones in ``prepare_deployed``.
     """
     if signed is None or isinstance(planned, Config) or signed.clustering == planned.clustering:
         return planned
-    if planned.config.clusters.size is not None:
-        replanned: _Labels = source.plan(signed=clustering_of(signed))
-        return replanned
-    if signed.clustering["mean"] != planned.clustering["mean"]:
-        return planned
     count = len(signed.clustering["centroids"])
-    return planned if count == len(planned.clustering["centroids"]) or source.has_fixed_count() else source.plan(count)
+    has_other_count = count != len(planned.clustering["centroids"])
+    is_suggested = planned.config.clusters.size is None and not source.has_fixed_count()
+    takes_count = has_other_count and is_suggested and _has_same_table(planned, signed)
+    replanned: _Labels = source.plan(count if takes_count else None, signed=clustering_of(signed))
+    return replanned
+
+
+def _has_same_table(planned: PublicRound, signed: Manifest) -> bool:
+    now, before = planned.clustering, signed.clustering
+    return not changed_settings.of_features(now["mean"], now["scale"], before["mean"], before["scale"])
 
 
 def plan_or_resume(source: RoundSource, planned: _Labels, signed: Manifest | None, say: _Say) -> PreparedRun:
-    """Prepares a new round of labels, or the ``signed`` one. ``say`` hears which earlier defaults that keeps."""
+    """Prepares a new round of labels, or the ``signed`` one. ``say`` hears which defaults that keeps."""
     planned = with_signed_clusters(source, planned, signed)
     prepared = with_signed_defaults(planned, signed, say, loss_is_given=source.gives_tolerated_loss())
     has_size = prepared.config.clusters.size is not None
@@ -98,10 +105,12 @@ def clustering_of(signed: Manifest | None) -> Clustering | None:
 
 
 def with_signed_defaults(planned: _Labels, signed: Manifest | None, say: _Say, *, loss_is_given: bool) -> PreparedRun:
-    """Prepares a round, with the defaults of the version that has ``signed`` it."""
+    """Prepares a round, with the defaults of the computer and the version that have ``signed`` it."""
     prepared = prepare_deployed(planned, signed=clustering_of(signed))
-    if signed is None or 0 < signed.patience == prepared.deployed_terms.patience:
+    if signed is None:
         return prepared
-    from p2p_labeldp.legacy import signed_rounds  # legacy: earlier versions signed a shorter patience, or none
+    if not signed.patience:
+        from p2p_labeldp.legacy import signed_rounds  # legacy: versions up to 0.3.0 signed no patience
 
-    return signed_rounds.as_signed(prepared, planned, signed, loss_is_given=loss_is_given, say=say)
+        prepared = signed_rounds.as_signed(prepared, planned, signed, loss_is_given=loss_is_given, say=say)
+    return signed_times.adopt(prepared, signed, say)

@@ -322,8 +322,10 @@ def of_features(
     rows = rows[np.lexsort(rows.T)]  # tables are often sorted by their label, and the centres would depend on that
     if config.clusters.size is None:
         manifest_size.check_count(min(config.clusters.count, len(rows)), rows.shape[1], reading.classes)
-        clustered = clustering.clustered(
-            rows, count=config.clusters.count, minimum_size=minimum_rows, seed=preparation.PUBLIC_SEED
+        count = config.clusters.count
+        kept = None if signed is None else clustering.kept(signed, rows, count=count, minimum_size=minimum_rows)
+        clustered = kept or clustering.clustered(
+            rows, count=count, minimum_size=minimum_rows, seed=preparation.PUBLIC_SEED
         )
     else:
         size_in_rows = max(math.ceil(config.clusters.size * len(rows) / peers), minimum_rows)
@@ -351,17 +353,17 @@ def prepare_deployed(
 ) -> PreparedRun:
     """Prepares a round of real parties. ``seed`` is for the split of a configuration's data.
 
-    ``signed`` are the clusters of a round that the learner resumes. They are kept if they have ``clusters.size``,
-    because the search for such clusters can end with others on another processor.
+    ``signed`` are the clusters of a round that the learner resumes. They are kept if they fit the rows and the
+    settings, because another processor or library can find other ones.
     """
     if isinstance(source, PublicRound):
         return source.prepared()
     config_checks.check_run_by_peers(source)
     config = _without_limit_on_processes(preparation.with_deployed_adversary(source))
     kept = None
-    if signed is not None and config.clusters.size is not None:
+    if signed is not None:
         features = preparation.split_of(config, seed=seed).train_features
-        kept = sized_clusters.kept(signed, features, size=config.clusters.size)
+        kept = fitted_clusters.kept(signed, features, config.clusters)
     return preparation.prepare(config, engine="processes", seed=seed, clustered=kept)
 
 

@@ -8,6 +8,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import TypeAlias
 
+import numpy as np
+
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import TableReading
@@ -43,13 +45,18 @@ def warning_if_earlier(planned: Source, envelope: bytes, keys: Keys, plan_again:
     with suppress(ConfigurationError, ProtocolError):  # the learner then refuses the round, and says why
         signed_means = _signed_means(envelope, keys, is_run=isinstance(planned, PublicRun))
         means, reading = _means_and_reading(planned)
-        if means == signed_means:
+        if _are_close(means, signed_means):
             return None
         with earlier_rules():
             earlier_means, earlier_reading = _means_and_reading(plan_again())
-        if earlier_means == signed_means:
+        if _are_close(earlier_means, signed_means):
             return _warning(earlier_reading, reading)
     return None
+
+
+def _are_close(means: list[float], signed_means: list[float]) -> bool:
+    """Returns whether the means are equal, apart from the rounding of another computer."""
+    return len(means) == len(signed_means) and np.allclose(means, signed_means, rtol=1e-9, atol=1e-12)
 
 
 def _signed_means(envelope: bytes, keys: Keys, *, is_run: bool) -> list[float]:

@@ -11,6 +11,7 @@ secret_or_id.py          notices an id that is given as a key, and a key that is
 own_features.py          converts or checks the row of a peer's owner with that description
 peer_causes.py           says why a peer did not report; visits.py says when it must come back
 exits.py                 the exit statuses of a party
+changed_settings.py      names the settings in which a learner's plan differs from its signed manifest
 store.py                 state files; key_state.py opens the one of a key
 monitoring.py            health checks and metrics
 """

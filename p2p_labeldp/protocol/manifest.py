@@ -61,6 +61,11 @@ class Deadlines(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
                 f"{ends[1:]} given; four increasing numbers of seconds are needed", field="exchange.deadlines"
             )
 
+    def lengths(self) -> dict[str, float]:
+        """Returns the length of each phase, by its name."""
+        lengths = self.join, self.exchange - self.join, self.closing - self.exchange, self.report - self.closing
+        return dict(zip(("join", "exchange", "closing", "report"), lengths, strict=True))
+
 
 class Masking(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
     """Parameters of a round of masked counts; ``mechanisms.masked_counts`` explains them.

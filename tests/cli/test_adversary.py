@@ -142,13 +142,17 @@ def test_round_of_an_earlier_version_keeps_its_defaults(resumed):
     assert all(getattr(signed, name) == value for name, value in prepared.deployed_terms.manifest_fields().items())
     assert prepared.config.mechanism.tolerated_loss == 0.05
     assert prepared.deployed_terms.adversary == "malicious"
-    (line,) = said
-    assert line.endswith("keeps its tolerated loss of 0.05 and its shorter phases")
+    loss, times = said
+    assert loss.endswith("keeps its tolerated loss of 0.05")
+    assert "keeps the times that it was signed with: exchange.patience=0, " in times
 
 
 @pytest.mark.parametrize(
     ("signed", "given", "differs"),
-    [([], ["mechanism.tolerated_loss=0.25"], "tolerated_loss"), (["exchange.deadlines.exchange=99"], [], "deadlines")],
+    [
+        ([], ["mechanism.tolerated_loss=0.25"], "tolerated_loss"),
+        (["exchange.deadlines.exchange=99"], ["exchange.deadlines.exchange=98"], "deadlines"),
+    ],
 )
 def test_manifest_is_still_refused_if_more_than_a_default_differs(signed, given, differs):
     setup = signed_by_0_2_0(*signed, resumed=False)

@@ -74,13 +74,13 @@ def test_a_manifest_without_the_number_has_the_fields_that_earlier_peers_read(se
 def test_a_round_that_was_signed_without_the_number_goes_on_without_it():
     earlier = manifest_of(prepared("exchange.quorum=455", "mechanism.colluders=0"))
     resumed = tolerated_colluders.adopt_signed_threshold(prepared("exchange.quorum=455"), earlier)
-    learner._check_same_parameters(resumed.deployed_terms, earlier)
+    learner.check_same_parameters(resumed.deployed_terms, earlier)
     assert resumed.mechanism.colluders == 0
     insisting = tolerated_colluders.adopt_signed_threshold(
         prepared("exchange.quorum=455", "mechanism.colluders=2"), earlier
     )
     with pytest.raises(ConfigurationError, match="other parameters"):
-        learner._check_same_parameters(insisting.deployed_terms, earlier)
+        learner.check_same_parameters(insisting.deployed_terms, earlier)
 
 
 @pytest.mark.medium

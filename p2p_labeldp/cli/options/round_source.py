@@ -95,7 +95,7 @@ class CommandSource:
     ) -> Plan:
         """Like ``chosen``, but returns a run of private updates if the settings ask for one."""
         if clusters is not None:
-            return replace(self, options=replace(self.options, clusters=clusters)).plan(notes=notes)
+            return replace(self, options=replace(self.options, clusters=clusters)).plan(signed=signed, notes=notes)
         options, overrides = self.options, self.overrides or ()
         if (run := update_source.in_file(self.name, overrides, options, notes)) is not None:
             return run

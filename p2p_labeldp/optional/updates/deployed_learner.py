@@ -15,10 +15,10 @@ from p2p_labeldp import randomness
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Averaged, Event
 from p2p_labeldp.network.learner import LearnerSetup, open_host
-from p2p_labeldp.optional.updates import learner, saved_run, shared_result
+from p2p_labeldp.optional.updates import learner, saved_run, shared_result, signed_run
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms, trained
 from p2p_labeldp.optional.updates.protocol.aggregator import Aggregator
-from p2p_labeldp.optional.updates.protocol.manifest import open_federation
+from p2p_labeldp.optional.updates.protocol.manifest import FederationManifest, open_federation
 from p2p_labeldp.optional.updates.public_run import PublicRun
 from p2p_labeldp.optional.updates.shared_result import Finished
 from p2p_labeldp.protocol.stored_events import Checkpoint
@@ -65,7 +65,12 @@ async def lead(
         OSError: The state file or ``out`` can't be written.
     """
     log = [] if setup.store is None else setup.store.facts()
-    parameters = _as_signed(await asyncio.to_thread(run.parameters), setup, log)
+    parameters = await asyncio.to_thread(run.parameters)
+    if (signed := _signed_manifest(setup, log)) is not None:
+        parameters = signed_run.adopt(parameters, signed, run.config)
+        signed_run.check(parameters, signed, run.public)  # before it says that it resumes
+        public = msgspec.structs.replace(run.public, shift=parameters.shift, scale=parameters.scale)
+        run = msgspec.structs.replace(run, public=public)
     status = _Status(
         parameters, say, finished=sum(len(event.cohorts) for event in log if isinstance(event, Checkpoint))
     )
@@ -155,15 +160,13 @@ def _describe_first_wait(parameters: FederationTerms, join_seconds: float) -> st
     return f"the first round waits up to {seconds:.0f} s for {parameters.population:,} peers"
 
 
-def _as_signed(parameters: FederationTerms, setup: LearnerSetup, log: list[Event]) -> FederationTerms:
-    """Takes the computed numbers from an interrupted run's manifest, because another computer can round differently."""
+def _signed_manifest(setup: LearnerSetup, log: list[Event]) -> FederationManifest | None:
+    """Returns the manifest of the interrupted run, if there is one."""
     saved = learner.saved_run(log)
     with suppress(ProtocolError):  # ``served`` says that the state is damaged
         if saved is not None:
-            signed = open_federation(saved.manifest, keys=setup.keys, learner=setup.keys.peer_id).manifest
-            if math.isclose(signed.sigma, parameters.sigma) and math.isclose(signed.projection, parameters.projection):
-                return msgspec.structs.replace(parameters, sigma=signed.sigma, projection=signed.projection)
-    return parameters
+            return open_federation(saved.manifest, keys=setup.keys, learner=setup.keys.peer_id).manifest
+    return None
 
 
 class _Status:

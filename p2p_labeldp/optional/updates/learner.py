@@ -14,7 +14,9 @@ from p2p_labeldp.crypto.identity import SEED_BYTES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage, ProtocolError, cause
 from p2p_labeldp.events import Event
+from p2p_labeldp.network import changed_settings
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.optional.updates import signed_run
 from p2p_labeldp.optional.updates.engines.interface import PUBLIC_SEED, FederationTerms, model_of
 from p2p_labeldp.optional.updates.protocol.aggregator import Aggregator
 from p2p_labeldp.optional.updates.protocol.manifest import open_federation, open_round, sign_manifest
@@ -78,7 +80,7 @@ def saved_run(log: list[Event]) -> RunClosed | RunOpened | None:
     saved = [event for event in log if isinstance(event, RunOpened | RunClosed)]
     if log and not saved:
         raise ConfigurationError(
-            "the state file holds a round of labels; use that round's configuration, or a new key",
+            "the state file holds a round of labels; continue that round with its own configuration first",
             field="--state",
         )
     return saved[-1] if saved else None
@@ -119,10 +121,7 @@ def _create_or_restore_aggregator(
         ) from exc
     manifest = opened.manifest
     if parameters.manifest(run_key=manifest.run_key, opened=manifest.opened, nonce=manifest.nonce) != manifest:
-        raise ConfigurationError(
-            "the state file holds a run with other parameters; use that run's configuration, or a new key",
-            field="--state",
-        )
+        raise changed_settings.refusal(signed_run.changes(parameters, manifest), "run")
     aggregator = Aggregator(
         envelope=saved.manifest,
         opened=opened,
