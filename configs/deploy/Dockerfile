@@ -1,28 +1,39 @@
 # Three images from one file: `deployed` (the default) runs learners and peers, and `study` runs a seeded round for
-# comparison. With the PACKAGES of peer-requirements.txt, `deployed` is the small image of shards.
-# The context is a wheelhouse, so that a build fetches nothing: configs/deploy/build-image makes all three.
+# comparison. With KIND=shard, `deployed` is the small image of shards.
+# The context is the folder `image` that `p2p-labeldp deploy` writes. configs/deploy/build-image adds wheels to it.
 ARG BASE=python:3.11-slim
 
-FROM ${BASE} AS build
-RUN python3 -m venv /opt/p2p
-COPY wheels /wheels
-COPY peer-requirements.txt /
-ARG PACKAGES
-RUN /opt/p2p/bin/pip install --quiet --no-index --find-links /wheels $PACKAGES p2p-labeldp \
-    && /opt/p2p/bin/pip uninstall --quiet --yes pip setuptools \
-    && find /opt/p2p -type d -name tests -prune -exec rm -rf {} + \
-    && /opt/p2p/bin/python -m compileall -q -j 0 /opt/p2p/lib
+# The package has a layer apart from its dependencies, so that a change of its code needs no download and little space.
+FROM ${BASE} AS dependencies
+COPY dependencies /dependencies
+ARG KIND=full
+ARG PIP_INDEX_URL
+ARG PIP_TRUSTED_HOST
+RUN sh /dependencies/install "$KIND"
+
+# It is installed without pip, which would need a build tool from an index.
+FROM ${BASE} AS package
+COPY p2p_labeldp /source/p2p_labeldp
+RUN site=/opt/p2p/lib/python$(python3 -c 'import sysconfig; print(sysconfig.get_python_version())')/site-packages \
+    && mkdir -p /opt/p2p/bin "$site" && mv /source/p2p_labeldp "$site" && cd "$site" \
+    && version=$(python3 -c 'import p2p_labeldp; print(p2p_labeldp.__version__)') \
+    && mkdir "p2p_labeldp-$version.dist-info" \
+    && printf 'Metadata-Version: 2.1\nName: p2p-labeldp\nVersion: %s\n' "$version" > "p2p_labeldp-$version.dist-info/METADATA" \
+    && printf '#!/opt/p2p/bin/python\nfrom p2p_labeldp.cli import main\nraise SystemExit(main())\n' > /opt/p2p/bin/p2p-labeldp \
+    && python3 -m compileall -q -j 0 "$site" \
+    && chmod -R a+rX /opt/p2p && chmod a+x /opt/p2p/bin/p2p-labeldp
 
 FROM ${BASE} AS runtime
 # The official images of Python lack the compiled standard library, and a read-only container cannot keep what it
 # compiles. Every health check would then compile its imports again, and under load it would run into its timeout.
 RUN python3 -m compileall -q -j 0 -x '/(tests?|idle_test|site-packages)/' \
     "$(python3 -c 'import sysconfig; print(sysconfig.get_path("stdlib"))')"
-COPY --from=build /opt/p2p /opt/p2p
 # Whoever runs it may bring a user of their own, to read secrets that are readable by that user alone; so the one folder
 # that is written to is open to all. In a container there is nobody else.
 RUN echo 'p2p:x:10001:10001::/state:/usr/sbin/nologin' >> /etc/passwd && echo 'p2p:x:10001:' >> /etc/group \
     && mkdir -m 1777 /state
+COPY --from=dependencies /opt/p2p /opt/p2p
+COPY --from=package /opt/p2p /opt/p2p
 ENV PATH=/opt/p2p/bin:$PATH PYTHONUNBUFFERED=1 PYTHONDONTWRITEBYTECODE=1 OMP_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1 \
     MPLCONFIGDIR=/tmp HOME=/tmp XDG_STATE_HOME=/state P2P_LABELDP_CONTAINER=1
 USER 10001:10001

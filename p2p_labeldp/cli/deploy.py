@@ -55,9 +55,9 @@ Example:
 
 COMPOSE_HELP = """Write a Docker Compose file for one machine.
 
-Writes compose.yaml, the learner's settings and secrets/, which only its owner can read. Prints the next commands.
-Says how much memory and time the round needs, and warns if that is too much for this computer. Refuses more containers
-than Compose, a bridge network or the subnet allows.
+Writes compose.yaml, the learner's settings, secrets/, which only its owner can read, and image/, from which `docker
+compose up` builds the images. Prints the next commands. Says how much memory and time the round needs, and warns if
+that is too much for this computer. Refuses more containers than Compose, a bridge network or the subnet allows.
 
 Examples:
 
@@ -70,8 +70,9 @@ Examples:
 
 K8S_HELP = """Write the files for a Kubernetes cluster.
 
-Writes peers.yaml and learner.yaml, which contain secrets, and result.yaml. Prints the next commands. The cluster needs
-a default storage class, and a registry from which it pulls the image: give the image's name there with --image.
+Writes peers.yaml and learner.yaml, which contain secrets, result.yaml, and image/ for `docker build`. Prints the next
+commands. The cluster needs a default storage class, and a registry from which it pulls the image: give the image's name
+there with --image.
 
 Examples:
 
@@ -101,7 +102,7 @@ Shards: TypeAlias = Annotated[
     typer.Option(
         metavar="M",
         help=f"Number of containers for the peers. Default: {needs.SHARDS}, or more if their Kubernetes Secrets need"
-        " it; with --peers, one each if so many can run.",
+        " it; with --peers, one each if so many can run without a warning.",
     ),
 ]
 Out: TypeAlias = Annotated[str, typer.Option(metavar="DIR", help="New or empty directory for the files.")]
@@ -112,7 +113,9 @@ Examples: TypeAlias = Annotated[
         help="Directory with 0.json, 1.json, ... as `peer` reads them. Default: rows of the data set, for a trial.",
     ),
 ]
-Image: TypeAlias = Annotated[str, typer.Option(metavar="IMAGE", help="Image that configs/deploy/build-image builds.")]
+Image: TypeAlias = Annotated[
+    str, typer.Option(metavar="IMAGE", help="Image of the containers. Compose builds one only if this is not given.")
+]
 ShardImage: TypeAlias = Annotated[
     str | None,
     typer.Option(
@@ -142,11 +145,13 @@ def compose(
     shard_image: ShardImage = None,
     verbose: Verbose = False,
     table: TableOptions,
+    context: typer.Context = None,  # type: ignore[assignment]  # typer passes it; other callers need not
 ) -> None:
+    from p2p_labeldp.cli.options import images
     from p2p_labeldp.cli.output import planned_round
     from p2p_labeldp.deployment import compose as composing
     from p2p_labeldp.deployment.files import as_yaml, secrets_owner, write
-    from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE, check_machine
+    from p2p_labeldp.deployment.plan import check_machine
 
     machine = machine_limits.read()
     memory_mib = machine.memory >> 20 if memory is None and machine.memory is not None else memory
@@ -157,20 +162,26 @@ def compose(
         limit = memory_mib if memory_mib is not None and with_usual_shards <= memory_mib else None
         check_machine(peers=peers, shards=shards, memory_mib=limit, subnet=_network(subnet), updates=updates)
 
+    def warns(peers: int, shards: int, updates: bool) -> bool:
+        needed_mib = needs.total_mib(peers=peers, shards=shards, updates=updates)
+        lacks_memory = memory_mib is not None and needed_mib > memory_mib
+        return lacks_memory or bool(_about_neighbours(shards, updates=updates, this_one=memory is None))
+
     _check_images(image, shard_image)
-    platform = Platform(learner=composing.LEARNER, shard_host=composing.shard_host, check=check)
+    platform = Platform(learner=composing.LEARNER, shard_host=composing.shard_host, check=check, warns=warns)
     plan, chosen, settings = _plan(
         configuration, table, overrides, peers, shards, examples, platform, brief=not verbose
     )
     uid, gid = secrets_owner()
-    if shard_image is None and image == IMAGE and not plan.updates:  # private updates need SciPy
-        shard_image = SHARD_IMAGE
-    document = composing.document(plan, image=image, shard_image=shard_image, user=f"{uid}:{gid}", subnet=subnet)
+    used = images.for_compose(image, shard_image, updates=plan.updates, is_typed=images.is_typed(context))
+    document = composing.document(
+        plan, image=used.learner, shard_image=used.shards, built=used.built, user=f"{uid}:{gid}", subnet=subnet
+    )
     what = f"{plan.peers} peers in {len(plan.shards)} containers, and a learner"
     with _long_step("writing the files"):
         text = as_yaml([document], heading=f"{what}. Written by `p2p-labeldp deploy compose`.")
         held_out = _held_out(plan, chosen, examples)
-        public = {"compose.yaml": text}
+        public = {"compose.yaml": text, **used.files}
         secret = composing.secrets(plan) | held_out
         (secret if plan.updates else public)[composing.learner_path(plan)] = settings
         write(out, public=public, secret=secret)
@@ -187,7 +198,7 @@ def compose(
         written=f"{Path(out, 'compose.yaml')}: {what}. {effort}",
         secrets=f"{Path(out, 'secrets')} has",
         warnings=warnings,
-        steps=next_commands.with_compose(out, table=scored, build=image == IMAGE),
+        steps=next_commands.with_compose(out, table=scored, builds=bool(used.built)),
         ending=next_commands.ending(out, kubernetes=False),
         verbose=verbose,
     )
@@ -218,7 +229,7 @@ def k8s(
             f"{storage_class[:80]!r} given; `kubectl get storageclass` lists the names", field="--storage-class"
         )
     from p2p_labeldp.cli.output import planned_round
-    from p2p_labeldp.deployment import kubernetes
+    from p2p_labeldp.deployment import build_context, kubernetes
     from p2p_labeldp.deployment.files import as_yaml, write
     from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE
 
@@ -243,7 +254,11 @@ def k8s(
             "learner.yaml": as_yaml(of_learner, heading="The learner. Contains its key."),
         }
         held_out = _held_out(plan, chosen, examples)
-        write(out, public={"result.yaml": reader}, secret=secret | held_out)
+        write(
+            out,
+            public={"result.yaml": reader, **build_context.in_deployment(build_context.files())},
+            secret=secret | held_out,
+        )
     scored = _note_files(out, plan, chosen, held_out)
     images = {image: IMAGE}
     images.setdefault(shard_image or image, IMAGE if plan.updates else SHARD_IMAGE)  # private updates need SciPy
@@ -338,6 +353,7 @@ def _plan(
                 shards_return=platform.shards_return,
                 count_is_given="clusters.count" in source.given,
             )
+    _note_shards(shard_count, plan)
     return plan, chosen, plan.public_round or text_files.read(locate(source.title), field="configuration")
 
 
@@ -358,7 +374,13 @@ def _plan_updates(
             examples=_read_examples(examples, peers),
             shards_return=shard_count.platform.shards_return,
         )
+    _note_shards(shard_count, plan)
     return plan, source.config, plan.public_round or ""
+
+
+def _note_shards(shard_count: ShardCount, plan: Plan) -> None:
+    if note := shard_count.note(peers=plan.peers, shards=len(plan.shards)):
+        _note(note)
 
 
 def _read_examples(directory: str | None, peers: int) -> list[ShardContent] | None:
@@ -403,13 +425,20 @@ def _about_machine(plan: Plan, *, this_one: bool) -> Iterator[str]:
             f"a container asks for {plan.open_files:,} open files, and the hard limit here is {files:,}; Docker cannot"
             " start it unless its own limit is higher"
         )
-    entries = needs.neighbours(len(plan.shards))
+    if warning := _about_neighbours(len(plan.shards), updates=plan.updates, this_one=this_one):
+        yield warning
+
+
+def _about_neighbours(shards: int, *, updates: bool, this_one: bool) -> str | None:
+    """Returns the warning for more containers than the kernel's ARP cache allows, or None."""
+    entries = needs.neighbours(shards)
     limit = needs.neighbour_limit() if this_one else needs.USUAL_NEIGHBOURS
-    if entries > limit and not plan.updates:  # there, peers talk only to the learner
-        yield (
-            f"the containers need {entries:,} entries in Linux's table of neighbours, and above {limit:,} connections"
-            f" fail at random; use fewer shards, or run sysctl -w net.ipv4.neigh.default.gc_thresh3={2 * entries}"
-        )
+    if entries <= limit or updates:  # there, peers talk only to the learner
+        return None
+    return (
+        f"the containers need {entries:,} entries in Linux's table of neighbours, and above {limit:,} connections"
+        f" fail at random; use fewer shards, or run sysctl -w net.ipv4.neigh.default.gc_thresh3={2 * entries}"
+    )
 
 
 def _note_nodes(plan: Plan) -> None:

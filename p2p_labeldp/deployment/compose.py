@@ -1,7 +1,9 @@
 """Writes the Docker Compose file, for containers on one computer."""
 
+from collections.abc import Collection
 from typing import Any
 
+from p2p_labeldp.deployment import build_context
 from p2p_labeldp.deployment.plan import IMAGE, LEARNER_PORT, OPERATOR_PORT, SHARD_IMAGE, Plan
 from p2p_labeldp.deployment.shard import encoded
 
@@ -11,6 +13,8 @@ OPERATOR = f"127.0.0.1:{OPERATOR_PORT}"
 RESULT = "/state/result"
 END_ROUND = ("kill", "--signal", "SIGUSR1", LEARNER)
 """Arguments of ``docker compose`` that end a waiting round."""
+_COLUMNS = 66  # of the learner's answer; with the name that `up` puts before each line, it fits into 80
+_INDEX_SETTINGS = ("PIP_INDEX_URL", "PIP_TRUSTED_HOST")  # Compose takes their values from its environment
 _AS_JSON = ("--json", "--log-json")
 _KEEP_ROUND = "--exit-status"  # a platform sends SIGTERM for a restart as well as for a final stop
 SHARD_OPTIONS = ["--state", "/state", "--bind", EVERYWHERE, "--operator", OPERATOR, *_AS_JSON, _KEEP_ROUND]
@@ -27,22 +31,34 @@ def shard_host(index: int) -> str:
 
 
 def document(
-    plan: Plan, *, image: str, user: str, subnet: str | None, shard_image: str | None = None
+    plan: Plan,
+    *,
+    image: str,
+    user: str,
+    subnet: str | None,
+    shard_image: str | None = None,
+    built: Collection[str] = (),
 ) -> dict[str, Any]:
     """Returns the content of the Compose file. Without ``subnet``, Docker chooses that of the containers' network.
 
-    ``user`` is ``uid:gid`` of the containers. The shards run ``shard_image``, by default ``image``.
+    ``user`` is ``uid:gid`` of the containers. The shards run ``shard_image``, by default ``image``. Compose builds the
+    images that are named in ``built``, unless it has them already.
     """
     shards = {shard_host(i): _shard(plan, i, image=shard_image or image, user=user) for i in range(len(plan.shards))}
+    services = {LEARNER: _learner(plan, image=image, user=user), **shards}
+    for name in built:
+        _add_build([service for service in services.values() if service["image"] == name], is_small=name != image)
     network: dict[str, Any] = {"internal": True}  # no container needs the internet
     if subnet is not None:
         network["ipam"] = {"config": [{"subnet": subnet}]}
+    project = f"p2p-{plan.tag}"
     return {
-        # Compose names volumes after the project. With the folder's name, a later round would find this one's result.
-        "name": f"p2p-{plan.tag}",
-        "services": {LEARNER: _learner(plan, image=image, user=user), **shards},
+        "name": project,
+        "services": services,
         "networks": {"round": network},
-        "volumes": {f"{name}-state": {} for name in (LEARNER, *shards)},
+        # The volumes record which labels are released, so their names depend on the keys alone. By default they would
+        # follow the project's name, which a user can change.
+        "volumes": {f"{name}-state": {"name": f"{project}_{name}-state"} for name in services},
         "secrets": {
             "learner-key": {"file": "./secrets/learner.key"},
             **{f"shard-{i}": {"file": f"./secrets/shard-{i}.json"} for i in range(len(plan.shards))},
@@ -59,6 +75,14 @@ def secrets(plan: Plan) -> dict[str, str]:
     """Returns the text of each secret file that the Compose file names, by its relative path."""
     shards = {f"secrets/shard-{i}.json": encoded(shard) for i, shard in enumerate(plan.shards)}
     return {"secrets/learner.key": plan.learner_key + "\n", **shards}
+
+
+def _add_build(services: list[dict[str, Any]], *, is_small: bool) -> None:
+    """Lets the first of the services build the image that they share. Otherwise Compose would build it for each."""
+    arguments = [build_context.FOR_SHARDS] if is_small else []
+    services[0]["build"] = {"context": f"./{build_context.FOLDER}", "args": [*arguments, *_INDEX_SETTINGS]}
+    for service in services:
+        service["pull_policy"] = "never"
 
 
 def _service(name: str, *, image: str, user: str, mib: int, files: int) -> dict[str, Any]:
@@ -84,6 +108,7 @@ def _learner(plan: Plan, *, image: str, user: str) -> dict[str, Any]:
     service = _service(LEARNER, image=image, user=user, mib=plan.learner_mib, files=plan.open_files)
     service["volumes"].append(f"./{learner_path(plan)}:/{plan.learner_file}:ro")
     service["secrets"] = ["learner-key"]
+    service["environment"] = {"COLUMNS": str(_COLUMNS)}
     service["depends_on"] = [shard_host(i) for i in range(len(plan.shards))]  # the learner opens the round
     arguments = [word for word in learner_arguments(plan, host=LEARNER) if word not in _AS_JSON]  # a person reads it
     end = " ".join(("docker compose -p ${COMPOSE_PROJECT_NAME}", *END_ROUND))  # with that name, it works in any folder

@@ -49,8 +49,10 @@ def write(out: str, *, public: Mapping[str, str], secret: Mapping[str, str]) -> 
                 # with its owner and mode, and under rootless Docker the container's user is never that owner.
                 file.chmod(0o644)
         for name, text in public.items():
-            (directory / name).write_bytes(text.encode())
-            (directory / name).chmod(0o644)  # whatever the umask: the containers may run as another user
+            file = directory / name
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_bytes(text.encode())
+            file.chmod(0o644)  # whatever the umask: the containers may run as another user
 
 
 def as_yaml(documents: Sequence[Mapping[str, Any]], *, heading: str) -> str:

@@ -13,6 +13,8 @@ Two pods must never run with one key, because each would release the label. Thre
 - All pods with one key mount the same claim, and a party locks its state file there. This matters if somebody creates
   a Job again while its old pod is still ending, because ReadWriteOnce admits several pods of one node.
 - A shard's pod starts only with the Secret of its own deployment; see ``_own_secret``.
+
+For the same reason, ``CLEAN_UP`` leaves the claims. If the files are created again, their pods find the record there.
 """
 
 import math
@@ -43,6 +45,9 @@ END_ROUND = ("exec", f"job/{LEARNER}", "--", *_SEND_SIGUSR1)
 """Arguments of ``kubectl`` that end a waiting round."""
 JOB_HAS_ENDED = "jsonpath=.status.conditions"
 """What ``kubectl wait`` waits for. A running Job has no condition, and ``condition=complete`` would miss a failure."""
+_LABEL, _ROUND = "part-of", "p2p-round"  # of every object
+CLEAN_UP = ("delete", "job,pod,service,secret,configmap", "-l", f"{_LABEL}={_ROUND}")
+"""Arguments of ``kubectl`` that delete a deployment, except its claims."""
 _HEALTH = (
     "import http.client as h; c = h.HTTPConnection(*'{0}'.split(':'), timeout=5); c.request('GET', '/healthz');"
     " raise SystemExit(c.getresponse().status != 200)"
@@ -152,7 +157,7 @@ def requested(plan: Plan) -> tuple[float, int]:
 
 
 def _object(kind: str, name: str, **fields: object) -> dict[str, Any]:
-    return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name}, **fields}
+    return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name, "labels": {_LABEL: _ROUND}}, **fields}
 
 
 def _check_secret_size(shard_files: list[str]) -> None:
@@ -225,7 +230,7 @@ def _job(name: str, pod: dict[str, Any], *, app: str, final: list[int]) -> dict[
     return {
         "apiVersion": "batch/v1",
         "kind": "Job",
-        "metadata": {"name": name, "labels": {"app": app}},
+        "metadata": {"name": name, "labels": {"app": app, _LABEL: _ROUND}},
         "spec": {
             "backoffLimit": RESTARTS,
             "podReplacementPolicy": "Failed",  # never two pods with one key

@@ -58,7 +58,7 @@ LEARNER_PORT = 7800
 FIRST_PORT = 10_000
 OPERATOR_PORT = 7900
 
-# The names that configs/deploy/build-image gives.
+# The names of our images, without a tag.
 IMAGE = "p2p-labeldp"
 SHARD_IMAGE = "p2p-labeldp-shard"
 

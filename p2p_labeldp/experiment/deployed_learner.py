@@ -12,6 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from p2p_labeldp._version import __version__
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import own_row
 from p2p_labeldp.events import Event, Rejected, Signed, SumEnded
@@ -142,7 +143,7 @@ async def lead(
     def announce(address: Address) -> None:
         left = parameters.deadlines.join - (0.0 if opened_at is None else time.time() - opened_at)
         what = "it resumes its interrupted round" if resumed else f"peers can join for {left:.0f} s"
-        say(f"the learner is {address!s}; {what}")
+        say(f"the learner is {address!s}; {what}; version {__version__}")
         say(f"classes: {','.join(parameters.classes)}")
         for text in warnings:
             (warn or say)("warning: " + text)

@@ -13,7 +13,7 @@ pytestmark = pytest.mark.usefixtures("coarse_accountant")
 
 SIXTY = "--set data.peers=60"
 TABLE = "t.csv --label diagnosis"
-COMMANDS = ("p2p-labeldp ", "p2p_labeldp ", "docker ", "kubectl ", "build-image")
+COMMANDS = ("p2p-labeldp ", "p2p_labeldp ", "docker ", "kubectl ")
 
 
 @pytest.fixture(autouse=True)

@@ -62,6 +62,7 @@ EXCEPTIONS = {
         ("cli.output.planned_round._planning", "--adversary", "deploy"),
         ("cli.output.next_commands.with_configuration", "--peers", "run"),
         ("cli.output.next_commands.with_kubernetes", "--for --ignore-errors --timeout", "deploy"),
+        ("cli.output.next_commands._publishing", "--build-arg", "deploy"),
         ("data.user_tables.ready_command.ready_command", "--epsilon", "look"),
         ("reports.result_warnings.", "--cluster-size --epsilon --set", "report"),
         ("optional.updates.advice._worse_than_expected", "--public-table", ANYONE),

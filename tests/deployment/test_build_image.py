@@ -1,6 +1,7 @@
 """``configs/deploy/build-image``, with programs that only stand in for Docker and Python."""
 
 import os
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -10,6 +11,7 @@ from support.features import needs
 
 SCRIPT = Path(__file__).parents[2] / "configs/deploy/build-image"
 WORKS, FAILS = "exit 0", "exit 1"
+WITHOUT_PIP, TOO_OLD = '[ "$2" != pip ]', '[ "$2" = pip ]'
 
 pytestmark = needs("a Unix shell")
 
@@ -30,7 +32,8 @@ def build(folder, programs):
 @pytest.mark.parametrize(
     ("programs", "message"),
     [
-        ({"python3": FAILS, "docker": WORKS}, "python3 has no pip; install pip, or set PYTHON"),
+        ({"python3": WITHOUT_PIP, "docker": WORKS}, "python3 has no pip; install pip, or set PYTHON"),
+        ({"python3": TOO_OLD, "docker": WORKS}, "python3 is older than 3.11 or missing; set PYTHON"),
         ({"python3": WORKS, "docker": FAILS}, "Docker does not answer"),
         ({"python3": WORKS, "docker": '[ "$1" = version ]'}, "python:3.11-slim cannot be pulled; name another base"),
     ],
@@ -41,7 +44,16 @@ def test_what_is_missing_is_named_with_its_remedy(tmp_path, programs, message):
     assert message in done.stderr.splitlines()[-1]
 
 
-def test_the_python_of_the_installation_serves_if_python3_has_no_pip_and_each_step_is_named(tmp_path):
-    done = build(tmp_path, {"python3": FAILS, "env/bin/python": WORKS, "docker": WORKS})
+@pytest.mark.parametrize(("python3", "own"), [(FAILS, WORKS), (TOO_OLD, WORKS), (TOO_OLD, WITHOUT_PIP)])
+def test_the_python_of_the_installation_serves_if_python3_cannot_and_each_step_is_named(tmp_path, python3, own):
+    done = build(tmp_path, {"python3": python3, "env/bin/python": own, "docker": WORKS})
     assert done.returncode == 0
     assert done.stderr.count("build-image: step ") == 6
+
+
+def test_each_image_gets_its_released_name_the_version_and_the_tag_of_compose(tmp_path):
+    done = build(tmp_path, {"python3": "echo 1.2.3-abcd", "docker": '[ "$1" != build ] || echo "$@" >&2'})
+    names = ("p2p-labeldp-study", "p2p-labeldp", "p2p-labeldp-shard")
+    assert re.findall(r"--tag (\S+)", done.stderr) == [
+        name + tag for name in names for tag in ("", ":1.2.3", ":1.2.3-abcd")
+    ]

@@ -229,7 +229,7 @@ def learner_of(out):
     if out.name == "compose":
         (compose,) = documents(out / "compose.yaml")
         learner = compose["services"]["learner"]
-        assert (learner["secrets"], learner.get("environment")) == (["learner-key"], None)
+        assert (learner["secrets"], list(learner["environment"])) == (["learner-key"], ["COLUMNS"])
         mounted = [volume.split(":") for volume in learner["volumes"][1:]]
         return learner["command"], {inside: (out / outside).read_text() for outside, inside, _ in mounted}
     _, secret, config_map, _, job = documents(out / "learner.yaml")
@@ -273,7 +273,8 @@ def test_the_round_is_closed_by_a_key_that_is_in_no_file(deployed):
             bytes.fromhex(named),
             id_of(peer.key),
         )
-    written = {word for file in out.rglob("*.*") for word in re.findall(r"\b[0-9a-f]{64}\b", file.read_text())}
+    texts = (file.read_text(encoding="utf-8") for file in out.rglob("*.*"))
+    written = {word for text in texts for word in re.findall(r"\b[0-9a-f]{64}\b", text)}
     assert len(written) > len(peers)
     assert named not in {id_of(word).hex() for word in written}
 
@@ -356,8 +357,10 @@ def test_the_printed_commands_name_the_written_files_and_a_new_place_for_the_res
     Path("my round-result").mkdir()
     assert main(["deploy", platform, *table, "--shards", "2", "--verbose", "--out", "my round"]) == 0
     out, err = capsys.readouterr()
-    build, *run, fetch, verify, predict, clean = numbered_commands(out)
-    assert (build[0], Path(build[1]).name, Path(build[1]).is_file()) == ("bash", "build-image", True)
+    *run, fetch, verify, predict, clean = numbered_commands(out)
+    if platform == "k8s":
+        *build, folder = run.pop(0)
+        assert (build, Path(folder, "Dockerfile").is_file()) == (["docker", "build", "-t", "p2p-labeldp"], True)
     named = {word for command in (*run, clean) for word in command if word.endswith(".yaml")}
     assert named == {str(file) for file in Path("my round").glob("*.yaml")}
     assert {command[0] for command in (*run, fetch, clean)} == {program}
@@ -383,6 +386,15 @@ def test_two_deployments_in_folders_of_one_name_share_no_volume(deployed):
     out.rename(out.with_name("first"))
     (second,) = documents(deployed("compose") / "compose.yaml")
     assert first["name"] != second["name"]
+    first_names, second_names = ({volume["name"] for volume in one["volumes"].values()} for one in (first, second))
+    assert len(first_names | second_names) == 10
+
+
+@pytest.mark.parametrize("source", ["by-hand --peers 3", pytest.param("updates --peers 4", marks=pytest.mark.medium)])
+def test_no_printed_command_of_compose_deletes_the_record_of_released_labels(tmp_path, capsys, source):
+    assert main(["deploy", "compose", *source.split(), "--out", str(tmp_path)]) == 0
+    commands = [words[4:] for words in numbered_commands(capsys.readouterr().out) if words[0] == "docker"]
+    assert [words[:2] for words in commands] == [["up"], ["cp", "learner:/state/result/."], ["down"]]
 
 
 def test_compose_shows_only_the_learner_pulls_no_default_image_and_gives_up(deployed):

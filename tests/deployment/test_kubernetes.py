@@ -16,6 +16,8 @@ from p2p_labeldp.optional.updates import public_run
 
 SMALL = ("breast-cancer", "--peers", "40", "--shards", "4", "--set", "clusters.count=2")
 SITE = Path(__file__).parents[2] / "configs/deploy/site.yaml"
+BUILD = "build -t p2p-labeldp image"
+BUILD_SMALL = "build --build-arg KIND=shard -t p2p-labeldp-shard image"
 SHARDS = [f"p2p-peers-{i}" for i in range(4)]
 
 
@@ -188,11 +190,11 @@ def test_the_exchange_stays_short_if_it_is_given_or_if_every_round_would_wait_fo
 @pytest.mark.parametrize(
     ("images", "commands"),
     [
-        ("", ["build"]),
-        ("--image r.example/p:1", ["build", "tag p2p-labeldp r.example/p:1", "push r.example/p:1"]),
+        ("", [BUILD]),
+        ("--image r.example/p:1", [BUILD, "tag p2p-labeldp r.example/p:1", "push r.example/p:1"]),
         (
             "--image a:1 --shard-image b:1",
-            ["build", "tag p2p-labeldp a:1", "push a:1", "tag p2p-labeldp-shard b:1", "push b:1"],
+            [BUILD, BUILD_SMALL, "tag p2p-labeldp a:1", "push a:1", "tag p2p-labeldp-shard b:1", "push b:1"],
         ),
         ("--image a@sha256:" + "0" * 64, []),
         ("--image ${IMAGE}", []),
@@ -202,8 +204,20 @@ def test_the_printed_commands_begin_with_the_images(tmp_path, capsys, images, co
     deployed(tmp_path, *images.split())
     out, err = capsys.readouterr()
     printed = itertools.takewhile(lambda words: words[0] != "kubectl", numbered_commands(out))
-    assert ["build" if program == "bash" else " ".join(words) for program, *words in printed] == commands
+    assert [" ".join(words).replace(str(tmp_path / "image"), "image") for _, *words in printed] == commands
     assert ("no registry has the image" in err) == (not images)
+
+
+@pytest.mark.parametrize("source", ["by-hand --peers 3", pytest.param("updates --peers 4", marks=pytest.mark.medium)])
+def test_the_printed_clean_up_deletes_all_but_the_record_of_released_labels(tmp_path, capsys, source):
+    assert main(["deploy", "k8s", *source.split(), "--out", str(tmp_path)]) == 0
+    (clean_up,) = [words for words in numbered_commands(capsys.readouterr().out) if "delete" in words]
+    _, _, kinds, option, selector = clean_up
+    label, value = selector.split("=")
+    objects = read(*tmp_path.glob("*.yaml"))
+    assert option == "-l"
+    assert {one["metadata"]["labels"][label] for one in objects} == {value}
+    assert {one["kind"] for one in objects if one["kind"].lower() not in kinds.split(",")} == {"PersistentVolumeClaim"}
 
 
 def run_of_updates(out, *settings):

@@ -13,6 +13,7 @@ from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.deployment import needs
 from p2p_labeldp.deployment.shard import read
+from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.runtime.processes import machine_limits
 
 SMALL = ("breast-cancer", "--peers", "40", "--clusters", "1")
@@ -73,13 +74,32 @@ def test_pods_of_peers_get_the_small_image_if_it_is_named(deploy):
     assert job["spec"]["template"]["spec"]["containers"][0]["image"] == "small:1"
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
-    ("given", "image"),
-    [([], "p2p-labeldp-shard"), (["--image=own"], "own"), (["--image=own", "--shard-image=small"], "small")],
+    ("arguments", "limit", "shards", "is_noted"),
+    [
+        ("compose by-hand --peers 31", 1024, 31, False),
+        ("compose by-hand --peers 32", 1024, 8, False),
+        ("compose by-hand --peers 32", 4096, 32, True),
+        ("compose by-hand --peers 32 --memory 9999", 4096, 8, False),  # for another computer
+        ("compose by-hand --peers 32 --shards 32", 4096, 32, False),
+        ("compose updates --peers 32", 1024, 32, True),
+        ("k8s by-hand --peers 32", 1024, 32, True),
+    ],
 )
-def test_shards_get_the_small_image_unless_the_user_names_one(deploy, given, image):
-    deploy("compose", *SMALL, "--shards", "1", *given)
-    assert [service["image"] for service in services().values()] == ["own" if given else "p2p-labeldp", image]
+def test_the_default_number_of_shards_gets_no_warning(deploy, monkeypatch, arguments, limit, shards, is_noted):
+    Path("setting").write_text(f"{limit}\n")
+    monkeypatch.setattr(needs, "_NEIGHBOUR_SETTING", Path("setting"))
+    said = "\n".join(deploy(*arguments.split()))
+    written = Path("round/compose.yaml" if arguments.startswith("compose") else "round/peers.yaml")
+    assert f" peers in {shards} " in written.read_text().partition("\n")[0]
+    assert "neighbours" not in said
+    assert ("a container of its own; --shards 8" in said) == is_noted
+
+
+def test_too_little_memory_for_the_usual_shards_does_not_lead_to_more_of_them(deploy):
+    deploy("compose", "by-hand", "--peers", "12", "--memory", "500")
+    assert len(services()) == 1 + 8
 
 
 def test_centres_that_are_too_large_for_a_config_map_are_refused(deploy, monkeypatch):
@@ -124,6 +144,17 @@ def test_in_our_images_no_hint_names_a_path_of_the_container(monkeypatch):
     monkeypatch.setenv("P2P_LABELDP_CONTAINER", "1")
     (hint,) = next_commands.of_saved_run("/state/result").parts
     assert "fetch it with `docker compose cp`" in hint
+
+
+def test_the_learners_answer_fits_into_80_columns_beside_its_name(deploy, monkeypatch, capsys):
+    deploy("compose", "by-hand", "--peers", "3")
+    monkeypatch.setenv("COLUMNS", services()["learner"]["environment"]["COLUMNS"])
+    answer = [layout.TextSection("Model", ["a word " * 30])]
+    layout.show(answer)
+    assert capsys.readouterr().out.count("\n") == 1  # outside our images, a pipe gets whole paragraphs
+    monkeypatch.setenv("P2P_LABELDP_CONTAINER", "1")
+    layout.show(answer)
+    assert max(len(f"learner-1  | {line}") for line in capsys.readouterr().out.splitlines()) <= 80
 
 
 def test_the_image_keeps_the_ledger_of_the_dialogue_on_its_volume():

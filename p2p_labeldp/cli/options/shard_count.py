@@ -8,6 +8,8 @@ from dataclasses import dataclass
 from p2p_labeldp.deployment import needs, shard
 from p2p_labeldp.errors import ConfigurationError
 
+_MOST_WITHOUT_NOTE = 31  # so many fit the ARP cache of one computer
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Platform:
@@ -18,6 +20,7 @@ class Platform:
         shard_host: Returns the host name of the shard with an index.
         check: Refuses numbers of peers and shards that the platform cannot run. Its third argument says whether they
             run private updates.
+        warns: Takes the same arguments, and returns whether ``deploy`` would warn of so many shards.
         file_bytes: Limit for the file of a shard or of the learner, if there is one.
         shards_return: Whether a shard that is missing can be expected to come back by itself.
     """
@@ -25,6 +28,7 @@ class Platform:
     learner: str
     shard_host: Callable[[int], str]
     check: Callable[[int, int, bool], None]
+    warns: Callable[[int, int, bool], bool] = lambda _peers, _shards, _updates: False
     file_bytes: int | None = None
     shards_return: bool = False
 
@@ -63,7 +67,13 @@ class ShardCount:
             self._check(peers, peers, updates)
         except ConfigurationError:
             return usual
-        return peers
+        return usual if self.platform.warns(peers, peers, updates) else peers
+
+    def note(self, *, peers: int, shards: int) -> str | None:
+        """Returns the note for a deployment with many containers that the user has not asked for, or None."""
+        if self.given is not None or shards != peers or shards <= _MOST_WITHOUT_NOTE:
+            return None
+        return f"each of the {peers:,} peers gets a container of its own; --shards {needs.SHARDS} needs far less memory"
 
     def _check(self, peers: int, shards: int, updates: bool) -> None:
         from p2p_labeldp.deployment.plan import check_sizes

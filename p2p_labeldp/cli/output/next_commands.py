@@ -118,18 +118,21 @@ def with_configuration(
     return commands
 
 
-def with_compose(directory: str, *, table: str | None, build: bool = False) -> list[NextCommand]:
-    """Returns the commands that ``build`` the images, run a Compose file, use its result, and clean up."""
+def with_compose(directory: str, *, table: str | None, builds: bool = False) -> list[NextCommand]:
+    """Returns the commands that run a Compose file, which perhaps ``builds`` its images, use its result, and clean up.
+
+    None of them deletes a volume, because the next ``up`` would then release every label again.
+    """
     from p2p_labeldp.deployment.compose import LEARNER, RESULT
 
     compose = ["docker", "compose", "-f", _file(directory, "compose.yaml")]
     result = _result_of(directory)
     return [
-        *([_building()] if build else []),
-        NextCommand("run the round", [*compose, "up"]),
-        NextCommand("fetch the result", [*compose, "cp", f"{LEARNER}:{RESULT}", result]),
+        NextCommand("build missing images and run the round" if builds else "run the round", [*compose, "up"]),
+        # Without the dot, a second copy would go into a subdirectory of the first.
+        NextCommand("fetch the result", [*compose, "cp", f"{LEARNER}:{RESULT}/.", result]),
         *_with_result(result, table),
-        NextCommand("clean up", [*compose, "down", "--volumes"]),
+        NextCommand(_cleaning_up("volumes"), [*compose, "down"]),
     ]
 
 
@@ -139,10 +142,11 @@ def with_kubernetes(
     """Returns the commands that run the Kubernetes files in a directory, use their result, and clean up.
 
     The command that waits allows for a round of ``longest_seconds``. ``images`` maps each image that the files name
-    to the one of ``build-image`` that it stands for. With it, the commands begin with building and pushing them.
+    to the one of ours that it stands for. With it, the commands begin with building and pushing them. None of the
+    commands deletes a claim, because creating the files again would then release every label again.
     """
     from p2p_labeldp.deployment.compose import RESULT
-    from p2p_labeldp.deployment.kubernetes import JOB_HAS_ENDED, LEARNER, READER
+    from p2p_labeldp.deployment.kubernetes import CLEAN_UP, JOB_HAS_ENDED, LEARNER, READER
 
     peers, learner, reader = (["-f", _file(directory, f"{name}.yaml")] for name in ("peers", "learner", "result"))
     result = _result_of(directory)
@@ -152,7 +156,7 @@ def with_kubernetes(
     waiting = partial(NextCommand, "wait for its end")
     fetching = partial(NextCommand, "fetch the result")
     return [
-        *_publishing(images or {}),
+        *_publishing(directory, images or {}),
         running(["kubectl", "create", *peers, *learner]),
         following(["kubectl", "logs", "-f", f"job/{LEARNER}", "--ignore-errors"]),
         waiting(["kubectl", "wait", timeout, f"--for={JOB_HAS_ENDED}", f"job/{LEARNER}"]),
@@ -160,7 +164,7 @@ def with_kubernetes(
         fetching(["kubectl", "wait", "--timeout=5m", "--for=condition=Ready", f"pod/{READER}"]),
         fetching(["kubectl", "cp", f"{READER}:{RESULT}", result]),
         *_with_result(result, table),
-        NextCommand("clean up", ["kubectl", "delete", "--ignore-not-found", *reader, *peers, *learner]),
+        NextCommand(_cleaning_up("claims"), ["kubectl", *CLEAN_UP]),
     ]
 
 
@@ -175,23 +179,27 @@ def ending(directory: str, *, kubernetes: bool) -> NextCommand:
     )
 
 
-def _building() -> NextCommand:
-    """Returns the command that builds the images, with the script of this installation."""
-    from p2p_labeldp.config.reading import bundled_folder
-
-    return NextCommand("build the images", ["bash", str(bundled_folder() / "deploy" / "build-image")])
+def _cleaning_up(storage: str) -> str:
+    return f"remove all but the {storage}, which keep the labels from being released again"
 
 
-def _publishing(images: Mapping[str, str]) -> list[NextCommand]:
+def _publishing(directory: str, images: Mapping[str, str]) -> list[NextCommand]:
     """Returns the commands that build the images, and bring those with a name of the user's into their registry."""
+    from p2p_labeldp.deployment import build_context
     from p2p_labeldp.deployment.image_names import is_taggable
     from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE
 
-    commands = [_building()] if any(map(is_taggable, images)) else []
-    for name, built in images.items():
-        if name not in (IMAGE, SHARD_IMAGE) and is_taggable(name):
-            commands.append(NextCommand("push them", ["docker", "tag", built, name]))
-            commands.append(NextCommand("push them", ["docker", "push", name]))
+    context = _file(directory, build_context.FOLDER)
+    taggable = {name: ours for name, ours in images.items() if is_taggable(name)}
+    publishing = partial(NextCommand, "build the images unless the cluster has them")
+    commands = []
+    for ours in dict.fromkeys(taggable.values()):
+        kind = ["--build-arg", build_context.FOR_SHARDS] if ours == SHARD_IMAGE else []
+        commands.append(publishing(["docker", "build", *kind, "-t", ours, context]))
+    for name, ours in taggable.items():
+        if name not in (IMAGE, SHARD_IMAGE):
+            commands.append(publishing(["docker", "tag", ours, name]))
+            commands.append(publishing(["docker", "push", name]))
     return commands
 
 
@@ -214,7 +222,7 @@ def _with_result(result: str, table: str | None) -> list[NextCommand]:
 def _line(words: Sequence[str]) -> str:
     from p2p_labeldp.data.user_tables.findings import quoted
 
-    line = quoted(words if words[0] in ("bash", "docker", "kubectl") else [*_program(), *words])
+    line = quoted(words if words[0] in ("docker", "kubectl") else [*_program(), *words])
     # PowerShell takes a line that begins with quotes for a text, unless its operator & comes first.
     return f"& {line}" if sys.platform == "win32" and line.startswith('"') else line
 

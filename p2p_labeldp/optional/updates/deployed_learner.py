@@ -12,6 +12,7 @@ import msgspec
 from scipy.special import bdtr
 
 from p2p_labeldp import randomness
+from p2p_labeldp._version import __version__
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Averaged, Event
 from p2p_labeldp.network.learner import LearnerSetup, open_host
@@ -81,7 +82,7 @@ async def lead(
             if log
             else _describe_first_wait(parameters, run.join_seconds)
         )
-        say(f"the learner is {address!s}; {what}")
+        say(f"the learner is {address!s}; {what}; version {__version__}")
         say(f"classes: {','.join(parameters.classes)}")
         say(f"private updates; these options of a peer fit the run: {peer_options(parameters)}")
         if parameters.enrolment_key is None:

@@ -16,6 +16,7 @@ Rich is imported only when it is needed, because ``--help`` must be quick and a 
 
 from __future__ import annotations
 
+import os
 import re
 import sys
 import threading
@@ -146,15 +147,21 @@ def show(sections: Iterable[TextSection], file: IO[str] | None = None) -> None:
     if is_terminal(file):
         console = _console(file)
         _print(console, _answer_lines(sections, console.width))
-    elif text := as_text(sections):
+    elif text := as_text(sections, width=_width_of_container()):
         print(text, file=file, flush=True)
 
 
-def as_text(sections: Iterable[TextSection]) -> str:
-    """Returns an answer as a pipe gets it."""
+def _width_of_container() -> int | None:
+    """Returns ``COLUMNS`` in our images. Compose shows their output in a terminal that they cannot see."""
+    columns = os.environ.get("COLUMNS", "") if os.environ.get("P2P_LABELDP_CONTAINER") else ""
+    return int(columns) if columns.isdecimal() and int(columns) else None
+
+
+def as_text(sections: Iterable[TextSection], *, width: int | None = None) -> str:
+    """Returns an answer as a pipe gets it. Only with a ``width`` are its lines broken."""
     if not _has_rich():
         return "\n".join(_clean(line) for section in sections for part in section.parts for line in _bare_lines(part))
-    return "\n".join(line.plain for line in _answer_lines(sections, None))
+    return "\n".join(line.plain for line in _answer_lines(sections, width))
 
 
 def say(message: str) -> None:

@@ -40,7 +40,7 @@ def test_no_protected_cell_changes_a_public_file_or_a_note(monkeypatch, capsys, 
         monkeypatch.setattr(update_plan, "secure", lambda: Secret(next(keys).to_bytes(32)))
         assert main(["deploy", *platform, *TABLE]) == 0
         files = [file for file in Path("run").rglob("*.*") if not file.name.startswith(("shard-", "peers."))]
-        return {file.name: file.read_text() for file in files}, capsys.readouterr()
+        return {file: file.read_text(encoding="utf-8") for file in files}, capsys.readouterr()
 
     lines = unique_value_table.text().splitlines()
     usual = public_side(lines)

@@ -374,7 +374,8 @@ def deployed_round(*, peers: int, faults: Sequence[Fault], number: int) -> Count
     """Runs a round of the deployed image with these faults."""
     scratch = Path(tempfile.mkdtemp(prefix="p2p-containers-"))
     full_phases = "exchange.quorum=0"  # the faults are spread over their whole length
-    arguments = ["breast-cancer", "--peers", str(peers), *(f"--set={one}" for one in (*settings(peers), full_phases))]
+    one_each = ["--peers", str(peers), "--shards", str(peers)]
+    arguments = ["breast-cancer", *one_each, *(f"--set={one}" for one in (*settings(peers), full_phases))]
     deployment = Deployment(scratch / "round", arguments, project=f"p2p-soak-{os.getpid()}-{number}")
     try:
         deployment.compose("up", "--detach")

@@ -78,9 +78,12 @@ class Round:
                 self._ours(*words[-3 if "predict" in words else -2 :])
 
     def clean_up(self) -> None:
-        """Runs the printed command that must delete everything."""
+        """Runs the printed command that must delete all but the claims, and then deletes those as the manual does."""
         self.follow("clean up")
-        assert not self.get("jobs,persistentvolumeclaims,secrets,services")["items"], "the clean-up left objects"
+        assert not self.get("jobs,secrets,services,configmaps", "-l", "part-of")["items"], "the clean-up left objects"
+        assert len(self.get("persistentvolumeclaims")["items"]) == len(self.secrets), "the clean-up deleted a claim"
+        self.kubectl("delete", "pvc", "-l", "part-of=p2p-round")
+        assert not self.get("jobs,persistentvolumeclaims,secrets,services")["items"], "objects are left"
 
     def _ours(self, *arguments: str) -> str:
         environment = {**os.environ, "XDG_STATE_HOME": str(self.folder / "state")}
