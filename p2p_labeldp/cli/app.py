@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import atexit
 import gc
-import io
 import os
 import reprlib
 import sys
@@ -21,6 +20,7 @@ from p2p_labeldp._version import __version__
 from p2p_labeldp.cli.help_layout import CommandWithHeadings, help_text
 from p2p_labeldp.cli.options import paths, repeated
 from p2p_labeldp.cli.options.dashboard import Watchable
+from p2p_labeldp.cli.output import streams
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, printing_warnings
 from p2p_labeldp.plain_values import plain
 from p2p_labeldp.runtime.sockets import open_files
@@ -195,7 +195,12 @@ def main(arguments: Sequence[str] | None = None) -> int:
     """
     if arguments is None:  # the process ends after this command, so skip the garbage collection at exit
         atexit.register(gc.freeze)
-    _accept_any_text()
+    with streams.guarded(until_exit=arguments is None):
+        return _run(arguments)
+
+
+def _run(arguments: Sequence[str] | None) -> int:
+    """Runs a command, and turns an expected error into one line and a status."""
     open_files.raise_descriptor_limit()  # for the commands that serve; it costs the others nothing
     if isinstance(arguments, str):
         return _print_error(f"arguments: {reprlib.repr(arguments)} given; a list of words is needed", BAD_INPUT)
@@ -206,6 +211,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
         _check_installed(words)
         with printing_warnings(cache(_print_warning)):  # each once, although a command can read a file twice
             status = _application(usable=words)(args=words, prog_name=NAME, standalone_mode=False)
+        if sys.stdout is not None:
+            sys.stdout.flush()  # a failure at exit could no longer be explained
     except ConfigurationError as exc:
         return _print_error(str(exc), BAD_INPUT)
     except ModuleNotFoundError as exc:
@@ -236,13 +243,6 @@ def _not_installed(module: str) -> str:
         f"this command needs the package {_BEYOND_A_PEER[module]}, which is not installed; `pip install .` in this"
         " project's folder installs all packages, and the image p2p-labeldp has them"
     )
-
-
-def _accept_any_text() -> None:
-    """Makes redirected output UTF-8, also on Windows. A terminal shows codes for the letters that it lacks."""
-    for stream in (sys.stdout, sys.stderr):
-        if isinstance(stream, io.TextIOWrapper) and stream.encoding.lower() != "utf-8":
-            stream.reconfigure(encoding=stream.encoding if stream.isatty() else "utf-8", errors="backslashreplace")
 
 
 def _usage(error: Exception) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Annotated, TypeAlias
 
@@ -74,8 +73,7 @@ class Serving:
 
     def say(self, line: str) -> None:
         """Writes a line of progress, or a warning, to stderr."""
-        with suppress(OSError):  # a log on a full disk must not end the round
-            if self.log_json:
-                JsonLines().say(line)
-            elif not self.quiet or line.startswith("warning: "):
-                typer.echo(printable(line), err=True)
+        if self.log_json:
+            JsonLines().say(line)
+        elif not self.quiet or line.startswith("warning: "):
+            typer.echo(printable(line), err=True)

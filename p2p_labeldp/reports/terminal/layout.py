@@ -21,6 +21,7 @@ import re
 import sys
 import threading
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum
 from importlib.util import find_spec
@@ -36,7 +37,11 @@ _TITLE_WIDTH = 9
 _SMALL_INDENT = 2
 _GAP = "  "  # between two columns
 _NARROWEST_TEXT = 30  # of a last column with sentences; in less room, its further lines begin below the first column
+_WARNING_LEAD = "Warning:"
 _BAR_WIDTH = 16
+_USUAL_WIDTH = 80
+_PLAUSIBLE_WIDTHS = range(20, 10_000)
+_HEIGHT = 25  # nothing depends on it, but Rich would otherwise read LINES
 _OPTION = r"""--[a-z][\w-]*(?: (?:'[^']*'|"[^"]*"|[^\s-]\S*))?"""
 _UNBROKEN = re.compile(rf"`[^`]{{1,120}}`|(?:p2p-labeldp(?: \w+){{1,2}} )?{_OPTION}(?: {_OPTION})*|\d (?:%|s\b)")
 """Words that stay on one line: code in backticks, a row of options with their values, and a number with its unit."""
@@ -122,7 +127,12 @@ def listing(rows: Iterable[Sequence[str]], headings: Sequence[str] = ()) -> Text
 
 def warning(text: str) -> Marked:
     """Returns a paragraph that is marked as a warning."""
-    return Marked(Tone.WARNING, "Warning:", text)
+    return Marked(Tone.WARNING, _WARNING_LEAD, text)
+
+
+def is_warning(part: Part) -> bool:
+    """Returns whether ``warning`` has made this part. A verdict can have the same tone."""
+    return isinstance(part, Marked) and part.lead == _WARNING_LEAD
 
 
 # Printing
@@ -215,7 +225,25 @@ def erase_bar() -> None:
 def _console(file: IO[str], *, no_color: bool | None = None) -> Console:
     from rich.console import Console
 
-    return Console(file=file, force_terminal=True, no_color=no_color, highlight=False, soft_wrap=True)
+    return Console(
+        file=file,
+        width=_terminal_width(file),
+        height=_HEIGHT,
+        force_terminal=True,
+        no_color=no_color,
+        highlight=False,
+        soft_wrap=True,
+    )
+
+
+def _terminal_width(file: IO[str]) -> int:
+    """Returns ``COLUMNS``, or else the terminal's own width. Containers and editors set either to values such as 0."""
+    widths = []
+    with suppress(ValueError):
+        widths.append(int(os.environ.get("COLUMNS", "")))
+    with suppress(OSError, ValueError):
+        widths.append(os.get_terminal_size(file.fileno()).columns)
+    return next((width for width in widths if width in _PLAUSIBLE_WIDTHS), _USUAL_WIDTH)
 
 
 def _print(console: Console, lines: Iterable[Text]) -> None:

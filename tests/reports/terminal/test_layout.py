@@ -1,5 +1,6 @@
 """The layout breaks only between words, keeps cells and commands whole, and treats all text as plain text."""
 
+import os
 import sys
 
 import pytest
@@ -151,3 +152,26 @@ def test_a_peer_without_rich_gets_the_whole_answer(monkeypatch, capsys):
     layout.show(ANSWER)
     lines = capsys.readouterr().out.splitlines()
     assert (lines[0], lines[2], lines[-1]) == (f"Useful: {SENTENCE}", "size  0.844 to 0.914  1.57e-2  0.906", COMMAND)
+
+
+@pytest.mark.parametrize("value", ["0", "-5", "1", "7", "wide", "", "²", "80.5", "9" * 30])
+def test_an_implausible_size_of_the_terminal_counts_as_80_columns(monkeypatch, value):
+    expected = shown(monkeypatch, [SENTENCE, TABLE], 80)
+    screen = Screen(monkeypatch, 80)
+    monkeypatch.setenv("COLUMNS", value)
+    monkeypatch.setenv("LINES", value)
+    layout.show([TextSection("Title", [SENTENCE, TABLE])])
+    assert screen.lines == expected
+    layout.draw_bar("reading", 0.5, 1.0)
+    assert "reading" in sys.stderr.getvalue()
+    layout.erase_bar()
+
+
+@pytest.mark.parametrize(("reported", "width"), [(0, 80), (1, 80), (50, 50)])
+def test_without_a_usable_variable_the_terminal_says_its_width(monkeypatch, reported, width):
+    expected = shown(monkeypatch, [SENTENCE], width)
+    screen = Screen(monkeypatch, 0)
+    monkeypatch.setattr(sys.stdout, "fileno", lambda: 1, raising=False)
+    monkeypatch.setattr(os, "get_terminal_size", lambda _: os.terminal_size((reported, 0)))
+    layout.show([TextSection("Title", [SENTENCE])])
+    assert screen.lines == expected
