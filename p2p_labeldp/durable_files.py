@@ -22,9 +22,14 @@ _LOCKED_BYTE = 1 << 30  # beyond the content, because Windows lets nobody else r
 _PAUSE_SECONDS = 0.05  # between two attempts on Windows
 _RENAME_ATTEMPTS = 40
 _UNSUPPORTED = (errno.EINVAL, errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOTTY, errno.ENOSYS)
+_NO_LOCKS = (*_UNSUPPORTED, errno.ENOLCK, errno.EPERM, 524)  # 524 is Linux's own ENOTSUPP, which some drivers pass on
 
 _log = logging.getLogger(__name__)
 _warned_devices: set[int] = set()
+
+
+class NoLocks(OSError):
+    """A file system has no locks, like the shared disks of some computing clusters."""
 
 
 def flush(descriptor: int) -> None:
@@ -132,7 +137,40 @@ def lock(descriptor: int, *, wait: bool = False) -> None:
 
     Raises:
         BlockingIOError: The file is locked already, and ``wait`` is false.
+        NoLocks: Its ``strerror`` has the cause and the remedy, to follow the name of the file.
     """
+    try:
+        _lock(descriptor, wait=wait)
+    except OSError as exc:
+        if exc.errno not in _NO_LOCKS:
+            raise
+        cause = f"its file system has no locks ({exc.strerror}), which keep a second process out; use a local disk"
+        raise NoLocks(exc.errno, cause) from exc
+
+
+def lock_if_possible(descriptor: int, directory: Path) -> None:
+    """Like ``lock``, but only warns on a file system without locks. Not for a lock that protects a label or a round."""
+    try:
+        lock(descriptor)
+    except NoLocks:
+        _log.warning(
+            "warning: the file system of %r has no locks, so make sure that no other command writes there at the same"
+            " time",
+            str(directory),
+        )
+
+
+def why_no_locks(directory: Path) -> str | None:
+    """Returns the text of ``NoLocks`` if a new file in the directory cannot be locked, and otherwise None."""
+    with suppress(OSError), tempfile.TemporaryFile(dir=directory) as file:
+        try:
+            lock(file.fileno())
+        except NoLocks as exc:
+            return exc.strerror
+    return None
+
+
+def _lock(descriptor: int, *, wait: bool) -> None:
     if sys.platform == "win32":
         position = os.lseek(descriptor, 0, os.SEEK_CUR)
         os.lseek(descriptor, _LOCKED_BYTE, os.SEEK_SET)

@@ -51,7 +51,7 @@ class RoundSource(Protocol):
 def claim_directory(out: str | Path | None, store: Store | None) -> AbstractContextManager[RunDirectory | None]:
     """Claims the directory of the result, if there is one. It may hold earlier files of the round in ``store``."""
     resumed = None if store is None else stored_round(store)
-    return nullcontext() if out is None else claimed(out, resumed_round=resumed)
+    return nullcontext() if out is None else claimed(out, resumed_round=resumed, needs_lock=True)
 
 
 @contextmanager

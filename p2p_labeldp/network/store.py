@@ -148,6 +148,8 @@ class Store:
         except sqlite3.Error as exc:
             why = _explain_open_failure(exc)  # before files are closed
             self._db.close()
+            if no_locks := durable_files.why_no_locks(path.parent):  # SQLite calls that "locked", or an I/O error
+                raise _unusable_file_error(path, f"can't be used: {no_locks}") from exc
             if "locked" in str(exc):
                 raise InUse(f"{str(path)!r} is in use by another instance of this peer", field="--state") from exc
             raise _unusable_file_error(path, why) from exc

@@ -1,8 +1,8 @@
 """Appends each finished row to a file of JSON lines, so that an interrupted sweep measures nothing twice.
 
-The file is locked, so only one process uses it at a time. A line that was cut off by a crash is dropped when
-the file is opened again. Rows of other configurations, tables, rules, seeds, numbers of trials or steps, and versions
-stay in the file and are ignored.
+If the file system has locks, only one process can use the file at a time. A line that was cut off by a crash is dropped
+when the file is opened again. Rows of other configurations, tables, rules, seeds, numbers of trials or steps, and
+versions stay in the file and are ignored.
 """
 
 import os
@@ -100,7 +100,7 @@ def opened(directory: Path) -> Iterator[SavedRows]:
         descriptor = os.open(directory / NAME, os.O_RDWR | os.O_CREAT | os.O_APPEND | durable_files.BINARY, 0o666)
     try:
         try:
-            durable_files.lock(descriptor)
+            durable_files.lock_if_possible(descriptor, directory)
         except BlockingIOError as exc:
             raise ConfigurationError(
                 f"{str(directory)!r} is in use by another measurement; wait, or choose another directory", field="--out"

@@ -97,7 +97,10 @@ def run(
         line = f"{counted(len(collected.reports), 'report')} from {counted(len(reported), 'site')}, saved in {out}"
         return Ending(Exit.REPORTED, f"{line}. None from {absent}" if absent else line)
 
-    with Stopping() as stopping, run_directory.claimed(out, resumed_round=stored_round(store)) as directory:
+    with (
+        Stopping() as stopping,
+        run_directory.claimed(out, resumed_round=stored_round(store), needs_lock=True) as directory,
+    ):
         try:
             last = event_loop.run(serve(stopping))
             if last is not None:

@@ -12,7 +12,14 @@ from p2p_labeldp import durable_files, user_paths
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data import clustering, user_tables
 from p2p_labeldp.data.user_tables.findings import FIELD
-from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, RemoteProtocolError, renaming_field, warn_caller
+from p2p_labeldp.errors import (
+    ConfigurationError,
+    PrivacyWarning,
+    RemoteProtocolError,
+    refusing_path,
+    renaming_field,
+    warn_caller,
+)
 from p2p_labeldp.network import secret_or_id
 from p2p_labeldp.optional.sites import codes, flips, table
 from p2p_labeldp.optional.sites import invitation as invitations
@@ -107,7 +114,8 @@ async def enter(
 def _extend_and_save_list(name: str, application: bytes, sites: SiteList, key_file: Path, keys: Keys) -> SiteList:
     saved = Path(f"{key_file}.{sites.invitation.digest.hex()[:8]}.sites")
     with Path(f"{saved}.lock").open("ab") as lock:  # the key file may be read-only, which NFS would not lock
-        durable_files.lock(lock.fileno(), wait=True)  # two commands at once would each extend the same list
+        with refusing_path(saved, "locked", field="--key"):
+            durable_files.lock(lock.fileno(), wait=True)  # two commands at once would each extend the same list
         with suppress(FileNotFoundError):
             sites = sites.newest(saved.read_bytes())
         listed = sites.applications.get(name, b"")

@@ -12,6 +12,7 @@ import math
 import mmap
 import os
 import signal
+import struct
 import sys
 import tempfile
 import threading
@@ -37,7 +38,9 @@ LOOP_SECONDS_A_PEER = 0.05
 CPU_LIMIT_STATUS = 119  # exit status of a spawned process that does so; a forked one gets SIGPROF
 _CPU_POLL_SECONDS = 0.5  # between two readings of the CPU time
 _MAX_GATEWAYS = 16  # most processes that keep connections to each other; each pair can have 32
-_ROW_BYTES = 8 * COLUMNS
+_TABLE_POLL_SECONDS = 0.01
+_NUMBER = struct.Struct("d")
+_ROW_BYTES = _NUMBER.size * COLUMNS
 _TRACEBACK_BYTES = 1 << 13
 
 
@@ -57,7 +60,8 @@ def unwritten() -> int:
     """Returns the descriptor of a file for a table. ``inherited`` waits until ``ProcessTable.create`` has filled it."""
     fd = unnamed_file()
     if sys.platform != "win32":
-        os.lockf(fd, os.F_LOCK, 0)
+        with suppress(OSError):  # see `_wait_until_written`
+            os.lockf(fd, os.F_LOCK, 0)
     return fd
 
 
@@ -69,7 +73,8 @@ class ProcessTable:
         self.own = LEARNER
         with mmap.mmap(fd, _ROW_BYTES) as head:
             self._rows = int(memoryview(head[:]).cast("d")[_ROWS])
-        memory = memoryview(mmap.mmap(fd, 0))
+        self._mapping = mmap.mmap(fd, 0)
+        memory = memoryview(self._mapping)
         rows_end = _ROW_BYTES * (1 + self._rows)
         numbers = memory[:rows_end].cast("d")
         tracebacks_end = rows_end + _TRACEBACK_BYTES * self._rows
@@ -95,7 +100,6 @@ class ProcessTable:
         numbers = memoryview(bytearray(_ROW_BYTES * (1 + rows))).cast("d")
         numbers[EPOCH] = time.time()
         numbers[PEERS] = peers
-        numbers[_ROWS] = rows
         numbers[_SIMULATED] = simulated
         numbers[_LOOP_SECONDS] = LOOP_SECONDS + LOOP_SECONDS_A_PEER * peers
         numbers[_PACKED] = packed
@@ -108,10 +112,20 @@ class ProcessTable:
             if network is not None:
                 file.seek(0, os.SEEK_END)
                 file.write(msgspec.msgpack.encode(network))
+            file.seek(_ROWS * _NUMBER.size)
+            file.write(_NUMBER.pack(rows))  # last, because it shows that the table is complete
             file.seek(0)  # the lock begins here
         if sys.platform != "win32":
-            os.lockf(fd, os.F_ULOCK, 0)
+            with suppress(OSError):
+                os.lockf(fd, os.F_ULOCK, 0)
         return cls(fd)
+
+    def close(self) -> None:
+        """Unmaps the table. The mapping has a descriptor of its own, which would wait for the garbage collector."""
+        with suppress(BufferError):  # the traceback of an error can still hold a row
+            for view in (self.head, self.body, self._tracebacks, self._network):
+                view.release()
+            self._mapping.close()
 
     @property
     def learner(self) -> tuple[str, int]:
@@ -153,13 +167,22 @@ def inherited() -> ProcessTable | None:
     if not sys.argv[-1].startswith(OPTION):
         return None
     fd = pipes.descriptor(int(sys.argv.pop().removeprefix(OPTION)))
-    if sys.platform != "win32":
-        import fcntl  # unlike os.lockf, it goes on waiting after a signal
-
-        fcntl.lockf(fd, fcntl.LOCK_SH)
+    _wait_until_written(fd)
     if not os.fstat(fd).st_size:  # the launcher was killed
         sys.exit(1)
     return ProcessTable(fd)
+
+
+def _wait_until_written(fd: int) -> None:
+    """Waits for the launcher's lock. If the file system has no locks, it polls the number that is written last."""
+    if sys.platform != "win32":
+        import fcntl  # unlike os.lockf, it goes on waiting after a signal
+
+        try:
+            fcntl.lockf(fd, fcntl.LOCK_SH)
+        except OSError:
+            while not any(os.pread(fd, _NUMBER.size, _ROWS * _NUMBER.size)):
+                time.sleep(_TABLE_POLL_SECONDS)
 
 
 def inherited_network() -> BadNetwork | None:
