@@ -107,6 +107,10 @@ class Timekeeper:
         self._all_respond_at = 0.0
         self._warned = False
 
+    def close(self) -> None:
+        """Gives up the view of the table, which cannot be closed before."""
+        del self._rows
+
     def later(self, seconds: float, call: Callable[[], None]) -> shared_clock.Timer:
         """Calls ``call`` after simulated seconds or, on the real clock, after seconds in which the launcher ran."""
         self._timers.append(shared_clock.Timer(self._now() + seconds, call))

@@ -34,6 +34,7 @@ _ENVIRONMENT = {
     **dict.fromkeys(("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "VECLIB_MAXIMUM_THREADS"), "1"),  # to fork safely
     "PYTHONSAFEPATH": "1",
     "PYTHONFAULTHANDLER": "1",
+    "PYTHONUNBUFFERED": "1",  # a warning that is left in the buffer of a closed terminal would give the status 120
 }
 _MAX_NAMED_PEERS = 5  # in a line about dead processes
 
@@ -58,6 +59,7 @@ class Processes(Signals, ABC):
         self.stack = ExitStack()
         self.table_fd = process_table.unwritten()
         self.stack.callback(os.close, self.table_fd)
+        self._mappings = self.stack.enter_context(ExitStack())  # closed late, because ending a process uses the table
 
     def leave_cores(self, count: int) -> None:
         """Keeps processes that run before the round from ``count`` of the launcher's cores. By default none runs."""
@@ -135,6 +137,8 @@ class Processes(Signals, ABC):
         """Lets the processes run with the table, which is in ``table_fd`` now. Returns what opens the round."""
         self._table = table
         self._keeper = Timekeeper(table, period=period, signals=self)
+        self._mappings.callback(table.close)
+        self._mappings.callback(self._keeper.close)
         self._register_children()
         assert self._learner.stdin is not None
         return Opening(
