@@ -36,6 +36,8 @@ and `--engine`.
 
 To change one key on the command line, add `--set SECTION.KEY=VALUE`, for example `--set clusters.count=10`. The value
 `none` restores the key's default. The one exception is `mechanism.kind`, where `none` is the name of a mechanism.
+Numbers and truth values can be spelt as scripts write them, such as `.50`, `050`, `1e3` or `True`. A key for a text
+keeps its text, so `data.label=007` names the column `007`.
 
 The column "applies to" says in which commands a key has an effect, with the engines in brackets if it needs certain
 ones. It means rounds of labels unless it says otherwise, and in the section `[updates]` it means private updates.

@@ -7,16 +7,17 @@ import inspect
 import json
 import re
 import reprlib
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from numbers import Integral, Real
 from typing import Any, ParamSpec, TypeVar
 
 from p2p_labeldp import config
 from p2p_labeldp.config import unused_keys
 from p2p_labeldp.config.clusters import check_minimum, check_one_of
-from p2p_labeldp.config.given import Given
+from p2p_labeldp.config.fields import dotted, fields
+from p2p_labeldp.config.given import KEYS, Given
 from p2p_labeldp.config.uses import Use
-from p2p_labeldp.errors import ConfigurationError, check_integer, warn_caller
+from p2p_labeldp.errors import ConfigurationError, TransportError, check_integer, warn_caller
 from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.remedies import for_python
 
@@ -49,6 +50,7 @@ MAX_AUDITED_SIZE = 20_000
 """Largest cluster size of an audit. Its time and memory grow with the square of the size."""
 MAX_TRIALS = 10**8
 """Largest number of trials of an audit."""
+_MOST_NESTED = 2  # sections, as in exchange.deadlines.join
 
 
 class Default(int):
@@ -65,11 +67,36 @@ class DefaultText(str):
     __slots__ = ()
 
 
-def overrides_of(settings: Mapping[str, Any] | None) -> list[str]:
-    """Converts values of a configuration, by their keys, to the texts that ``--set`` takes."""
+def dotted_settings(settings: Mapping[str, Any] | None) -> dict[str, Any]:
+    """Returns the argument ``settings`` by dotted keys. Its sections can also be nested, as in a TOML or YAML file."""
     if not isinstance(settings, Mapping | None):
         raise ConfigurationError(f"{reprlib.repr(settings)} given; use {{'data.peers': 200}}, say", field="settings")
-    return [f"{key}={_as_text(key, value)}" for key, value in (settings or {}).items()]
+    values: dict[str, Any] = {}
+    for key, value in _flattened(settings or {}, ""):
+        if "." not in key or not all(key.split(".")) or "=" in key:
+            example = next((known for known in KEYS if known.endswith(f".{key}")), "data.peers")
+            raise ConfigurationError(
+                f"{reprlib.repr(key)} given; a key needs its section and its name, as in {example!r}", field="settings"
+            )
+        if key in values and values[key] != value:
+            both = f"{reprlib.repr(values[key])} and {reprlib.repr(value)}"
+            raise ConfigurationError(f"{both} given for {key}; give only one", field="settings")
+        values[key] = value
+    return values
+
+
+def _flattened(section: Mapping[str, Any], path: str) -> Iterator[tuple[str, Any]]:
+    for name, value in section.items():
+        key = dotted(path, str(name))
+        if isinstance(value, Mapping) and key not in KEYS and key.count(".") < _MOST_NESTED:
+            yield from _flattened(value, key)
+        elif not (value is None and key in fields(config.Config)):  # YAML gives None for an empty section
+            yield key, value
+
+
+def overrides_of(settings: Mapping[str, Any] | None) -> list[str]:
+    """Converts values of a configuration, by their keys, to the texts that ``--set`` takes."""
+    return [f"{key}={_as_text(key, value)}" for key, value in dotted_settings(settings).items()]
 
 
 def _as_text(key: str, value: object) -> str:
@@ -147,6 +174,9 @@ def own_errors(function: Callable[P, T]) -> Callable[P, T]:
         except ConfigurationError as exc:
             key = (exc.field or "").removeprefix("--")
             raise ConfigurationError(for_python(exc.wording), field=ARGUMENTS.get(key, key) or None) from exc
+        except TransportError as exc:
+            exc.args = tuple(map(for_python, exc.args))
+            raise
 
     return plain_arguments(checked)
 

@@ -19,6 +19,7 @@ from p2p_labeldp.api.arguments import (
     DefaultShare,
     check_cluster_arguments,
     check_keys,
+    dotted_settings,
     is_given,
     overrides_of,
     warn_of_unused,
@@ -65,7 +66,7 @@ def chosen_data(
 def overrides_beside(X: Any, settings: Mapping[str, Any] | None) -> list[str]:
     """Returns ``settings`` as overrides. If ``X`` is given, those that name other data are left out with a warning."""
     overrides = overrides_of(settings)
-    other_data = [] if X is None else [key for key in _SOURCE_OF_DATA if key in (settings or {})]
+    other_data = [] if X is None else [key for key in _SOURCE_OF_DATA if key in dotted_settings(settings)]
     warn_of_unused("beside X, which has the data; leave it out", **dict.fromkeys(other_data, True))
     return [override for override in overrides if override.partition("=")[0] not in other_data]
 

@@ -19,7 +19,7 @@ import numpy as np
 
 from p2p_labeldp import config as configs
 from p2p_labeldp.api import array_warnings, parties, public_table
-from p2p_labeldp.api.arguments import check_cluster_arguments, check_keys, overrides_of
+from p2p_labeldp.api.arguments import check_cluster_arguments, check_keys, dotted_settings, overrides_of
 from p2p_labeldp.api.optional.federated_model import FederatedModel
 from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, place_of, running, secret_in
 from p2p_labeldp.api.public_table import PublicTable
@@ -279,7 +279,7 @@ class _ArraySource:
         else:
             by_key |= {"mechanism.target_epsilon": self.epsilon, "exchange.quorum": self.peers}
         values = {name: np.asarray(value).tolist() for name, value in by_key.items() if value is not None}
-        overrides = overrides_of(values | dict(self.settings or {}))
+        overrides = overrides_of(values | dotted_settings(self.settings))
         config = configs.from_mapping(_DATA, overrides, deployed=True)
         arguments = {key: (parties.ARGUMENTS[key], value) for key, value in values.items()}
         use = Use("learner", "updates" if updates else "labels", source="features")
@@ -295,7 +295,7 @@ class _ArraySource:
         return self.plan()
 
     def has_fixed_count(self) -> bool:
-        settings = self.settings or {}
+        settings = dotted_settings(self.settings)
         has_size = (settings.get("clusters.size") or self.cluster_size) is not None
         return has_size or self.clusters is not None or "clusters.count" in settings
 

@@ -23,6 +23,7 @@ from p2p_labeldp.api.arguments import (
     DefaultShare,
     DefaultText,
     conditions_of,
+    dotted_settings,
     overrides_of,
     own_errors,
     warn_of_unused,
@@ -359,7 +360,7 @@ def simulate(
         raise ConfigurationError(f"{labels!r} given; it must be 'text' or 'as given'", field="labels")
     experiment.check_engine(engine)
     run_seed = seed_of(seed)
-    _refuse_duplicate_settings(settings or {}, method)
+    _refuse_duplicate_settings(dotted_settings(settings), method)
 
     # Build the configuration from the data and the arguments.
     overrides = overrides_beside(X, settings)

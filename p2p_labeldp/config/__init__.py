@@ -8,6 +8,7 @@ privacy parameter would be ignored.
 - ``sections``: the whole configuration and its shorter sections, with every field documented
 - ``data``, ``mechanism``, ``conditions``, ``updates``: the long sections of these names
 - ``reading``: files, overrides, names of configurations, and the hash
+- ``spellings``: how the value of an override is read
 - ``uses``, ``scopes``: the commands, pipelines and engines, and in which of them each key has an effect
 - ``given``, ``unused_keys``: which keys the user gave, and the check that names those without an effect
 - ``tolerated_loss``: the default that depends on whether peers can leave

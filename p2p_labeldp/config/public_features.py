@@ -7,7 +7,7 @@ therefore expects a protection that such a round does not give, so its section `
 from collections.abc import Sequence
 from pathlib import Path
 
-from p2p_labeldp.config import text_files
+from p2p_labeldp.config import spellings, text_files
 from p2p_labeldp.config.reading import given_keys, locate
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.updates import Updates
@@ -26,7 +26,7 @@ def asks_for_updates(config: Config, overrides: Sequence[str] = (), *, source: s
     changes = ([part.strip() for part in override.partition("=")] for override in overrides)
     return (
         config.updates != Updates()
-        or any(key.startswith("updates.") and value not in ("none", "null") for key, _, value in changes)
+        or any(key.startswith("updates.") and value not in spellings.NO_VALUE for key, _, value in changes)
         or (source is not None and _has_section(locate(source)))
     )
 

@@ -146,12 +146,12 @@ def test_unknown_key_is_refused_and_the_nearest_one_suggested(key, meant):
 @pytest.mark.parametrize(
     ("key", "good", "bad"),
     [
-        ("data.peers", ["2", "1000000000", "none"], ["1", "0", "-3", "2.0", "true", '"2"', "1e9", "1000000001"]),
+        ("data.peers", ["2", "2.0", "1000000000", "none"], ["1", "0", "-3", "2.5", "true", "1e10", "1000000001"]),
         ("data.test_share", ["0", "0.01", "0.99"], ["1", "1.0", "-0.1", "nan", "inf", "true", "half"]),
         ("clusters.count", ["1", "100"], ["0", "1.5", "nan", "none_at_all"]),
         ("clusters.minimum_size", ["2"], ["1", "-inf"]),
         ("topology.kind", ["ring", '"star"'], ["mesh", "1", "[]"]),
-        ("topology.degree", ["1"], ["0", "6.0"]),
+        ("topology.degree", ["1"], ["0", "6.5"]),
         ("mechanism.flip_probability", ["0", "0.0", "0.5", "0.9"], ["1", "-0.01", "nan", "inf", "false", "1979-05-27"]),
         ("mechanism.target_epsilon", ["0.01", "800"], ["0", "-1", "nan", "inf"]),
         ("mechanism.tolerated_loss", ["0", "0.99"], ["1", "-0.1", "nan"]),
@@ -170,7 +170,7 @@ def test_unknown_key_is_refused_and_the_nearest_one_suggested(key, meant):
         ("policy.minimum_size", ["2"], ["1"]),
         ("learner.model", ["naive_bayes"], ["deep"]),
         ("output.reports", ["true", "false"], ["1", "yes"]),
-        ("data.name", ["digits"], ['""', "5", "none"]),
+        ("data.name", ["digits"], ['""', "[5]", "none"]),
     ],
 )
 def test_value_out_of_range_is_refused_with_the_range(key, good, bad):

@@ -8,7 +8,7 @@ from typing import Any
 from p2p_labeldp import config as configs
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, UpdateRounds
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.arguments import Default, check_keys, overrides_of, own_errors
+from p2p_labeldp.api.arguments import Default, check_keys, dotted_settings, overrides_of, own_errors
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.optional.federated_model import FederatedModel
 from p2p_labeldp.api.seeds import seed_of
@@ -119,7 +119,7 @@ def federate(
     own = None
     values = None
     if epsilon is not None:
-        if _CENTRAL in (settings or {}):
+        if _CENTRAL in dotted_settings(settings):
             raise ConfigurationError(f"given together with {_CENTRAL}; leave one of them out", field="epsilon")
         overrides += overrides_of({_CENTRAL: float(check_number(epsilon, "epsilon", above=0))})
     if X is None:

@@ -1,0 +1,55 @@
+"""Reads the value of an override by the kind of its key.
+
+A value is TOML, but the scripts of a sweep spell numbers as their tools do: ``bc`` writes ``.50``, ``seq -w`` writes
+``050``, and Python writes ``1e3``, ``True`` or ``None``. Only the key can tell whether ``050`` is a number or the name
+of a column.
+"""
+
+import re
+from typing import Any
+
+from p2p_labeldp.config import text_files
+from p2p_labeldp.config.fields import Id, MechanismKey, OneOf, Real, Rule, Text, Truth, Whole
+
+NO_VALUE = ("none", "null", "None")
+"""The words that remove a key. The last one can also be the name of a column, so a key for a text keeps it."""
+_NUMBER = re.compile(r"[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][+-]?[0-9]+)?")
+_TRUTH_VALUES = {"true": True, "false": False}
+_EXACT_FLOATS = 2**53  # every whole number below this is a float too
+
+
+def value_of(text: str, rule: Rule | None) -> Any:
+    """Returns the value that ``text`` means for a key with this rule, or None if it removes the key.
+
+    A value that does not suit the rule is returned all the same, so that the check of the key can name it.
+    """
+    if isinstance(rule, OneOf | MechanismKey) and rule.admits(text):  # some keys accept the word "none"
+        return text
+    takes_text = isinstance(rule, Text | Id)
+    if text in NO_VALUE and not (takes_text and text == "None"):
+        return None
+    value = _toml_or_text(text)
+    if takes_text:
+        return value if isinstance(value, str | list | dict) else text
+    if isinstance(rule, Real | Whole):
+        return _number(value, is_whole=isinstance(rule, Whole))
+    if isinstance(rule, Truth) and isinstance(value, str):
+        return _TRUTH_VALUES.get(value.lower(), value)
+    return value
+
+
+def _toml_or_text(text: str) -> Any:
+    try:
+        table = text_files.toml(f"value = {text}")
+    except ValueError:
+        return text
+    return table["value"] if len(table) == 1 else text  # a line break in the text could have added a second key
+
+
+def _number(value: Any, *, is_whole: bool) -> Any:
+    """Converts a text that spells a number, also a quoted one, because YAML takes ``1e-5`` for a text."""
+    if isinstance(value, str) and _NUMBER.fullmatch(value):
+        value = float(value)
+    if is_whole and isinstance(value, float) and value.is_integer() and abs(value) < _EXACT_FLOATS:
+        return int(value)
+    return value
