@@ -8,14 +8,17 @@ from __future__ import annotations
 
 import inspect
 import logging
+import os
+import signal
 import ssl
 import sys
 from collections.abc import Callable, Generator, Sequence
-from concurrent.futures import CancelledError
+from concurrent.futures import BrokenExecutor, CancelledError
 from typing import Any, TypeVar
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.errors import ConfigurationError, TransportError
+from p2p_labeldp.runtime.processes import parent_death
 
 Item = TypeVar("Item")
 Result = TypeVar("Result")
@@ -29,6 +32,10 @@ _CALL = "(exec(source, names := {}), names['_on_worker'](*arguments))[1]"
 _log = logging.getLogger(__name__)
 
 
+class WorkerDied(TransportError):
+    """A local worker process has ended during a task."""
+
+
 def results(
     work: Callable[[Item], Result], items: Sequence[Item], *, jobs: int = 1, dask: str | None = None, ordered: bool
 ) -> Generator[Result, None, None]:
@@ -37,26 +44,41 @@ def results(
     Args:
         work: A function at the top level of a module, or a ``functools.partial`` of one.
         items: Arguments of the tasks. Earlier ones start first.
-        jobs: Number of local worker processes. With 1, the tasks run in this process.
+        jobs: Number of local worker processes. They end with this process. With 1, the tasks run in this process.
         dask: Address of a Dask scheduler, whose workers run the tasks instead.
         ordered: Whether results come in the order of ``items``. Otherwise each comes as soon as it is ready.
 
     Raises:
         ConfigurationError: Dask is not installed, its scheduler does not answer, or a worker has another version
             of this package or of Python.
-        TransportError: Workers died repeatedly during one task, or the scheduler has gone.
+        WorkerDied: A local worker was killed. Its task is not repeated, because it would lack memory again.
+        TransportError: Dask's workers died repeatedly during one task, or the scheduler has gone.
     """
     if dask is not None and items:
         yield from _on_dask(work, items, dask, ordered)
     elif min(jobs, len(items)) <= 1:
         yield from map(work, items)
     else:
-        import joblib
+        yield from _on_local_workers(work, items, jobs, ordered)
 
-        # One thread a process: numbers that do not depend on the machine, and no more threads than asked for.
-        with joblib.parallel_config(backend="loky", inner_max_num_threads=1):
-            parallel = joblib.Parallel(jobs, return_as="generator" if ordered else "generator_unordered", batch_size=1)
+
+def _on_local_workers(
+    work: Callable[[Item], Result], items: Sequence[Item], jobs: int, ordered: bool
+) -> Generator[Result, None, None]:
+    import joblib
+
+    # One thread a process: numbers that do not depend on the machine, and no more threads than asked for.
+    with joblib.parallel_config("loky", inner_max_num_threads=1, initializer=_start_worker, initargs=(os.getpid(),)):
+        parallel = joblib.Parallel(jobs, return_as="generator" if ordered else "generator_unordered", batch_size=1)
+        try:
             yield from parallel(joblib.delayed(work)(item) for item in items)
+        except BrokenExecutor as exc:
+            raise WorkerDied("a worker process has died, perhaps for lack of memory") from exc
+
+
+def _start_worker(parent: int) -> None:
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches the parent too, which then ends its workers
+    parent_death.watch(parent)
 
 
 def import_dask(address: str) -> Any:

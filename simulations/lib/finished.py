@@ -12,13 +12,15 @@ import json
 import os
 import sys
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import asdict
+from functools import partial
 from pathlib import Path
 from typing import Any, Protocol, Self, TypeVar
 
 from lib.frame import Row, Simulation
 from p2p_labeldp import durable_files
+from p2p_labeldp.engines import tasks
 
 Value = dict[str, Any]
 """Result of a cell, as JSON values."""
@@ -51,7 +53,7 @@ class Finished:
         path.parent.mkdir(parents=True, exist_ok=True)
         self._file = path.open("a+b")
         try:
-            durable_files.lock(self._file.fileno())
+            durable_files.lock_if_possible(self._file.fileno(), path.parent)
         except OSError:
             self._file.close()
             raise SystemExit(f"{path} is in use by another run; wait for it to end, or choose another folder") from None
@@ -103,7 +105,8 @@ def finish(title: str, cells: Sequence[C], work: Callable[[C], Value], *, kept: 
     if not left:
         return
     shown = 0.0
-    for done, (key, value, cpu_seconds) in enumerate(_results(left, work, jobs), start=1):
+    results = tasks.results(partial(_timed, work), left, jobs=jobs, ordered=False)
+    for done, (key, value, cpu_seconds) in enumerate(results, start=1):
         kept.add(key, value, cpu_seconds)
         if time.monotonic() - shown > 5 or done == len(left):
             shown = time.monotonic()
@@ -121,17 +124,6 @@ def once(simulation: Simulation, key: str, kind: type[Row], rows: Callable[[], I
             start = time.process_time()
             kept.add(key, {"rows": [asdict(row) for row in rows()]}, time.process_time() - start)
         return [kind(**row) for row in kept.values[key]["rows"]]
-
-
-def _results(cells: Sequence[C], work: Callable[[C], Value], jobs: int) -> Iterator[tuple[str, Value, float]]:
-    if jobs == 1:
-        yield from (_timed(work, cell) for cell in cells)
-        return
-    import joblib
-
-    with joblib.parallel_config(backend="loky", inner_max_num_threads=1):
-        parallel = joblib.Parallel(n_jobs=jobs, return_as="generator_unordered", batch_size=1)
-        yield from parallel(joblib.delayed(_timed)(work, cell) for cell in cells)
 
 
 def _timed(work: Callable[[C], Value], cell: C) -> tuple[str, Value, float]:

@@ -12,8 +12,13 @@ from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.measuring.saved_rows import SavedRows
 from p2p_labeldp.engines import table, tasks
 from p2p_labeldp.engines.peer_source import unwatched
-from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import with_options
+from p2p_labeldp.errors import ConfigurationError, TransportError
+from p2p_labeldp.remedies import remedy, with_options
+
+_AFTER_DEAD_WORKER = remedy(
+    "; use fewer --jobs. The finished sizes are saved, so the same command continues",
+    python="; use fewer jobs. With out, the finished sizes are saved, so the same call continues",
+)
 
 
 def check(question: MeasureSettings, *, sizes: Sequence[int], jobs: int = 1, dask: str | None = None) -> list[int]:
@@ -68,8 +73,11 @@ def sweep(
         missing.reverse()  # the longest first, so that no worker is left alone with it at the end
     work = (lambda size: measure(question, size, playing, progress)) if here else partial(measure, question)
     with closing(tasks.results(work, missing, jobs=jobs, dask=dask, ordered=False)) as rows:
-        for row in rows:
-            kept.append(row)
-            on_row(row)
+        try:
+            for row in rows:
+                kept.append(row)
+                on_row(row)
+        except tasks.WorkerDied as exc:
+            raise TransportError(str(exc) + _AFTER_DEAD_WORKER) from exc
     answers = kept.answers(question)
     return [answers[size] for size in wanted]

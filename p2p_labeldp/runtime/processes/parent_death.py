@@ -7,12 +7,16 @@ import os
 import signal
 import struct
 import sys
+import threading
+import time
+from contextlib import suppress
 from functools import cache
 
 from p2p_labeldp.runtime.processes import orders
 from p2p_labeldp.runtime.sockets.open_files import raise_descriptor_limit as raise_descriptor_limit
 
 _PR_SET_PDEATHSIG = 1
+_POLL_SECONDS = 0.5
 _DESCRIPTORS_A_PEER = 12  # both ends of a few connections, and a listener
 
 
@@ -33,6 +37,31 @@ def tie(parent: int) -> None:
             raise OSError(ctypes.get_errno(), "prctl(PR_SET_PDEATHSIG) failed")
         if os.getppid() != parent:
             os._exit(1)
+
+
+def watch(parent: int) -> None:
+    """Like ``tie``, for a process that a library has started. A thread waits for the end of ``parent``, on any system.
+
+    The signal of Linux would not do here. It is sent when the *thread* ends that has started the process, and a library
+    keeps its workers for other threads.
+    """
+
+    def exit_after_parent() -> None:
+        _wait_for_end(parent)
+        os._exit(1)
+
+    threading.Thread(target=exit_after_parent, name="parent", daemon=True).start()
+
+
+def _wait_for_end(parent: int) -> None:
+    if sys.platform == "win32":  # there, `getppid` still names a parent that has ended
+        import _winapi
+
+        with suppress(OSError):  # it has ended already
+            _winapi.WaitForSingleObject(_winapi.OpenProcess(_winapi.SYNCHRONIZE, False, parent), _winapi.INFINITE)
+    else:
+        while os.getppid() == parent:
+            time.sleep(_POLL_SECONDS)
 
 
 def adopt(pid: int) -> None:
