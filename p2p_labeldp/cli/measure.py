@@ -179,38 +179,50 @@ def command(
                 progress=show,
             )
             step.update("drawing the figure")
-            result_files.write(measured_rows, directory)
+            has_figure = result_files.write(measured_rows, directory)
     if as_json:
-        _print_json(measured_rows, directory, quiet=quiet)
+        _print_json(measured_rows, _saved(directory, has_figure=has_figure), quiet=quiet)
     else:
         runs = mechanism or (f"{engine} engine" if settings.kind is None else settings.kind.key)
         trials_text = _trials_text(settings, cluster_sizes)
         about = f"{subject.title}, {runs}, {trials_text}, confidence {confidence:g}, seed {seed}"
         following = _next(measured_rows, settings, subject, source)
-        _print_answer(measured_rows, settings, directory, following, about=about, verbose=verbose)
+        saved = _saved_in_answer(directory, has_figure=has_figure, verbose=verbose)
+        _print_answer(measured_rows, settings, saved, following, about=about, verbose=verbose)
     if exit_status and any(row.verdict == "fail" for row in measured_rows):
         raise typer.Exit(1)
 
 
-def _saved(directory: Path) -> str:
+def _saved(directory: Path, *, has_figure: bool) -> str:
+    if not has_figure:
+        return f"{directory / 'measure.csv'} has the numbers."
     return f"{directory / 'measure.png'} has the figure, and measure.csv its numbers."
 
 
-def _print_json(rows: Sequence[Row], directory: Path, *, quiet: bool) -> None:
+def _saved_in_answer(directory: Path, *, has_figure: bool, verbose: bool) -> str:
+    if not has_figure:
+        return _saved(directory, has_figure=False)
+    if not verbose:
+        return f"{directory / 'measure.png'} and measure.csv. Add --verbose to print all figures."
+    other_forms = "The figure is also there as SVG and PDF, and a simpler one as measure-overview.png."
+    return f"{_saved(directory, has_figure=True)} {other_forms}"
+
+
+def _print_json(rows: Sequence[Row], saved: str, *, quiet: bool) -> None:
     from p2p_labeldp.api.measuring import captions
     from p2p_labeldp.api.measuring.row import plain
 
     for failure in captions.failures(rows):
         layout.say(f"warning: the measurement failed {failure}")
     if not quiet:
-        layout.say(_saved(directory))
+        layout.say(saved)
     typer.echo(json.dumps({"rows": [plain(row) for row in rows]}, allow_nan=False))
 
 
 def _print_answer(
     rows: Sequence[Row],
     settings: MeasureSettings,
-    directory: Path,
+    saved: str,
     following: Sequence[next_commands.NextCommand],
     *,
     about: str,
@@ -221,11 +233,8 @@ def _print_answer(
     if verbose:
         tables = printed_tables.sections(rows, resamples=settings.resamples)
         sections = short_answer.with_verdict(rows, [layout.TextSection("", [about]), *tables])
-        other_forms = "The figure is also there as SVG and PDF, and a simpler one as measure-overview.png."
-        saved = f"{_saved(directory)} {other_forms}"
     else:
         sections = short_answer.sections(rows, resamples=settings.resamples)
-        saved = f"{directory / 'measure.png'} and measure.csv. Add --verbose to print all figures."
     sections.append(layout.TextSection("Saved", [saved]))
     layout.show([*sections, next_commands.section(following)] if following else sections)
 

@@ -1,12 +1,15 @@
 """Figures for papers, as PNG, SVG and PDF, with Matplotlib. The same numbers give the same files, byte for byte.
 
-Only this module imports Matplotlib, when it is needed, because that takes a second.
+Only this module imports Matplotlib, when it is needed, because that takes a second. The colours and sizes here suit
+Matplotlib's defaults, so every figure is made within ``default_style``, whatever the user's own settings are.
 """
 
 import io
 import math
+import os
+import sys
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -78,6 +81,62 @@ class Band:
     has_failed: bool = False
 
 
+@contextmanager
+def default_style(changes: Mapping[str, Any] | None = None) -> Iterator[None]:
+    """Replaces the user's settings of Matplotlib during the block by its defaults, with some ``changes``."""
+    matplotlib = _import_matplotlib()
+    current = matplotlib.rcParams
+    names = matplotlib.rcParamsDefault.keys() - {"backend"}  # reading that one would load the backend
+    defaults = {name: matplotlib.rcParamsDefault[name] for name in names}
+    differing = {name: value for name, value in defaults.items() if current[name] != value}
+    with matplotlib.rc_context({**differing, **(changes or {})}):
+        yield
+
+
+def _import_matplotlib() -> Any:
+    """Imports Matplotlib even if ``MPLBACKEND`` names an unknown backend, as it can in a command of a notebook.
+
+    Files need no backend. One that exists is still selected, for the caller's own figures.
+    """
+    backend = None if "matplotlib" in sys.modules else os.environ.pop("MPLBACKEND", None)
+    try:
+        import matplotlib
+    finally:
+        if backend is not None:
+            os.environ["MPLBACKEND"] = backend
+    if backend:
+        with suppress(ValueError):
+            matplotlib.rcParams["backend"] = backend
+    return matplotlib
+
+
+@contextmanager
+def _new_figure(size: tuple[float, float], style: Mapping[str, Any]) -> Iterator[Any]:
+    """Yields a figure to draw on. It keeps its look if the caller shows or saves it later, under other settings."""
+    with default_style(style):
+        from matplotlib.figure import Figure
+
+        figure = Figure(figsize=size, layout="constrained")
+        vars(figure)["_repr_png_"] = partial(_png, figure)  # otherwise a notebook shows it only after importing pyplot
+        vars(figure)["savefig"] = partial(_save_on_own_ground, figure)
+        yield figure
+        _create_ticks(figure)
+
+
+def _create_ticks(figure: Any) -> None:
+    """Creates the first ticks, which later ones copy. Otherwise they would get the style in which they are drawn."""
+    for panel in figure.axes:
+        for axis in (panel.xaxis, panel.yaxis):
+            axis.get_major_ticks(1)
+            axis.get_minor_ticks(1)
+
+
+def _save_on_own_ground(figure: Any, *arguments: Any, **options: Any) -> None:
+    """Like ``Figure.savefig``, but ignores the black ground that a dark style gives to saved files."""
+    with _import_matplotlib().rc_context({"savefig.facecolor": "auto"}):
+        type(figure).savefig(figure, *arguments, **options)
+
+
 def bands_against_size(
     bands: Sequence[Band], *, title: str, stated: str = "resampling, exact", measured: str = "resampling, measured"
 ) -> Any:
@@ -89,9 +148,6 @@ def bands_against_size(
     ``bands`` are ordered by size; infinite epsilons are left out. ``stated`` names the line of exact epsilons, and
     ``measured`` the points. Sizes that failed a check are marked in red, and so is the title.
     """
-    import matplotlib
-    from matplotlib.figure import Figure
-
     modelled = [band for band in bands if band.accuracy is not None]
     finite = [band for band in bands if math.isfinite(band.exact)]
     estimated = [band for band in finite if band.estimate and band.exact > 0]
@@ -100,9 +156,7 @@ def bands_against_size(
     ranked = [band for band in modelled if band.auc_estimate]
     lower = ["auc" if name == "accuracy" and ranked else name for name in panels]
     mosaic: Any = [panels, lower, ["ratio" if estimated else "epsilon", *lower[1:]]]
-    with matplotlib.rc_context(_STYLE):
-        figure = Figure(figsize=(2.4 + 2.8 * len(panels), 4.6), layout="constrained")
-        vars(figure)["_repr_png_"] = partial(_png, figure)  # otherwise a notebook shows it only after importing pyplot
+    with _new_figure((2.4 + 2.8 * len(panels), 4.6), _STYLE) as figure:
         axes = figure.subplot_mosaic(mosaic, height_ratios=(2, 1, 1), sharex=True)
         _draw_epsilons(axes["epsilon"], finite, stated, measured)
         _mark_failures(axes["epsilon"], bands)
@@ -134,13 +188,10 @@ def overview_against_size(bands: Sequence[Band], *, title: str, stated: str, mea
 
     A size without an estimate shows its lower bound instead.
     """
-    import matplotlib
-    from matplotlib.figure import Figure
-
     modelled = [band for band in bands if band.accuracy is not None]
     sizes = [band.cluster_size for band in bands]
-    with matplotlib.rc_context(_STYLE | {"font.size": 10, "legend.fontsize": 10}):
-        figure = Figure(figsize=(8, 3.2 + 0.15 * title.count("\n")), layout="constrained")
+    height = 3.2 + 0.15 * title.count("\n")
+    with _new_figure((8, height), _STYLE | {"font.size": 10, "legend.fontsize": 10}) as figure:
         panels = figure.subplots(1, 2 if modelled else 1, sharex=True, squeeze=False)[0]
         _draw_main_epsilons(panels[0], bands, stated, measured)
         if modelled:
@@ -191,7 +242,8 @@ def _add_title(figure: Any, title: str, bands: Sequence[Band]) -> None:
 
 def _png(figure: Any) -> bytes:
     picture = io.BytesIO()
-    figure.savefig(picture, format="png")
+    with default_style(_STYLE):
+        figure.savefig(picture, format="png")
     return picture.getvalue()
 
 
@@ -207,17 +259,29 @@ def _add_legend(figure: Any, handles: Sequence[Any]) -> None:
 def privacy_profiles(epsilons: Sequence[float], deltas: Mapping[str, Sequence[float]], *, axes: Any = None) -> Any:
     """Plots delta against epsilon, and returns the axes. ``deltas`` has one value for each epsilon, by adversary.
 
-    The default axes are new ones of ``pyplot``, which a notebook shows.
+    The default axes are new ones of ``pyplot``, which a notebook shows. Given ``axes`` keep the user's style.
     """
-    if axes is None:
-        from matplotlib import pyplot
+    if axes is not None:
+        _draw_profiles(axes, epsilons, deltas)
+        return axes
+    _import_matplotlib()
+    from matplotlib import pyplot
 
-        _, axes = pyplot.subplots()
+    # The first figure loads a notebook's backend, whose settings the end of the block would undo.
+    figure = pyplot.figure(facecolor="white")
+    with default_style({"interactive": pyplot.isinteractive()}):
+        axes = figure.subplots()
+        vars(figure)["savefig"] = partial(_save_on_own_ground, figure)
+        _draw_profiles(axes, epsilons, deltas)
+        _create_ticks(figure)
+    return axes
+
+
+def _draw_profiles(axes: Any, epsilons: Sequence[float], deltas: Mapping[str, Sequence[float]]) -> None:
     for adversary, values in deltas.items():
         axes.plot(epsilons, [value if value > 0 else math.nan for value in values], label=adversary)
     axes.set(xlabel="epsilon", ylabel="delta", yscale="log")
     axes.legend()
-    return axes
 
 
 def save(figure: Any, path: Path, *, without: str | None = None) -> list[Path]:
@@ -225,15 +289,16 @@ def save(figure: Any, path: Path, *, without: str | None = None) -> list[Path]:
 
     Each file is written completely or not at all.
     """
-    import matplotlib
-
     written = []
-    with matplotlib.rc_context(_STYLE), _laid_out_once(figure):
+    with default_style(_STYLE), _laid_out_once(figure):
         for kind in (kind for kind in FORMATS if kind != without):
             target = path.with_suffix(f".{kind}")
             partial = target.with_name(f".{target.name}.partial")
-            figure.savefig(partial, format=kind, dpi=200, metadata=_WITHOUT_DATE[kind])
-            partial.replace(target)
+            try:
+                figure.savefig(partial, format=kind, dpi=200, metadata=_WITHOUT_DATE[kind])
+                partial.replace(target)
+            finally:
+                partial.unlink(missing_ok=True)
             written.append(target)
     return written
 
@@ -244,7 +309,7 @@ def _laid_out_once(figure: Any) -> Iterator[None]:
     engine = figure.get_layout_engine()
     if engine is not None:
         engine.execute(figure)
-    figure.set_layout_engine(None)
+    figure.set_layout_engine(None)  # within `default_style`, this selects no engine
     try:
         yield
     finally:

@@ -22,6 +22,7 @@ from types import MappingProxyType
 from typing import Any, TypeVar
 
 from p2p_labeldp.errors import LabelDPError
+from p2p_labeldp.reports import plots
 
 RESULTS = Path(__file__).parents[1] / "results"
 
@@ -106,20 +107,14 @@ class Simulation:
             size: Width and height in inches.
             axes: Other arguments of ``subplots``.
         """
-        import matplotlib
+        with plots.default_style({"svg.hashsalt": self.name}):
+            from matplotlib.figure import Figure
 
-        matplotlib.use("Agg")
-        import matplotlib.pyplot as plt
-
-        matplotlib.rcParams["svg.hashsalt"] = self.name
-        drawn = plt.subplots(rows, columns, figsize=size, layout="constrained", **axes)
-        try:
-            yield drawn
+            figure = Figure(figsize=size, layout="constrained")
+            yield figure, figure.subplots(rows, columns, **axes)
             self.out.mkdir(parents=True, exist_ok=True)
-            drawn[0].savefig(self.stem.with_suffix(".svg"), metadata={"Date": None})
-            print(f"the figure is {self.stem.with_suffix('.svg')}")
-        finally:
-            plt.close(drawn[0])
+            figure.savefig(self.stem.with_suffix(".svg"), metadata={"Date": None})
+        print(f"the figure is {self.stem.with_suffix('.svg')}")
 
     def verdict(self, failures: Iterable[str], *, held: str) -> int:
         """Prints the claims that fail, or else ``held``. Returns the exit status, 1 if a claim fails."""

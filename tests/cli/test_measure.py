@@ -156,3 +156,15 @@ def test_bad_input_is_one_line_and_leaves_no_directory(capsys, tmp_path, argumen
 def test_missing_directory_option_is_wrong_usage(capsys):
     assert main(["measure", *QUICK]) == 2
     assert capsys.readouterr().err == "p2p-labeldp: Missing option '--out'; see p2p-labeldp measure --help\n"
+
+
+@pytest.mark.slow
+def test_the_answer_is_printed_if_no_figure_can_be_drawn(capsys, monkeypatch, tmp_path):
+    def fail(*_, **__):
+        raise RuntimeError("latex could\nnot be found")
+
+    monkeypatch.setattr("p2p_labeldp.reports.plots.bands_against_size", fail)
+    out, err = told(capsys, tmp_path, "--sizes", "8")
+    assert "warning: the figures could not be drawn (latex could not be found)" in err
+    assert "measure.csv has the numbers" in out
+    assert "measure.png" not in out

@@ -1,12 +1,16 @@
 """Figures are written completely, in three formats, and are equal for equal numbers."""
 
 import math
+import os
+import subprocess
+import sys
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 import p2p_labeldp
+from p2p_labeldp.reports import plots
 from p2p_labeldp.reports.plots import Band, bands_against_size, save
 
 ESTIMATED = Band(cluster_size=512, measured=0.2, exact=0.3, shuffle=0.5, local=2.2, estimate=(0.27, 0.33, 0.36))
@@ -134,3 +138,70 @@ def test_the_legend_fits_into_the_figure_also_with_a_long_name():
     figure.draw_without_rendering()
     legend = figure.legends[0].get_window_extent()
     assert 0 <= legend.x0 < legend.x1 <= figure.bbox.width
+
+
+OWN_SETTINGS = {
+    "figure.autolayout": True,
+    "text.usetex": True,
+    "font.family": "serif",
+    **dict.fromkeys(("figure.facecolor", "axes.facecolor", "savefig.facecolor"), "black"),
+    **dict.fromkeys(("text.color", "axes.edgecolor", "axes.labelcolor", "xtick.color", "ytick.color"), "white"),
+}
+
+
+def saved_by_us(figure, folder):
+    return save(figure, folder / "figure")[0].read_bytes()
+
+
+def saved_by_the_caller(figure, folder):
+    figure.savefig(folder / "figure.png", dpi=40)
+    return (folder / "figure.png").read_bytes()
+
+
+def full_figure():
+    return bands_against_size([ESTIMATED], title="t")
+
+
+def overview():
+    return plots.overview_against_size(BANDS, title="t", stated="stated", measured="measured")
+
+
+def profile():
+    figure = plots.privacy_profiles([0, 1], {"learner": [0.1, 0.01]}).figure
+    sys.modules["matplotlib.pyplot"].close(figure)
+    figure.set_layout_engine("none")
+    return figure
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("draw", "picture_of"),
+    [
+        (full_figure, saved_by_us),
+        (full_figure, saved_by_the_caller),
+        (overview, lambda figure, _: figure._repr_png_()),
+        (profile, saved_by_the_caller),
+    ],
+)
+def test_the_users_settings_neither_change_a_figure_nor_are_changed(monkeypatch, tmp_path, draw, picture_of):
+    import matplotlib
+
+    monkeypatch.setattr(plots, "FORMATS", ("png",))
+    usual = picture_of(draw(), tmp_path)
+    with matplotlib.rc_context(OWN_SETTINGS):
+        assert picture_of(draw(), tmp_path) == usual
+        assert matplotlib.rcParams["text.color"] == "white"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("backend", "then"), [("no-such-backend", ""), ("svg", "assert m.get_backend() == 'svg'")])
+def test_a_figure_needs_no_backend_and_leaves_the_callers_choice(backend, then):
+    program = f"""
+from p2p_labeldp.reports import plots
+from p2p_labeldp.reports.plots import bands_against_size, Band
+bands_against_size([Band(cluster_size=8, measured=0.7, exact=0.9, shuffle=2.1, local=2.2)], title="t")
+import os, matplotlib as m
+assert os.environ["MPLBACKEND"] == {backend!r}
+{then}
+"""
+    subprocess.run([sys.executable, "-c", program], env=os.environ | {"MPLBACKEND": backend}, check=True)

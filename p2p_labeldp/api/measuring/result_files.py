@@ -2,6 +2,7 @@
 
 import csv
 import math
+import textwrap
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -20,10 +21,10 @@ _SETTINGS = ("cluster_size", "flip_probability", "engine", "adversary", "claim",
 """The columns that tell the rows of two measurements apart. ``claim`` names a user's mechanism, but not its code."""
 
 
-def write(rows: Sequence[Row], directory: Path) -> None:
-    """Writes ``measure.csv`` and the figures. Each file is written completely or not at all.
+def write(rows: Sequence[Row], directory: Path) -> bool:
+    """Writes ``measure.csv`` and the figures, each completely or not at all. Returns whether the figures were drawn.
 
-    It warns if this replaces the results of another measurement.
+    It warns if they were not, or if it replaces the results of another measurement.
     """
     records = [plain(row) for row in rows]
     replaced = _replaced_records(directory / TABLE, records)
@@ -33,10 +34,23 @@ def write(rows: Sequence[Row], directory: Path) -> None:
         writer.writeheader()
         writer.writerows(records)
     partial.replace(directory / TABLE)
-    plots.save(figure(rows), directory / FIGURE)
-    plots.save(overview(rows), directory / OVERVIEW, without="pdf")  # papers need the full figure, and PDF is slow
     if replaced:
         warn_caller([_about_replacing(replaced, records)], UserWarning)
+    try:
+        plots.save(figure(rows), directory / FIGURE)
+        plots.save(overview(rows), directory / OVERVIEW, without="pdf")  # papers need the full figure, and PDF is slow
+    except Exception as exc:  # Matplotlib has errors of many kinds, and none is a reason to withhold the answer
+        warn_caller([_about_failed_drawing(exc)], UserWarning)
+        return False
+    return True
+
+
+def _about_failed_drawing(error: Exception) -> str:
+    reason = printable(textwrap.shorten(str(error), 200)) or type(error).__name__
+    return (
+        f"the figures could not be drawn ({reason}), so those in the directory may be old. The rows are saved: repeat"
+        " the measurement to draw them"
+    )
 
 
 def _replaced_records(table: Path, records: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
