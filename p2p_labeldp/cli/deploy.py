@@ -101,8 +101,8 @@ Shards: TypeAlias = Annotated[
     int | None,
     typer.Option(
         metavar="M",
-        help=f"Number of containers for the peers. Default: {needs.SHARDS}, or more if their Kubernetes Secrets need"
-        " it; with --peers, one each if so many can run without a warning.",
+        help=f"Number of containers for the peers. Default: {needs.SHARDS}, or more if a lost one would end the"
+        " round or their Kubernetes Secrets need it; with --peers, one each if so many can run without a warning.",
     ),
 ]
 Out: TypeAlias = Annotated[str, typer.Option(metavar="DIR", help="New or empty directory for the files.")]

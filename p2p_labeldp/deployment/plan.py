@@ -312,29 +312,36 @@ def make(
             for row, label in zip(study.features, study.labels, strict=True)
         ]
     examples = check_examples(examples, classes=parameters.classes, dimension=study.features.shape[1])
-    if callable(hosts):
-        # The mean, because the hub of a star would otherwise make every peer seem as large as itself.
-        contacts = max(chosen.topology.degree, math.ceil(sum(map(len, study.neighbours)) / peers))
-        rows = [example.features for example in examples]
-        hosts = hosts(member_bytes(rows, classes=parameters.classes, contacts=contacts))
     # A peer's host and port are public and give its index, so the index must not show the order of the examples.
     examples = sorted(examples, key=lambda example: (example.features, example.label))
     random.SystemRandom().shuffle(examples)
     learner_key = secure().to_hex()
     learner_address = Address(id_of(learner_key), learner, LEARNER_PORT)
     keys = [secure().to_hex() for _ in range(peers)]
-    # The peers are dealt to the shards in turn, one cluster after the other. So each shard gets the same number of a
-    # cluster's members, up to one. Clusters depend on features only, and the order within a cluster stays random.
     with renaming_field({"features": "--examples"}):
         clustering = Clustering.from_payload(parameters.clustering)
         clusters = clustering.assign([example.features for example in examples]).tolist()
+    colluders = tolerated_colluders.threshold_for_known_peers(prepared)
+    sizes = tuple(sorted(Counter(clusters).values()))
+    losses = ShardLosses(
+        shards=1,  # the number that it needs does not depend on the number that it has
+        cluster_sizes=sizes,
+        tolerated_loss=prepared.deployed_terms.tolerated_loss,
+        needs_majority=chosen.resamples and prepared.deployed_terms.adversary == "malicious",
+        masking=None if parameters.masking is None else replace(parameters.masking, colluders=colluders),
+    )
+    if callable(hosts):
+        # The mean, because the hub of a star would otherwise make every peer seem as large as itself.
+        contacts = max(chosen.topology.degree, math.ceil(sum(map(len, study.neighbours)) / peers))
+        rows = [example.features for example in examples]
+        hosts = hosts(member_bytes(rows, classes=parameters.classes, contacts=contacts), losses.shards_needed())
+    # The peers are dealt to the shards in turn, one cluster after the other. So each shard gets the same number of a
+    # cluster's members, up to one. Clusters depend on features only, and the order within a cluster stays random.
     dealt = sorted(range(peers), key=clusters.__getitem__)
     addresses = {
         i: Address(id_of(keys[i]), hosts[turn % len(hosts)], FIRST_PORT + turn // len(hosts))
         for turn, i in enumerate(dealt)
     }
-    colluders = tolerated_colluders.threshold_for_known_peers(prepared)
-    sizes = tuple(sorted(Counter(clusters).values()))
     limits = peer_limits.of_round(prepared, sizes, colluders)
     office = Keys(secure().identity())
     peers_by_shard = [dealt[shard :: len(hosts)] for shard in range(len(hosts))]
@@ -379,9 +386,9 @@ def make(
         public_round=None if in_image else public_round.of(prepared).to_json(),
         smallest_cluster=smallest_cluster,
         cluster_sizes=sizes,
-        tolerated_loss=prepared.deployed_terms.tolerated_loss,
-        needs_majority=chosen.resamples and prepared.deployed_terms.adversary == "malicious",
-        masking=None if parameters.masking is None else replace(parameters.masking, colluders=colluders),
+        tolerated_loss=losses.tolerated_loss,
+        needs_majority=losses.needs_majority,
+        masking=losses.masking,
         longest_seconds=longest_seconds,
         effort=effort,
         warnings=tuple(map(str, warnings)),

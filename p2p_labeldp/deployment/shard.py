@@ -11,8 +11,9 @@ from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
 from p2p_labeldp.deployment import example_file
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 
-HostsBySize: TypeAlias = Callable[[int], Sequence[str]]
-"""Returns the host names of the shards, given the most bytes that one peer can take in a shard's file."""
+HostsBySize: TypeAlias = Callable[[int, int | None], Sequence[str]]
+"""Returns the host names of the shards. It gets the most bytes that one peer can take in a shard's file, and the number
+of shards with which the round outlasts the loss of one, or None if their number makes no difference."""
 
 LONGEST_NUMBER = -2.2250738585072014e-308
 """No number takes more bytes in a file."""

@@ -97,6 +97,23 @@ def test_the_default_number_of_shards_gets_no_warning(deploy, monkeypatch, argum
     assert ("a container of its own; --shards 8" in said) == is_noted
 
 
+@pytest.mark.medium
+@pytest.mark.parametrize(
+    ("arguments", "shards", "is_warned"),
+    [
+        ("compose --peers 60 --memory 9999 --set mechanism.kind=masked_counts", 20, False),
+        ("k8s --set data.peers=60 --set mechanism.tolerated_loss=0.1", 10, False),
+        ("compose --peers 60 --memory 900 --set mechanism.kind=masked_counts", 8, True),
+        ("compose --peers 60 --shards 8 --set mechanism.kind=masked_counts", 8, True),
+    ],
+)
+def test_the_default_has_the_shards_that_the_loss_of_one_needs_if_they_fit(deploy, arguments, shards, is_warned):
+    said = "\n".join(deploy(*arguments.split(), "breast-cancer"))
+    written = Path("round/compose.yaml" if arguments.startswith("compose") else "round/peers.yaml")
+    assert f" peers in {shards} " in written.read_text().partition("\n")[0]
+    assert ("one shard holds" in said) == is_warned
+
+
 def test_too_little_memory_for_the_usual_shards_does_not_lead_to_more_of_them(deploy):
     deploy("compose", "by-hand", "--peers", "12", "--memory", "500")
     assert len(services()) == 1 + 8

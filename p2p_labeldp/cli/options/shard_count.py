@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from p2p_labeldp.deployment import needs, shard
 from p2p_labeldp.errors import ConfigurationError
 
-_MOST_WITHOUT_NOTE = 31  # so many fit the ARP cache of one computer
+_FEW = 31  # so many shards fit the ARP cache of one computer
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -44,34 +44,40 @@ class ShardCount:
     def hosts(self, *, peers: int, updates: bool) -> shard.HostsBySize:
         """Checks the number of shards, and returns a function that names their hosts.
 
-        Unless the number is given, that function raises it until each shard's file fits. It is called once the size of
-        an example is known, so that the keys and the clusters need not be made twice.
+        Unless the number is given, that function raises it until the round outlasts the loss of a shard, if a few more
+        are enough for that, and until each shard's file fits. It is called once the clusters and the size of an example
+        are known, so that they need not be made twice.
         """
         wanted = self._default(peers, updates) if self.given is None else self.given
         self._check(peers, wanted, updates)
         file_bytes = self.platform.file_bytes
 
-        def hosts_by_size(member_bytes: int) -> list[str]:
+        def hosts_by_size(member_bytes: int, needed: int | None) -> list[str]:
             count = wanted
+            if self.given is None and needed and count < needed <= _FEW and self._runs_well(peers, needed, updates):
+                count = needed
             if self.given is None and file_bytes is not None:
-                count = max(wanted, shard.count_that_fits(peers, member_bytes=member_bytes, file_bytes=file_bytes))
+                count = max(count, shard.count_that_fits(peers, member_bytes=member_bytes, file_bytes=file_bytes))
             return [self.platform.shard_host(index) for index in range(count)]
 
         return hosts_by_size
 
     def _default(self, peers: int, updates: bool) -> int:
-        usual = min(peers, needs.SHARDS)
-        if not self.one_for_each_peer:
-            return usual
+        if self.one_for_each_peer and self._runs_well(peers, peers, updates):
+            return peers
+        return min(peers, needs.SHARDS)
+
+    def _runs_well(self, peers: int, shards: int, updates: bool) -> bool:
+        """Whether ``deploy`` would neither refuse so many shards, nor warn that they are too many."""
         try:
-            self._check(peers, peers, updates)
+            self._check(peers, shards, updates)
         except ConfigurationError:
-            return usual
-        return usual if self.platform.warns(peers, peers, updates) else peers
+            return False
+        return not self.platform.warns(peers, shards, updates)
 
     def note(self, *, peers: int, shards: int) -> str | None:
         """Returns the note for a deployment with many containers that the user has not asked for, or None."""
-        if self.given is not None or shards != peers or shards <= _MOST_WITHOUT_NOTE:
+        if self.given is not None or shards != peers or shards <= _FEW:
             return None
         return f"each of the {peers:,} peers gets a container of its own; --shards {needs.SHARDS} needs far less memory"
 

@@ -73,7 +73,7 @@ def make(
     dimension = len(local_run.terms.shift)
     examples = check_examples(examples, classes=classes, dimension=dimension)
     if callable(hosts):  # the number of shards is public, so it must not depend on the protected features
-        hosts = hosts(member_bytes([[LONGEST_NUMBER] * dimension], classes=classes, contacts=0))
+        hosts = hosts(member_bytes([[LONGEST_NUMBER] * dimension], classes=classes, contacts=0), None)
     limits = _limits(prepared)
     office = Keys(secure().identity())
     learner_key = secure().to_hex()
