@@ -215,18 +215,30 @@ class HttpClient:
 
         on_set_aside = None if on_move is None else partial(move, Transit.SET_ASIDE)
         parties = key.peer_id + to.peer_id
-        connections = self._connections.for_private_request() if private or not counted else self._connections
+        is_private = private or not counted
+        connections = self._connections.for_private_request() if is_private else self._connections
         connection = connections.taken(place, parties=parties, sender=key.peer_id, on_set_aside=on_set_aside)
         try:
             async with limit, connection:
                 move(Transit.SENT)
+                if is_private:
+                    self._names.look_up_members()
                 return await self._exchange(key, to, place, body, self.traffic if counted else TrafficCount())
         except TimeoutError as error:
-            self._names.forget(to.host)
+            self._forget_name(to, is_private=is_private)
             raise DeadlineExceeded(f"{format_address(to)} did not answer in {timeout:g} s") from error
         except (Unreadable, OSError, ConfigurationError) as error:
-            self._names.forget(to.host)
+            self._forget_name(to, is_private=is_private)
             raise PeerUnreachable(f"{format_address(to)} can't be reached: {error}") from error
+        except _FaultyResponse as error:
+            if isinstance(error.__cause__, AuthenticationFailed):  # another program can have this address now
+                self._forget_name(to, is_private=is_private)
+            raise
+
+    def _forget_name(self, to: Address, *, is_private: bool) -> None:
+        self._names.forget(to.host)
+        if is_private:
+            self._names.forget_members()
 
     async def _exchange(
         self, key: SigningKey, to: Address, place: HostPort, body: bytes, traffic: "TrafficCount"
@@ -271,7 +283,6 @@ class HttpClient:
                 request_signature=signed["signature"],
             )
         except AuthenticationFailed as error:
-            self._names.forget(to.host)
             why = error.detail if "signature" in answer.fields else "no signature, as from a proxy or a login page"
             raise _FaultyResponse(
                 f"{format_address(to)} gave no answer that verifies: {why} (HTTP status {answer.status})"

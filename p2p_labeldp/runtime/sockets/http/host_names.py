@@ -3,6 +3,9 @@
 The name of a container disappears with the container, and a query for it can then block a thread for many seconds.
 Requests to healthy hosts must not wait for that. So there are many threads, and a host that is looked up again is
 called at its earlier addresses until the new result is there.
+
+The name server must not learn whom a peer has selected. So for a private request, all members of the roster are treated
+alike: all are looked up before it, and all are forgotten if it fails.
 """
 
 import asyncio
@@ -27,6 +30,7 @@ class HostNames(AbstractResolver):
     def __init__(self) -> None:
         self._lookups: dict[str, tuple[float, _Lookup]] = {}  # with the time of their start; the oldest first
         self._earlier: dict[str, _Addresses] = {}  # the latest addresses of names that had to be looked up again
+        self._members: set[str] = set()  # the names to which a private request could go
         self._threads = ThreadPoolExecutor(LOOKUPS_AT_ONCE, thread_name_prefix="p2p-labeldp-dns")
 
     async def resolve(
@@ -45,12 +49,21 @@ class HostNames(AbstractResolver):
         ]
 
     def look_up(self, hosts: Iterable[str]) -> None:
-        """Starts to look up those of ``hosts`` that are new names, in alphabetical order."""
-        for host in sorted(set(hosts)):
-            try:
-                ipaddress.ip_address(host)
-            except ValueError:
-                self._lookup(host)
+        """Notes that private requests can go to ``hosts``, and starts to look up the new names among them."""
+        names = {host for host in set(hosts) if not _is_address(host)}
+        self._members |= names
+        for host in sorted(names):
+            self._lookup(host)
+
+    def look_up_members(self) -> None:
+        """Starts every lookup that a private request could need, in alphabetical order."""
+        for host in sorted(self._members):
+            self._lookup(host)
+
+    def forget_members(self) -> None:
+        """Forgets every name to which a private request could have gone."""
+        for host in self._members:
+            self.forget(host)
 
     def forget(self, host: str) -> None:
         """Makes the next request look up a host that did not answer. A new container can have another address."""
@@ -79,6 +92,14 @@ class HostNames(AbstractResolver):
             lookup.add_done_callback(lambda done: done.cancelled() or done.exception())  # perhaps nobody waits for it
             self._lookups[host] = loop.time(), lookup
         return self._lookups[host][1]
+
+
+def _is_address(host: str) -> bool:
+    try:
+        ipaddress.ip_address(host)
+    except ValueError:
+        return False
+    return True
 
 
 def _is_unanswered(lookup: _Lookup) -> bool:

@@ -93,3 +93,22 @@ async def test_a_host_that_has_moved_is_called_at_its_new_address(names):
     await resolver._lookup("ben")
     assert [found["host"] for found in await resolver.resolve("ben")] == ["127.0.0.2"]
     await resolver.close()
+
+
+@pytest.mark.parametrize("selected", ["ada", "ben", "unknown"])
+@pytest.mark.parametrize("next_is_private", [False, True])
+async def test_the_queries_after_a_failed_private_request_do_not_show_its_host(names, selected, next_is_private):
+    table, asked = names
+    table["ada"] = "127.0.0.1"
+    members = ["ada", "ben", "unknown"]
+    async with listening() as (_, ben), HttpClient(wall_clock=clock) as client:
+        client.look_up(members)
+        await until(lambda: all(lookup.done() for _, lookup in client._names._lookups.values()))
+        closed = ben._replace(host=selected, port=free_ports(1)[0])
+        with pytest.raises(PeerUnreachable):
+            await client.post(ADA, closed, b"", timeout=WAIT, counted=False)
+        await until(lambda: all(lookup.done() for _, lookup in client._names._lookups.values()))
+        asked.clear()
+        await client.post(ADA, ben._replace(host="ben"), b"", timeout=WAIT, counted=not next_is_private)
+        await until(lambda: all(lookup.done() for _, lookup in client._names._lookups.values()))
+    assert set(asked) - {"unknown"} == ({"ada", "ben"} if next_is_private else {"ben"})
