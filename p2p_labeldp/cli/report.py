@@ -97,11 +97,17 @@ def _of_labels(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution
 
 def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution]]]:
     """Like ``_of_labels``, for runs of private updates. The page shows no epsilon of a run that fails ``verify``."""
+    from msgspec.structs import replace
+
     from p2p_labeldp.optional.updates import statement, updates_summary
     from p2p_labeldp.reports.html import markup
     from p2p_labeldp.reports.result_warnings import Caution
+    from p2p_labeldp.results.verdict import corrected
 
-    runs = [(Path(directory).resolve().name, statement.result_in(directory)) for directory in directories]
+    runs = []
+    for directory in directories:
+        saved = statement.result_in(directory)
+        runs.append((Path(directory).resolve().name, replace(saved, verdict=corrected(saved.verdict))))
     faults = list(map(statement.fault_of, directories))
     warnings = [
         (name, Caution(code=code, text=text, remedy=updates_summary.REMEDIES[code]))

@@ -102,7 +102,7 @@ class Plan:
         warnings: What the report of the round would warn of, as far as it is known already.
         fixed_count: The number of clusters, unless it was suggested and so follows the number of peers.
         minimum_size: Size below which clusters are merged; None unless delta depends on it.
-        guarantee: What a round of labels will guarantee if all its peers join.
+        guarantee: What the limits of the peers guarantee in a round of labels, whichever rosters the learner signs.
         remark: Why the clusters are much larger than the user asked for, if they are.
         equal_size: A ``clusters.size`` that would save calls without a larger delta; None if there is none.
     """
@@ -342,6 +342,9 @@ def make(
         i: Address(id_of(keys[i]), hosts[turn % len(hosts)], FIRST_PORT + turn // len(hosts))
         for turn, i in enumerate(dealt)
     }
+    has_own_minimum = any(setting.partition("=")[0].strip().endswith(".minimum_size") for setting in settings)
+    if not has_own_minimum:
+        prepared = peer_limits.with_raised_minimum(prepared, shards=len(hosts))
     limits = peer_limits.of_round(prepared, sizes, colluders)
     office = Keys(secure().identity())
     peers_by_shard = [dealt[shard :: len(hosts)] for shard in range(len(hosts))]
@@ -376,7 +379,7 @@ def make(
     fixed_settings = (*timing, *colluder_settings, f'policy.enrolment_key="{office.peer_id.hex()}"')
     # Another processor could find other clusters of a given size, so the learner gets these ones.
     in_image = chosen.data.name in SOURCES and chosen.topology.path is None and chosen.clusters.size is None
-    warnings = early_warnings.of_real_round(prepared)
+    warnings = [*peer_limits.refusal_warnings(prepared, sizes, colluders), *early_warnings.of_real_round(prepared)]
     if announcement := single_cluster.announcement(prepared):
         warnings.append(announcement)
     return Plan(
@@ -394,7 +397,7 @@ def make(
         warnings=tuple(map(str, warnings)),
         fixed_count=chosen.clusters.count if has_fixed_count and chosen.clusters.size is None else None,
         minimum_size=chosen.clusters.minimum_size if chosen.resamples else None,
-        guarantee=peer_limits.guarantee_of(prepared, sizes, limits),
+        guarantee=peer_limits.guarantee_of(limits),
         remark=str(cluster_remarks.of_round(prepared, count_is_given=count_is_given)),
         equal_size=suggested_clusters.size_to_save_calls(prepared.config, prepared.split, smallest_cluster),
     )

@@ -58,12 +58,14 @@ def announcement(prepared: PreparedRun) -> str:
 
 def explain_verdict(verdict: Verdict, prepared: PreparedRun) -> Verdict:
     """Returns the verdict on the reports of one cluster, with this cause in place of epsilon, and with its remedy."""
-    by_chance = "" if verdict.usefulness is Usefulness.NONE else " only by chance"
-    sentence = (
-        f"{verdict.usefulness.value}{by_chance} with a single cluster: the reported labels do not depend on the"
-        " features, at any epsilon"
-    )
-    return msgspec.structs.replace(verdict, sentence=sentence).advising([_advise_more_clusters(prepared)])
+    usefulness = Usefulness.NONE
+    reason = "the reported labels do not depend on the features, at any epsilon"
+    if verdict.usefulness is not Usefulness.NONE:
+        usefulness = Usefulness.HARDLY
+        reason += ", so it does better than guessing only by chance"
+    sentence = f"{usefulness.value} with a single cluster: {reason}"
+    explained = msgspec.structs.replace(verdict, usefulness=usefulness, sentence=sentence)
+    return explained.advising([_advise_more_clusters(prepared)])
 
 
 def _advise_more_clusters(prepared: PreparedRun) -> str:

@@ -8,7 +8,7 @@ costs no privacy.
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -21,7 +21,7 @@ from p2p_labeldp.config import Learner, Mechanism, unused_keys
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.data.datasets.split import majority
+from p2p_labeldp.data.datasets.split import constant_accuracy
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.experiment import config_checks, single_cluster
 from p2p_labeldp.experiment.preparation import PUBLIC_SEED, PreparedRun
@@ -38,7 +38,7 @@ from p2p_labeldp.mechanisms.no_privacy import NoPrivacy
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.results.result import Accuracy, LearnerResult, NoisyReports
 from p2p_labeldp.results.risk_figures import RiskFigures, figures_of
-from p2p_labeldp.results.verdict import Verdict, commonest_class, other_mechanisms, verdict_of, with_given_groups
+from p2p_labeldp.results.verdict import Verdict, other_mechanisms, verdict_of, with_given_groups
 
 
 def method_for_table(learner: Learner, classes: int, *, resamples: bool = True) -> LearnerMethod:
@@ -225,10 +225,13 @@ def accuracy_of(prepared: PreparedRun, model: Any) -> Accuracy:
 
 
 def baseline_accuracies(prepared: PreparedRun) -> tuple[float, float]:
-    """Returns two non-private baselines: the accuracy of training on true labels, and of the majority class."""
-    split = prepared.split
-    baseline = majority(split.train_labels, split.test_labels, label_space=split.label_space)
-    return held_out_accuracy(prepared, non_private_model(prepared)), baseline
+    """Returns the accuracy of training on true labels, which is not private, and that of the best constant."""
+    return held_out_accuracy(prepared, non_private_model(prepared)), constant_accuracy(prepared.split.test_labels)
+
+
+def non_private_verdict(prepared: PreparedRun) -> Verdict:
+    """Judges the model that is trained on the true labels. The verdict is not private."""
+    return _judged(prepared, non_private_model(prepared), flip=0.0, alternatives=[])
 
 
 def non_private_model(prepared: PreparedRun) -> Any:
@@ -250,19 +253,24 @@ def held_out_verdict(
     split = prepared.split
     if model is None or not len(split.test_labels):
         return None
-    verdict = verdict_of(
-        erm.predictions(model, split.test_features),
-        split.test_labels,
-        label_space=split.label_space,
-        commonest=commonest_class(noisy.labels, noisy.clusters, flips, len(split.label_space)),
-        flip=max(flips.values(), default=0.0),
-        risk=_risk_figures(prepared, model),
-        alternatives=[] if is_deployed else other_mechanisms(prepared.kind.key, partial(_keys_refused_with, prepared)),
-    )
+    alternatives = [] if is_deployed else other_mechanisms(prepared.kind.key, partial(_keys_refused_with, prepared))
+    verdict = _judged(prepared, model, flip=max(flips.values(), default=0.0), alternatives=alternatives)
     if prepared.kind.key == kinds.RESAMPLING and len(np.unique(noisy.clusters)) == 1:
         return single_cluster.explain_verdict(verdict, prepared)
     ignores_clusters = isinstance(prepared.mechanism, UniformRR | NoPrivacy | MaskedFeatureSums)
     return verdict if split.train_groups is None or ignores_clusters else with_given_groups(verdict)
+
+
+def _judged(prepared: PreparedRun, model: Any, *, flip: float, alternatives: Sequence[str]) -> Verdict:
+    split = prepared.split
+    return verdict_of(
+        erm.predictions(model, split.test_features),
+        split.test_labels,
+        label_space=split.label_space,
+        flip=flip,
+        risk=_risk_figures(prepared, model),
+        alternatives=alternatives,
+    )
 
 
 def _keys_refused_with(prepared: PreparedRun, kind: kinds.Kind) -> list[str]:

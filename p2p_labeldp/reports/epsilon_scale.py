@@ -20,10 +20,12 @@ NEGLIGIBLE_ABOVE = 10.0
 """The far end of weak: here randomized response flips fewer than 1 in 22,000 labels. A peer whose limits on epsilon are
 all larger is warned like a peer without a limit."""
 _STRONG_ONE_IN = 400  # a delta above 1 in 400, which is that of a cluster of 20, is too large to be called strong
+_WEAK_ONE_IN = 20  # a delta above 1 in 20 alone allows the test more than twice the true positives of guessing
 
 DESCRIPTION = (
     f"The protection is called strong up to an epsilon of {STRONG_UP_TO:g}, moderate up to {WEAK_ABOVE:g}, and weak"
-    f" above {WEAK_ABOVE:g}. With a delta above 1 in {_STRONG_ONE_IN}, it is at best moderate."
+    f" above {WEAK_ABOVE:g}. With a delta above 1 in {_STRONG_ONE_IN}, it is at best moderate, and with one above 1"
+    f" in {_WEAK_ONE_IN}, it is weak."
 )
 """The scale in words, for the readers of a page."""
 COST_OF_LARGER_CLUSTERS = "larger clusters can cost accuracy, and make a deployed round take longer"
@@ -31,12 +33,12 @@ COST_OF_LARGER_CLUSTERS = "larger clusters can cost accuracy, and make a deploye
 
 def is_weak(epsilon: float) -> bool:
     """Returns whether an epsilon is so large that it leaves little protection."""
-    return epsilon > WEAK_ABOVE
+    return not epsilon <= WEAK_ABOVE  # NaN compares false
 
 
 def rating(epsilon: float, delta: float = 0.0) -> Literal["strong", "moderate", "weak"]:
     """Returns the word for a guarantee."""
-    if is_weak(epsilon):
+    if is_weak(epsilon) or not delta * _WEAK_ONE_IN <= 1:
         return "weak"
     return "strong" if epsilon <= STRONG_UP_TO and not is_large_delta(delta) else "moderate"
 

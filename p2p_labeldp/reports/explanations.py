@@ -42,8 +42,11 @@ SHUFFLED_LEARNER = "A trusted third party mixes the labels of a cluster before t
 """Describes the learner's view with a trusted shuffler."""
 _SHUFFLED_ALL = "It knows whose changed label is whose. Then only the random change of the person's own label helps."
 
-ONE_COMPUTER = "One computer held every true label, and the guarantee does not protect against its owner."
-SIMULATED = "This run was a simulation.", f"{ONE_COMPUTER} The guarantee covers what the learner received."
+SIMULATED = (
+    "This run was a simulation.",
+    "One computer held every true label, and the guarantee does not protect against its owner. The guarantee covers"
+    " what the learner received.",
+)
 """Who held the true labels of a simulation: a claim, and what follows from it."""
 REAL_PEERS = (
     "The participants were separate programs.",

@@ -143,10 +143,11 @@ def _limits(result: Result, claims: Claims) -> Iterator[Caution]:
             )
         yield Caution(code="coalitions", text=text)
     if everyone is not None and epsilon_scale.is_weak(everyone.epsilon) and math.isfinite(everyone.epsilon):
+        name = "The claimed local epsilon" if result.claim else "The local epsilon, which holds whatever all others do,"
         yield Caution(
             code="large-local",
-            text=f"The local epsilon, which holds whatever all others do, is {places_up(everyone.epsilon)}, above"
-            f" {LARGE_EPSILON:g}. This leaves little protection if the other participants cannot be trusted.",
+            text=f"{name} is {places_up(everyone.epsilon)}, above {LARGE_EPSILON:g}. This leaves little"
+            " protection if the other participants cannot be trusted.",
         )
     if claims.curator:
         yield Caution(code="curator", text="One trusted party, the curator, sees all true labels.")

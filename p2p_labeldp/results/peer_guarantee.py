@@ -6,6 +6,7 @@ travel with these two conditions in one value. The command ``peer``, ``PeerOutco
 page and ``verify`` all take their words from it, and therefore cannot make different claims about the same round.
 """
 
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Protocol
@@ -63,6 +64,16 @@ class PeerGuarantee:
             return ""
         return _OPEN if self.open_to_all else _CLOSED
 
+    def epsilon_at(self, delta: float) -> float:
+        """Returns an epsilon that holds at a smaller ``delta``, whichever roster has given this guarantee.
+
+        Delta is a convex function of e^epsilon, and it is 0 at the local epsilon. So it lies below the straight line
+        between the two guarantees.
+        """
+        share = delta / self.delta
+        gap = self.epsilon - self.local_epsilon
+        return math.inf if math.isinf(self.local_epsilon) else self.local_epsilon + math.log1p(share * math.expm1(gap))
+
     def relied_on(self, *, trust_learner: bool) -> tuple[float, float]:
         """Returns the epsilon and delta that a peer can count on under this rule, as its ``Policy`` does."""
         if self.exchange and self.adversary != "malicious" and not trust_learner:
@@ -82,11 +93,11 @@ def of_event(accepted: Guaranteed, epsilon: float) -> PeerGuarantee:
     )
 
 
-def proof_of_sum(colluders: int) -> str:
+def proof_of_sum(colluders: int, *, origin: str = "the learner has signed") -> str:
     """Returns the sentence on what is proved for masked counts. The proof means nothing without its ``colluders``."""
     return (
         f"Epsilon is proved against the learner with up to {counted(colluders, 'malicious member')} in a group, the"
-        " number that the learner has signed, assuming that timing shows nothing about the noise. A member that loses"
+        f" number that {origin}, assuming that timing shows nothing about the noise. A member that loses"
         " or restores its state counts as malicious."
     )
 

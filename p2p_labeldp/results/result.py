@@ -107,7 +107,7 @@ class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     non_private: float | None
     """Accuracy of the same model trained on true labels; null without a seed or held-out rows."""
     majority: float | None
-    """Accuracy of always predicting the most frequent true label; null whenever ``non_private`` is null."""
+    """Accuracy of always predicting the most frequent class of the held-out rows; null if ``non_private`` is."""
     held_out: int | None = None
     """Number of held-out rows."""
 

@@ -31,6 +31,7 @@ from p2p_labeldp.events import (
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.adversaries import SITE, mechanism_code
 from p2p_labeldp.results.result import Result
+from p2p_labeldp.results.verdict import corrected
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -115,6 +116,7 @@ def read(directory: str | Path) -> SavedRun:
     if result.open_to_all is None and _is_of_real_peers(result):  # earlier versions saved only the setting
         key = config.get("policy", {}).get("enrolment_key")
         result = msgspec.structs.replace(result, open_to_all=key is None)
+    result = msgspec.structs.replace(result, verdict=corrected(result.verdict))
     return SavedRun(name=path.resolve().name, result=result, config=config, happened=happened)
 
 

@@ -1,14 +1,14 @@
 """Judges whether a private model is of any use.
 
-The model of a user's table with two classes is judged by its AUC. Any other is compared with always predicting the most
-frequent class. Only the held-out rows are counted, whose labels are not protected. The most frequent class is estimated
-from the noisy reports, so it costs no privacy.
+The model of a user's table with two classes is judged by its AUC. Any other is compared with the best constant, which
+always predicts the most frequent class of the held-out rows. Only these rows are counted, and their labels are not
+protected, so a verdict costs no privacy.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from enum import Enum
 from typing import Any
 
@@ -30,6 +30,7 @@ FEW_ROWS = 5  # held-out rows, below which the hits of a rare class are mostly c
 USEFUL_AUC = 0.7
 _USEFUL_LOW = 0.6
 _CHANCE = 3.72  # standard errors above 1/2 that the AUC of shuffled labels exceeds in one of 10,000 tables
+_LUCK = 0.01  # a model is not called useful if guessing would get as many rows right with a larger probability
 
 
 class Usefulness(Enum):
@@ -61,7 +62,7 @@ class Verdict(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     classes: list[ClassHits]
     """Number of correct predictions for each class."""
     commonest: str
-    """The most frequent class by the noisy reports: the prediction that the model is compared with."""
+    """The most frequent class of the held-out rows: the constant prediction that the model is compared with."""
     interval: tuple[float, float]
     """95 % confidence interval of the accuracy."""
     advice: list[str]
@@ -71,6 +72,16 @@ class Verdict(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     plain_advice: dict[str, str] | None = None
     """The words of the report page for each ``advice`` that names an option. It can also have those of advice that
     does not apply to this run."""
+
+    @property
+    def accuracy(self) -> float:
+        """Share of the held-out rows that the model predicts correctly."""
+        return sum(one.found for one in self.classes) / sum(one.rows for one in self.classes)
+
+    @property
+    def constant_accuracy(self) -> float:
+        """Share of the held-out rows that the best constant predicts correctly."""
+        return max(one.rows for one in self.classes) / sum(one.rows for one in self.classes)
 
     def advising(self, advice: Sequence[str]) -> Verdict:
         """Returns the verdict with this advice. ``plain_advice`` loses no key, because programs may look it up."""
@@ -92,7 +103,7 @@ def verdict_of(
     labels: Labels,
     *,
     label_space: LabelSpace,
-    commonest: int,
+    commonest: int = 0,
     flip: float,
     risk: RiskFigures | None = None,
     source: str = "held-out rows",
@@ -107,7 +118,7 @@ def verdict_of(
         predicted: Predicted classes, as indices, shape (n,).
         labels: True classes, shape (n,).
         label_space: The classes.
-        commonest: Index of the most frequent class.
+        commonest: Index of the class to compare with, if several are the most frequent ones among ``labels``.
         flip: Largest flip probability of a cluster.
         risk: How well the model ranks these rows. If it is given, it decides instead of the recall.
         source: What the sentence calls these rows.
@@ -118,7 +129,9 @@ def verdict_of(
     correct = np.bincount(labels[predicted == labels], minlength=len(names))
     hits = int(correct.sum())
     total = len(labels)
-    baseline = int(rows[commonest])
+    baseline = int(rows.max())
+    if rows[commonest] < baseline:
+        commonest = int(rows.argmax())
     present = _classes_to_judge(rows)
     count = int(present.sum())
     # One row of each outcome is added, so that 3 of 3 is not taken for certain.
@@ -137,9 +150,12 @@ def verdict_of(
         reason = f"no better than {other}, as far as {total} {source} show"
     elif risk is not None:
         usefulness, reason = _by_ranking(risk, names, rows, source)
-    elif skill < SMALL_SKILL or hits < baseline:
+    elif skill < SMALL_SKILL or hits <= baseline:
         usefulness = Usefulness.HARDLY
         reason = compared
+    elif _chance_of_guessing(hits, rows, predicted) > _LUCK:
+        usefulness = Usefulness.HARDLY
+        reason = f"{compared}, but the {source} are too few to be sure"
     else:
         usefulness = Usefulness.USEFUL
         reason = compared
@@ -161,6 +177,15 @@ def verdict_of(
     ).advising([] if usefulness is Usefulness.USEFUL else _advice(rows, flip, len(names), alternatives))
 
 
+def corrected(saved: Verdict | None) -> Verdict | None:
+    """Returns a verdict from a file as it is shown. An earlier version may have compared with a worse constant."""
+    if saved is None or not any(one.rows for one in saved.classes):
+        return saved
+    from p2p_labeldp.legacy.earlier_baselines import with_best_constant  # legacy: it rewrites that version's sentence
+
+    return with_best_constant(saved)
+
+
 def with_given_groups(verdict: Verdict) -> Verdict:
     """Names the user's groups as a possible cause of a poor model, because no epsilon makes up for similar groups."""
     if verdict.usefulness is Usefulness.USEFUL:
@@ -174,6 +199,15 @@ def with_given_groups(verdict: Verdict) -> Verdict:
         " at any epsilon: leave out groups, or form them from the features"
     )
     return msgspec.structs.replace(verdict, sentence=sentence, advice=[advice, *verdict.advice])
+
+
+def _chance_of_guessing(hits: int, rows: npt.NDArray[np.int64], predicted: Labels) -> float:
+    """Returns the probability of so many hits for a guesser that names each class as often as the model does."""
+    from scipy.special import bdtrc
+
+    total = len(predicted)
+    guesses = np.bincount(predicted, minlength=len(rows))
+    return float(bdtrc(hits - 1, total, float(rows @ guesses) / total**2))
 
 
 def _by_ranking(
@@ -255,20 +289,3 @@ def other_mechanisms(in_use: str = "", refused_keys: Callable[[kinds.Kind], list
             Wording(options, plain=f"the mechanism “{kind.key.replace('_', ' ')}”") + f" fits if {kind.fits}"
         )
     return suggestions
-
-
-def commonest_class(labels: Labels, clusters: Labels, flips: Mapping[int, float], num_classes: int) -> int:
-    """Estimates the most frequent true class from noisy labels and their clusters, without bias.
-
-    A cluster has n reports and the flip probability f in ``flips``, or else 0; q = f/(K-1). If n_k of its members have
-    class k, the expected number of reports with it is n q + (1 - f - q) n_k.
-    """
-    members = np.zeros(num_classes)
-    ids, place = np.unique(clusters, return_inverse=True)
-    counts = np.bincount(place * num_classes + labels, minlength=len(ids) * num_classes).reshape(-1, num_classes)
-    for cluster, reported in zip(ids.tolist(), counts, strict=True):
-        flip = flips.get(cluster, 0.0)
-        other = flip / (num_classes - 1)
-        if flip + other < 1:
-            members += (reported - reported.sum() * other) / (1 - flip - other)
-    return int(members.argmax())

@@ -117,6 +117,16 @@ def test_the_last_command_trains_what_was_scored(capsys, tmp_path, monkeypatch, 
     assert "has no effect" not in err
 
 
+@pytest.mark.parametrize(("constant", "is_beaten"), [(0.69, True), (0.7, False)])
+def test_the_verdict_begins_by_saying_that_no_private_model_beats_a_constant(constant, is_beaten):
+    guarantee = {"epsilon": 1.0, "local_epsilon": 3.0, "against": "the learner"}
+    rows = [
+        {"key": "resampling", "accuracy": 0.7, **guarantee},
+        {"key": "majority", "accuracy": constant, "epsilon": math.inf},
+    ]
+    assert comparison_table.verdict({"rows": rows}).startswith("No private model beats") != is_beaten
+
+
 def test_the_recommendation_is_the_best_proved_mechanism_of_run():
     scores = {"none": 0.99, "dp_sgd": 0.9, "own": 0.9, "masked_counts": 0.8, "resampling": 0.7}
     rows = [{"key": key, "accuracy": one, "epsilon": math.inf if key == "none" else 1.0} for key, one in scores.items()]

@@ -134,3 +134,19 @@ def test_a_large_tolerated_loss_does_not_replace_the_majority(capsys, adversary,
     options = ["--cluster-size", "10", "--epsilon", "1", "--tolerated-loss", "0.6", "--adversary", adversary]
     assert main(["plan", *options]) == 0
     assert f"0.6, {needed} members must" in " ".join(capsys.readouterr().out.split())
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("adversary", ["malicious", "curious"])
+def test_the_condition_of_a_row_with_colluders_allows_for_them(capsys, adversary):
+    assert main(["plan", "--cluster-size", "20", "--epsilon", "1", "--colluders", "2", "--adversary", adversary]) == 0
+    answer = words_of(capsys.readouterr().out)
+    assert "proved if no more than 2 of the members help the learner" in answer
+    assert ("the learner follows the protocol" in answer) == (adversary == "curious")
+
+
+def test_an_infinite_local_epsilon_is_not_said_to_hold(capsys):
+    assert main(["account", "resampling", "--cluster-size", "9", "--flip", "0", "--delta", "0.7"]) == 0
+    answer = words_of(capsys.readouterr().out)
+    assert "7.00e-1 weak" in answer
+    assert "There is no local epsilon" in answer

@@ -1,5 +1,6 @@
 """``report`` writes one page about saved runs."""
 
+import html
 import json
 import shutil
 
@@ -127,3 +128,19 @@ def test_report_that_cannot_be_written_is_one_line(one, out, capsys):
     assert status == 2
     assert ("can't be written to" if out else "exists already") in err
     assert err.count("\n") == 1
+
+
+@pytest.mark.slow
+def test_the_page_of_an_earlier_run_compares_with_the_best_constant(one, capsys):
+    result = json.loads((one / "result.json").read_text())
+    result["verdict"] |= {
+        "usefulness": "useful",
+        "sentence": "useful at this epsilon: 64 of 114 held-out rows are right; always predicting 'malignant' gets 39",
+        "commonest": "malignant",
+        "classes": [{"label": "malignant", "rows": 39, "found": 39}, {"label": "benign", "rows": 75, "found": 25}],
+    }
+    (one / "result.json").write_text(json.dumps(result))
+    assert asked(capsys, one)[0] == 0
+    page = html.unescape((one / "report.html").read_text())
+    assert "The model is hardly useful at this epsilon" in page
+    assert "always predicting 'benign' gets 75" in page

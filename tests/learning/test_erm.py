@@ -9,7 +9,7 @@ import pytest
 
 from p2p_labeldp import config
 from p2p_labeldp.data import datasets
-from p2p_labeldp.data.datasets.split import majority
+from p2p_labeldp.data.datasets.split import constant_accuracy, majority
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.learning import erm
@@ -83,7 +83,11 @@ def test_one_seed_gives_one_model():
     assert (a != c).any()
 
 
-def test_the_majority_is_that_of_the_training_labels():
+def test_the_best_constant_is_the_most_frequent_class_of_the_held_out_rows():
+    assert constant_accuracy(np.array([0, 2, 2, 2])) == 0.75
+
+
+def test_the_released_majority_is_that_of_the_training_labels():
     assert majority(np.array([0, 1, 1]), np.array([0, 0, 0, 1]), label_space=TWO) == 0.25
     assert majority(np.array([0, 1]), np.array([0, 0, 0, 1]), label_space=TWO) == 0.75
 

@@ -43,6 +43,10 @@ def claims(result):
         (3.0, 0.0, "moderate"),
         (3.001, 0.0, "weak"),
         (math.inf, 0.0, "weak"),
+        (math.nan, 0.0, "weak"),
+        (1.0, 1 / 20, "moderate"),
+        (1.0, 1 / 16, "weak"),
+        (0.0, 0.7, "weak"),
     ],
 )
 def test_the_scale_has_three_steps_and_a_large_delta_is_never_strong(epsilon, delta, word):
@@ -74,6 +78,15 @@ def test_a_seeded_run_is_first_called_not_private():
     first, *others = claims(resampled(seed=7))
     assert first == "The labels are not private"
     assert all("would be" in claim for claim in others)
+
+
+@pytest.mark.parametrize("verbose", [False, True])
+def test_a_claimed_local_epsilon_is_not_said_to_hold(verbose):
+    views = [view("learner", 1.0), view("learner+all", 4.0)]
+    result = changed(views=[msgspec.structs.replace(one, method="claimed by Mine, not proved") for one in views])
+    warnings = " ".join(caution.text for caution in result_warnings.due(result))
+    assert "claimed local epsilon" in printed(result, verbose=verbose)
+    assert "holds whatever" not in printed(result, verbose=verbose) + warnings
 
 
 def test_a_claimed_guarantee_is_not_rated():

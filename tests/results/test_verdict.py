@@ -1,14 +1,19 @@
 """Whether a model is called useful depends on what it finds, not on its accuracy alone."""
 
+import msgspec
 import numpy as np
 import pytest
 from scipy.special import expit
 from sklearn.linear_model import LogisticRegression
 from sklearn.metrics import roc_auc_score
 
+from p2p_labeldp import simulate
 from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.experiment import single_cluster
+from p2p_labeldp.legacy.earlier_baselines import commonest_class
+from p2p_labeldp.reports.terminal import result_table
 from p2p_labeldp.results.risk_figures import figures_of
-from p2p_labeldp.results.verdict import Usefulness, commonest_class, verdict_of
+from p2p_labeldp.results.verdict import Usefulness, corrected, verdict_of
 
 FLIP = 0.03
 
@@ -23,8 +28,7 @@ def judged(share, strength, *, rows=6000, seed=0, classes=("no", "yes")):
     noisy = np.where(rng.random(rows) < FLIP, (labels + 1) % len(classes), labels)
     train, test = slice(0, rows * 2 // 3), slice(rows * 2 // 3, rows)
     predicted = LogisticRegression().fit(features[train], noisy[train]).predict(features[test])
-    commonest = commonest_class(noisy[train], np.zeros_like(noisy[train]), {0: FLIP}, len(classes))
-    return verdict_of(predicted, labels[test], label_space=LabelSpace(classes=classes), commonest=commonest, flip=FLIP)
+    return verdict_of(predicted, labels[test], label_space=LabelSpace(classes=classes), flip=FLIP)
 
 
 @pytest.mark.parametrize("share", [0.2, 0.5])
@@ -55,7 +59,7 @@ def test_three_classes_are_counted_one_by_one():
     assert sum(one.rows for one in verdict.classes) == 2000
 
 
-def test_the_most_frequent_class_is_estimated_without_the_flips():
+def test_the_released_estimate_of_the_most_frequent_class_allows_for_the_flips():
     """A cluster of 60 ones has f = 0.4: 24 of its reports are zeros. A cluster of 50 zeros has no flips."""
     labels = np.repeat([1, 0, 0], [36, 24, 50])
     clusters = np.repeat([0, 1], [60, 50])
@@ -69,6 +73,56 @@ def test_one_row_of_a_third_class_does_not_decide_the_verdict():
     assert verdict.usefulness is Usefulness.USEFUL
     assert verdict.sentence.endswith("finds no row of 'c'")
     assert str(verdict).startswith("The model is useful at this epsilon, but finds no row of 1 of its 3 classes: ")
+
+
+def counted(rows, found, **arguments):
+    """Judges a model of two classes that finds so many of the rows of each."""
+    labels = np.repeat([0, 1], rows)
+    predicted = np.repeat([0, 1, 1, 0], [found[0], rows[0] - found[0], found[1], rows[1] - found[1]])
+    return verdict_of(predicted, labels, label_space=LabelSpace(classes=("ill", "well")), flip=FLIP, **arguments)
+
+
+@pytest.mark.parametrize(
+    ("found", "usefulness"), [((39, 25), "hardly useful"), ((39, 36), "hardly useful"), ((39, 37), "useful")]
+)
+def test_a_model_must_beat_the_best_constant_whichever_class_is_named(found, usefulness):
+    verdict = counted((39, 75), found, commonest=0)
+    assert (verdict.usefulness.value, verdict.commonest) == (usefulness, "well")
+    assert verdict.sentence.endswith("always predicting 'well' gets 75")
+
+
+@pytest.mark.parametrize(("rows", "found"), [((1, 1), (1, 1)), ((2, 2), (2, 2)), ((3, 3), (3, 3)), ((5, 5), (4, 4))])
+def test_a_few_right_rows_are_not_enough_to_be_useful(rows, found):
+    verdict = counted(rows, found)
+    assert verdict.usefulness is Usefulness.HARDLY
+    assert verdict.sentence.endswith("too few to be sure")
+
+
+def test_the_baseline_of_a_run_is_that_of_the_held_out_rows_although_most_reports_have_the_other_class():
+    settings = {"data.peers": 100}
+    result = simulate(data="breast-cancer", settings=settings, clusters=5, epsilon=0.1, seed=3).result
+    rows = {one.label: one.rows for one in result.verdict.classes}
+    assert rows == {"malignant": 39, "benign": 75}
+    assert (result.verdict.commonest, result.accuracy.majority) == ("benign", 75 / 114)
+    assert result.verdict.usefulness is not Usefulness.USEFUL
+
+
+@pytest.mark.parametrize(
+    "rating", ["useful at this epsilon", "useful at this epsilon, but finds no row of 1 of its 3 classes"]
+)
+def test_a_verdict_that_was_saved_with_a_worse_constant_is_corrected(rating):
+    right = counted((39, 75), (39, 25))
+    sentence = f"{rating}: 64 of 114 held-out rows are right; always predicting 'ill' gets 39"
+    saved = msgspec.structs.replace(right, usefulness=Usefulness.USEFUL, commonest="ill", sentence=sentence)
+    assert corrected(saved) == right
+    assert corrected(right) == right
+
+
+def test_a_model_of_a_single_cluster_is_never_useful(monkeypatch):
+    monkeypatch.setattr(single_cluster, "_advise_more_clusters", lambda _prepared: "use several clusters")
+    verdict = single_cluster.explain_verdict(counted((39, 75), (39, 75)), None)
+    assert verdict.usefulness is Usefulness.HARDLY
+    assert verdict.sentence.endswith("only by chance")
 
 
 def ranked(risks, cases):
@@ -115,3 +169,10 @@ def test_risks_that_are_too_extreme_have_a_slope_below_one():
     rng = np.random.default_rng(0)
     odds = -2 + rng.normal(size=5000)
     assert ranked(expit(2 * odds), rng.random(5000) < expit(odds)).risk.slope.value == pytest.approx(0.5, abs=0.05)
+
+
+def test_a_model_that_ranks_well_is_shown_beside_a_constant_with_more_right_rows():
+    risks = np.append(np.linspace(0.001, 0.12, 900), np.full(100, 0.11))
+    verdict = ranked(risks, np.arange(1000) >= 900)
+    assert verdict.usefulness is Usefulness.USEFUL
+    assert "Always predicting 'no' gets 0.900" in result_table.rated(verdict, "The accuracy is 0.849.").rest

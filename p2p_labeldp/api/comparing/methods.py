@@ -36,7 +36,7 @@ MAJORITY = Kind(
     key="majority",
     name="always the commonest",
     trusted="everybody",
-    releases="the commonest label, as it is",
+    releases="the commonest label of the held-out rows, as it is",
     against="nobody",
     order=100,
 )

@@ -20,7 +20,7 @@ from p2p_labeldp.api.comparing.row import Compared, Comparison
 from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
-from p2p_labeldp.data.datasets.split import Split, majority, require_held_out
+from p2p_labeldp.data.datasets.split import Split, constant_accuracy, require_held_out
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import tasks
 from p2p_labeldp.errors import ConfigurationError
@@ -162,11 +162,10 @@ def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
     sizes = trial.sizes.tolist()
     result = run_round.play(trial, run_round.NoProgress())
     guarantees = round_guarantees.of_clusters(result.rosters, trial.config, classes)
-    majority_accuracy = majority(split.train_labels, split.test_labels, label_space=split.label_space)
     scores = {
         kinds.RESAMPLING: _score(trial, partial(training.fit, trial, result.noisy), guarantees),
         no_privacy.KIND.key: _score(trial, partial(training.non_private_model, trial)),
-        methods.MAJORITY.key: _Score(majority_accuracy, 0.5 if _has_auc(split) else None),
+        methods.MAJORITY.key: _Score(constant_accuracy(split.test_labels), 0.5 if _has_auc(split) else None),
     }
     refusals = {}
     alternatives: dict[str, list[_Score]] = {}

@@ -5,14 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from p2p_labeldp.accounting.planning import plan_roster
+from p2p_labeldp.accounting.planning import RosterPlan, holding_minimum, roster_delta
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.cli.output.next_commands import NextCommand
 from p2p_labeldp.cli.output.progress import long_step
+from p2p_labeldp.deployment import peer_limits
 from p2p_labeldp.optional.updates import updates_table
 from p2p_labeldp.optional.updates.update_plan import UpdatesPlan
 from p2p_labeldp.reports import privacy_answer
+from p2p_labeldp.reports.rounding import places_up
 from p2p_labeldp.reports.terminal import layout, privacy_section
 from p2p_labeldp.results import worst_cluster
 from p2p_labeldp.results.peer_guarantee import proof_of_sum
@@ -63,30 +65,51 @@ def _guarantee(plan: Plan, chosen: Config, *, verbose: bool) -> list[layout.Part
     if isinstance(plan, UpdatesPlan):
         return updates_table.of_plan(*plan.guarantees)
     assert plan.guarantee is not None
-    about_masks = proof_of_sum(limits.colluders or 0)
-    parts = privacy_section.of_plan(plan.guarantee, chosen.mechanism.kind, about_masks=about_masks, verbose=verbose)
-    if verbose and chosen.resamples:
-        parts.append(f"Delta is that of the smallest cluster, which has {plan.smallest_cluster:,} members.")
-        parts += _at_one_in_n(plan, chosen)
+    about_masks = proof_of_sum(peer_limits.colluders_of(limits), origin="the peers insist on")
+    table, conditions = privacy_section.of_plan(
+        plan.guarantee, chosen.mechanism.kind, about_masks=about_masks, verbose=verbose
+    )
+    if not chosen.resamples:
+        return [table, conditions]
+    parts: list[layout.Part] = [table, f"Delta allows for clusters of {limits.minimum_size:,}. {conditions}"]
+    if verbose:
+        with long_step("computing epsilon in the planned clusters"):
+            parts += [*_at_one_in_n(plan), _as_planned(plan, chosen)]
     return parts
 
 
-def _at_one_in_n(plan: Plan, chosen: Config) -> list[str]:
-    """States the planned epsilon at delta = 1/n, if that is a smaller delta and the round has a target epsilon."""
-    target = chosen.mechanism.target_epsilon
-    sizes = {size for size in plan.cluster_sizes if size**2 < plan.peers}
-    if target is None or not sizes:
-        return []
+def _at_one_in_n(plan: Plan) -> list[str]:
+    """States the epsilon that the peers' limits give at delta = 1/n, if that is a smaller delta."""
     assert plan.guarantee is not None
-    classes = len(plan.shards[0].classes)
-    rule = Rule.of(plan.guarantee.adversary)
-    with long_step("computing epsilon at a smaller delta"):
+    if plan.guarantee.delta * plan.peers <= 1:
+        return []
+    return [privacy_answer.at_one_in_n(plan.guarantee.epsilon_at(1 / plan.peers), plan.peers)]
+
+
+def _as_planned(plan: Plan, chosen: Config) -> str:
+    """States what the result will say if nothing fails. The peers do not enforce it."""
+    assert plan.guarantee is not None
+    epsilon = chosen.mechanism.target_epsilon
+    if epsilon is None:
+        flip = chosen.mechanism.flip_probability or 0.0
+        classes = len(plan.shards[0].classes)
+        rule = Rule.of(plan.guarantee.adversary)
         rosters = [
-            plan_roster(size, target_epsilon=target, tolerated_loss=plan.tolerated_loss, num_classes=classes, rule=rule)
-            for size in sizes
+            RosterPlan(
+                size=size,
+                delta=roster_delta(size),
+                holding_minimum=holding_minimum(size, plan.tolerated_loss),
+                flip_probability=flip,
+                num_classes=classes,
+            ).under(rule)
+            for size in set(plan.cluster_sizes)
         ]
-        epsilon = max(target, worst_cluster.largest_epsilon(rosters, 1 / plan.peers))
-    return [privacy_answer.at_one_in_n(epsilon, plan.peers)]
+        epsilon = worst_cluster.largest_epsilon(rosters)
+    smallest = min(plan.cluster_sizes)
+    return (
+        f"If the learner is honest and all peers join, the smallest cluster has {smallest:,} members, and epsilon is"
+        f" {places_up(epsilon)} at a delta of 1/{smallest**2:,}. The result states what has really held."
+    )
 
 
 def _planning(plan: Plan, chosen: Config) -> list[NextCommand]:

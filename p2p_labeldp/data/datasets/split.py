@@ -166,13 +166,9 @@ def label_space_of(name: str) -> LabelSpace:
     return known_sets[name].classes
 
 
-def majority(
-    train_labels: npt.NDArray[np.integer], test_labels: npt.NDArray[np.integer], *, label_space: LabelSpace
-) -> float:
-    """Returns the accuracy of always predicting the most frequent training label (the first of equally frequent ones).
+def constant_accuracy(test_labels: npt.NDArray[np.integer]) -> float:
+    """Returns the accuracy of the best constant, which always predicts the most frequent class of the held-out rows.
 
-    This is the baseline: the accuracy of a model that has learned nothing from the features. It uses true labels, so it
-    exists only where these are known.
+    This is the baseline of every model. It reads no training label, so it costs no privacy.
     """
-    commonest = np.bincount(train_labels, minlength=len(label_space)).argmax()
-    return float(np.mean(test_labels == commonest))
+    return float(np.bincount(test_labels).max() / len(test_labels))

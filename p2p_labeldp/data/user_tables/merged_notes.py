@@ -35,5 +35,6 @@ def merged(findings: Sequence[Finding], kinds: Collection[str] = ROUTINE) -> lis
         clauses.append(f"left out {names}{more}")
     if others:
         clauses.append(f"{counted(others, 'more note' if clauses else 'note')} on how columns are read")
-    summary = Finding(text=f"{'; '.join(clauses)}; --verbose lists them", kind="merged")
+    # To repeat a run for its notes would release the labels again, whereas `look` releases nothing.
+    summary = Finding(text=f"{'; '.join(clauses)}; `look --verbose` lists them", kind="merged")
     return [summary, *(finding for finding in findings if not is_routine(finding))]

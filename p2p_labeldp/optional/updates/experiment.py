@@ -18,7 +18,7 @@ from p2p_labeldp.config import Config, Updates, config_hash, unused_keys
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.datasets import Split
-from p2p_labeldp.data.datasets.split import majority, require_held_out
+from p2p_labeldp.data.datasets.split import constant_accuracy, require_held_out
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import check_engine as check_engine
 from p2p_labeldp.engines.processes import fitting
@@ -384,9 +384,7 @@ def conclude(prepared: Prepared, played: Trained) -> FederatedResult:
         accuracy=Accuracy(
             private=accuracy(prepared, parameters),
             non_private=accuracy(prepared, non_private(prepared)),
-            majority=majority(
-                prepared.split.train_labels, prepared.split.test_labels, label_space=prepared.split.label_space
-            ),
+            majority=constant_accuracy(prepared.split.test_labels),
             held_out=len(prepared.split.test_labels),
         ),
         central=central,

@@ -16,7 +16,7 @@ class Accuracy(msgspec.Struct, frozen=True, kw_only=True):
     non_private: float
     """Accuracy after these rounds with clipped updates and no noise. The difference is what privacy costs."""
     majority: float
-    """Accuracy of always predicting the most frequent true label."""
+    """Accuracy of always predicting the most frequent class of the held-out rows."""
     held_out: int
     """Number of held-out rows."""
 

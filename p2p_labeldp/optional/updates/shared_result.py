@@ -151,9 +151,7 @@ def finished(
         ),
         source=public.source,
         unprotected=len(public.features),
-        accuracy=None
-        if verdict is None
-        else sum(per_class.found for per_class in verdict.classes) / len(public.labels),
+        accuracy=None if verdict is None else verdict.accuracy,
         verdict=verdict,
         notes=list(public.notes),
         plain_notes=public.plain_notes,
@@ -214,9 +212,7 @@ def _judge_on_public_rows(
         )
     label_space = public.reading.label_space
     predicted = model.predicted(scores)
-    verdict = verdict_of(
-        predicted, labels, label_space=label_space, commonest=public.commonest, flip=0, risk=risk, source=public.source
-    )
+    verdict = verdict_of(predicted, labels, label_space=label_space, flip=0, risk=risk, source=public.source)
     if verdict.usefulness is Usefulness.USEFUL:
         remedies = []
     elif (rows := rows_to_be_sure(verdict)) is not None:

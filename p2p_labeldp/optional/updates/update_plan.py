@@ -116,11 +116,12 @@ def make(
 
 
 def _guarantees(prepared: Prepared, limits: ShardLimits) -> tuple[Central, float]:
-    """Returns the central guarantee of the planned run, and the largest local epsilon of a peer with these limits."""
-    updates = prepared.config.updates
-    all_reports = updates.rounds * prepared.mechanism.epsilon
-    local_epsilon = min(all_reports, updates.budget or math.inf, limits.max_local_epsilon or math.inf)
-    return guarantees.central(prepared.planned, prepared.noise, chosen=updates), local_epsilon
+    """Returns the central guarantee of the planned run, and the largest local epsilon that the peers accept.
+
+    The learner chooses the number of rounds and the budget, so only the peers' own limit bounds the local epsilon.
+    """
+    central = guarantees.central(prepared.planned, prepared.noise, chosen=prepared.config.updates)
+    return central, limits.max_local_epsilon or math.inf
 
 
 def _waiting_for_shards(run: public_run.PublicRun, *, usual_seconds: float) -> public_run.PublicRun:

@@ -32,7 +32,7 @@ def figures(result: SharedResult) -> list[tuple[str, str]]:
     """Returns the name and value of each figure on the unprotected rows."""
     if (verdict := result.verdict) is None:
         return []
-    always = sum(one.rows for one in verdict.classes if one.label == verdict.commonest) / result.unprotected
+    always = verdict.constant_accuracy
     accuracy = "accuracy", f"{result.accuracy:.3f}; always predicting {verdict.commonest!r} gets {always:.3f}"
     if (risk := verdict.risk) is None:
         return [accuracy]

@@ -64,7 +64,8 @@ def of_seeded(done: FederatedResult, *, title: str, verbose: bool = False) -> li
 def of_plan(central: Central, local_epsilon: float) -> list[Part]:
     """Returns the guarantees of a run that has not begun."""
     rows = _rows(central, local_epsilon)
-    conditions = f"{_about_central(central)} {_ABOUT_LOCAL}"
+    needs_learner = "" if math.isinf(central.epsilon) else " It needs the learner's noise, which no peer can check."
+    conditions = f"{_about_central(central)}{needs_learner} {_ABOUT_LOCAL}"
     return [privacy_section.table(rows, f"as planned, {_HEADING}"), conditions]
 
 

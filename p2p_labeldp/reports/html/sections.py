@@ -109,9 +109,6 @@ def _custody(run: SavedRun) -> tuple[str, str]:
         return explanations.SIMULATED
     if any(view.view == SITE for view in run.result.views):
         return "Each site held the true labels of its own rows.", "The guarantee protects them from the other parties."
-    is_closed = run.config.get("policy", {}).get("enrolment_key") is not None
-    if is_closed and run.config.get("data", {}).get("peers") is not None:  # as `deploy` sets them for a data set
-        return "This was a deployment of one owner.", explanations.ONE_COMPUTER
     return explanations.REAL_PEERS
 
 
@@ -129,10 +126,7 @@ def _accuracies(result: Result) -> list[Row]:
     """Returns the chart entries of the model's accuracy and of its baselines."""
     accuracy = result.accuracy
     verdict = result.verdict
-    majority = accuracy.majority
-    if verdict is not None:  # the baseline that the verdict names; a run without a seed has no other
-        rows = {one.label: one.rows for one in verdict.classes}
-        majority = rows[verdict.commonest] / sum(rows.values())
+    majority = accuracy.majority if verdict is None else verdict.constant_accuracy
     shares = {"this model": accuracy.private, "without privacy": accuracy.non_private, "most frequent label": majority}
     return [figures.dot(name, share, accuracy.held_out) for name, share in shares.items() if share is not None]
 

@@ -43,6 +43,8 @@ def accounted(record: Mapping[str, Any], *, mechanism: str = "resampling", verbo
     rows = [privacy_section.row(name_of(one["view"], mechanism, rule), one["epsilon"], one["delta"]) for one in views]
     condition = _conditions(rule, verbose=verbose) if mechanism == "resampling" else privacy_section.SHUFFLER
     local = f"The local epsilon, {places_up(record['local_epsilon'])}, holds whatever all others do."
+    if math.isinf(record["local_epsilon"]):
+        local = privacy_section.NO_LOCAL
     privacy: list[Part] = [privacy_section.SMALLER_IS_BETTER.format("label"), privacy_section.table(rows)]
     privacy.append(f"{condition} {local} {privacy_section.PUBLIC_FEATURES}")
     if any(view["view"].startswith("learner+") and view["epsilon"] < record["epsilon"] for view in views):
@@ -88,10 +90,11 @@ def planned(
 
     adversary = name_of(f"learner+{colluders}" if colluders else "learner", "resampling", rule)
     rows = [privacy_section.row(adversary, record["epsilon"], delta)]
-    conditions = [_conditions(rule, verbose=verbose), privacy_section.PUBLIC_FEATURES]
+    condition = _with_colluders(rule, colluders) if colluders and rule else _conditions(rule, verbose=verbose)
+    conditions = [condition, privacy_section.PUBLIC_FEATURES]
     if local_epsilon is not None:
         rows.append(privacy_section.row(name_of("learner+all", "resampling"), local_epsilon, 0.0))
-        conditions.insert(1, privacy_section.LOCAL_ROW)
+        conditions.insert(1, privacy_section.about_last_row(local_epsilon))
     return [
         TextSection("Plan", [" ".join(sentences)]),
         TextSection("Pool", [" ".join(pool)] if pool else []),
@@ -108,6 +111,18 @@ def _conditions(rule: RuleClaims | None, *, verbose: bool) -> str:
     if rule is None:
         return _ALL_TAKE_PART
     return str(rule) if verbose else rule.first_row
+
+
+def _with_colluders(rule: RuleClaims, colluders: int) -> str:
+    """Like ``_conditions``, for a row that allows some members to help the learner."""
+    proved = (
+        f"The first row is proved if no more than {colluders} of the members help the learner, all keep their keys,"
+    )
+    if rule == rule_of("malicious"):
+        return f"{proved} no member restores a backup or uses its label twice, and timing reveals nothing."
+    return (
+        f"{proved} the learner follows the protocol and does not watch the network, and the members reach each other."
+    )
 
 
 def _pool(record: Mapping[str, Any]) -> str:

@@ -23,7 +23,7 @@ _NAMES = {kinds.RESAMPLING: "resampling", uniform_rr.KIND.key: "flipping alone"}
 
 def compared(record: Record, *, title: str, verbose: bool = False) -> list[TextSection]:
     """Returns each mechanism's scores with the adversary of its epsilon, and the verdict. ``title`` names the data."""
-    answer, *reasons = (verdict(record) if verbose else _against_flipping(record)).splitlines()
+    answer, *reasons = (verdict(record) if verbose else _short_verdict(record)).splitlines()
     judged: list[Part] = [Marked(_tone(record), answer, " ".join(reasons))]
     if record.get("unconverged"):
         judged.append(layout.warning(record["unconverged"]))
@@ -80,12 +80,24 @@ def _all_scores(record: Record, title: str) -> list[Part]:
     ]
 
 
-def _against_flipping(record: Record) -> str:
-    summary: str = record["against_flipping"]["summary"] if record.get("against_flipping") else verdict(record)
-    return summary
+def _short_verdict(record: Record) -> str:
+    if not record.get("against_flipping"):
+        return verdict(record)
+    return "\n".join([*_against_constant(record), record["against_flipping"]["summary"]])
+
+
+def _against_constant(record: Record) -> list[str]:
+    """Says so if no mechanism with a proof has a higher score than the best constant."""
+    key, name = _metric(record)
+    constant = max((row[key] for row in record["rows"] if row["key"] == _MAJORITY), default=-math.inf)
+    if max(row[key] for row in _proved_rows(record)) > constant:
+        return []
+    return [f"No private model beats always predicting the most frequent class, whose {name} is {constant:.3f}."]
 
 
 def _tone(record: Record) -> Tone:
+    if _against_constant(record):
+        return Tone.BAD
     difference = record.get("against_flipping")
     return Tone.WARNING if difference and difference["within_noise"] else Tone.GOOD
 
@@ -94,7 +106,7 @@ def verdict(record: Record) -> str:
     """Says whether resampling beats randomized response, and which mechanism with a proof has the highest score."""
     key, metric_name = _metric(record)
     scores = {row["key"]: row[key] for row in record["rows"]}
-    lines = []
+    lines = _against_constant(record)
     if difference := record.get("against_flipping"):
         lines.append(difference["summary"])
         scores[uniform_rr.KIND.key] = scores[kinds.RESAMPLING] - difference["mean"]  # that of its best fit

@@ -21,6 +21,7 @@ TITLE = "Privacy"
 PUBLIC_FEATURES = "The features are public."
 SMALLER_IS_BETTER = "Epsilon limits what others learn about one {}; smaller is better."
 LOCAL_ROW = "The last row is the local epsilon, which holds whatever all others do."
+NO_LOCAL = "There is no local epsilon: with the help of others, the learner can learn the labels."
 SHUFFLER = "The first row needs a trusted shuffler."
 NOT_PROVED = "not proved"
 _EVERYONE = "learner+all"
@@ -66,15 +67,21 @@ def of_result(result: Result, *, verbose: bool, reader: Reader, strict_epsilon: 
     return TextSection(TITLE, parts)
 
 
-def of_plan(guarantee: PeerGuarantee, mechanism: str, *, about_masks: str, verbose: bool) -> list[Part]:
-    """Returns the table and its conditions for a round that has not begun."""
+def of_plan(guarantee: PeerGuarantee, mechanism: str, *, about_masks: str, verbose: bool) -> tuple[TextTable, str]:
+    """Returns the table and its conditions for a round that has not begun, from the limits of its peers."""
     rows = [
         row(guarantee.learner, guarantee.epsilon, guarantee.delta),
         row(name_of(_EVERYONE, mechanism), guarantee.local_epsilon, 0.0),
     ]
     rule = guarantee.rule
     condition = about_masks if rule is None else str(rule) if verbose else rule.first_row
-    return [table(rows, "as planned, a label is protected against the"), f"{condition} {LOCAL_ROW} {PUBLIC_FEATURES}"]
+    conditions = f"{condition} {about_last_row(guarantee.local_epsilon)} {PUBLIC_FEATURES}"
+    return table(rows, "the peers insist on protection against the"), conditions
+
+
+def about_last_row(local_epsilon: float) -> str:
+    """Explains the last row of a table, which has this local epsilon."""
+    return NO_LOCAL if math.isinf(local_epsilon) else LOCAL_ROW
 
 
 def _is_essential(protection: Protection, claims: Claims) -> bool:
@@ -122,11 +129,13 @@ def _about_local(claims: Claims, claim: str, verbose: bool) -> str:
     if claims.curator:
         return "There is no local epsilon: a trusted curator sees the true labels."
     if local is None or math.isinf(local.epsilon):
-        return "There is no local epsilon: with the help of others, the learner can learn the labels."
+        return NO_LOCAL
+    if claim:
+        return "The last row is the claimed local epsilon."
     if not verbose:
         return "This is the local epsilon, which holds whatever all others do." if _is_only_local(claims) else LOCAL_ROW
     sentence = f"The local epsilon, which holds whatever all others do, is {places_up(local.epsilon)}."
-    return sentence if claim else f"{sentence} With it, {chances.about_guessing(local.epsilon, local.delta)}."
+    return f"{sentence} With it, {chances.about_guessing(local.epsilon, local.delta)}."
 
 
 def _details(result: Result, protections: Sequence[Protection], strict_epsilon: float | None) -> list[Part]:

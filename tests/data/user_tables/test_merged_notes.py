@@ -15,7 +15,7 @@ def test_one_line_names_each_kind():
     (note,) = merged([*GAPS, *left_out, Finding(text="in mg", column="dose", kind="unit")])
     assert note.text == (
         "medians fill the gaps of 3 columns; left out 'w', 'x', 'y' and 1 more; 1 more note on how columns are read;"
-        " --verbose lists them"
+        " `look --verbose` lists them"
     )
 
 

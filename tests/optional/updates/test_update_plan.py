@@ -73,6 +73,14 @@ def test_the_peers_are_enrolled_agree_to_updates_only_and_have_the_limits_of_the
 
 
 @pytest.mark.medium
+def test_the_printed_local_epsilon_is_the_limit_of_the_peers_and_not_the_learners_budget(capsys):
+    assert main(["deploy", "compose", *TABLE, "--set", "policy.local_epsilon=500"]) == 0
+    out = capsys.readouterr().out
+    assert re.search(r"the learner +500.000 +0", out)
+    assert "It needs the learner's noise, which no peer can check." in out
+
+
+@pytest.mark.medium
 def test_pods_of_peers_have_lasting_storage_and_no_port(capsys):
     assert main(["deploy", "k8s", *TABLE]) == 0
     objects = {one["kind"]: one for one in yaml.safe_load_all(Path("run/peers.yaml").read_text())}

@@ -379,7 +379,7 @@ def test_colours_have_enough_contrast_in_light_and_dark_mode():
         (
             {"total": 1.0},
             {"data": {"name": "iris", "peers": 60}, "policy": {"enrolment_key": "ab" * 32}},
-            "This was a deployment of one owner.</strong> One computer held every true label",
+            "The result does not show who started them.",
         ),
         ({"total": 1.0}, {}, "The result does not show who started them."),
     ],
