@@ -2,6 +2,7 @@
 
 - ``plan``: assigns peers to containers and checks resource limits
 - ``needs``: the memory and the open files of each container
+- ``shard_losses``: how many shards a round can do without
 - ``shard``: settings and secrets of one container of peers
 - ``example_file``: reads the file with one peer's example
 - ``image_names``: checks the name of an image

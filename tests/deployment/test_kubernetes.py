@@ -64,6 +64,14 @@ def validate(document):
 
 
 @pytest.mark.medium
+def test_the_shards_are_spread_over_the_nodes_but_can_always_follow_their_volumes(objects):
+    template = named(objects, "Job")["p2p-peers-0"]["spec"]["template"]
+    (rule,) = template["spec"]["topologySpreadConstraints"]
+    assert rule["labelSelector"]["matchLabels"].items() <= template["metadata"]["labels"].items()
+    assert (rule["maxSkew"], rule["whenUnsatisfiable"]) == (1, "ScheduleAnyway")
+
+
+@pytest.mark.medium
 def test_the_files_match_the_schema_of_the_api(objects):
     for document in (*objects, *read(SITE)):
         validate(document)

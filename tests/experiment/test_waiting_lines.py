@@ -138,7 +138,7 @@ def test_a_pool_with_few_reports_is_announced_and_so_is_the_wait_that_follows_it
 
 
 def test_members_that_polled_before_they_were_lost_do_not_count_as_voters():
-    Operator(cluster_that_loses_after_polls(4)).watch(1300).check_stuck_as_announced()
+    Operator(cluster_that_loses_after_polls(4, deadlines=LONG_EXCHANGE)).watch(1300).check_stuck_as_announced()
 
 
 def test_the_wait_for_the_last_reports_ends_as_announced():

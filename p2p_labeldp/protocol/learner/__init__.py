@@ -9,6 +9,7 @@
     report_intake.py    checks and stores the reports, and signs their receipts
     stragglers.py       limits the wait for the members of clusters that form no pool
     leavers.py          knows the peers that have said that they leave
+    outlook.py          what a waiting cluster will do, for the operator
 
 ``round_over`` is a second state machine, which answers the peers that have missed the end of the round.
 

@@ -155,6 +155,14 @@ def test_a_restarted_learner_sets_the_clock_with_its_next_event():
     assert board.since(0, 105.0).now == 14.0
 
 
+@pytest.mark.parametrize(("adversary", "needed"), [("malicious", 6), ("curious", 4)])
+def test_the_needed_members_include_the_majority_that_votes(adversary, needed):
+    roster = {"size": 10, "flip_probability": 0.1, "delta": 0.01, "holding_minimum": 4}
+    assert (
+        cells(told([Signed(peer="learner", cluster=0, adversary=adversary, **roster)]))["cluster/0"]["needed"] == needed
+    )
+
+
 def test_all_events_are_counted():
     shown = cells(told(the_round()))
     assert shown["steps"] == {
