@@ -76,5 +76,10 @@ def command(
         record = {"holds": verdict.holds, "learner": verdict.statement.learner, "checks": checks}
         typer.echo(json.dumps(record | {"private": verdict.private}))
     else:
-        layout.show(checks_table.sections(verdict.checks, is_private=verdict.private, verbose=verbose))
+        caveat = checks_table.caveat_of(
+            is_private=verdict.private,
+            epsilon=verdict.statement.largest_epsilon,
+            has_evidence=verdict.statement.learner is not None or Path(directory).is_dir(),
+        )
+        layout.show(checks_table.sections(verdict.checks, caveat=caveat, verbose=verbose))
     return 0 if verdict.holds else 1

@@ -163,3 +163,22 @@ def test_bad_input_is_one_line(one, monkeypatch, arguments, complaint, capsys):
     assert (status, out) == (2, "")
     assert complaint in err
     assert err.count("\n") == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("options", "file", "verdict"),
+    [
+        ("--engine population", "", "No check failed:"),
+        ("--engine population", "guarantee.json", "No check failed, but anyone could have written this file:"),
+        ("--engine population --epsilon 30", "", "No check failed, but the guarantee is weak:"),
+        ("--engine virtual --set conditions.message_loss=0.99", "", "No check failed, but no cluster took part:"),
+    ],
+)
+def test_a_statement_that_assures_little_is_not_praised(tmp_path, capsys, options, file, verdict):
+    table = tmp_path / "table.csv"
+    table.write_text("x,y\n" + "".join(f"{row * 7 % 61 / 8},{row % 2}\n" for row in range(60)))
+    assert main(["run", str(table), "--label", "y", "--quiet", "--out", str(tmp_path / "run"), *options.split()]) == 0
+    capsys.readouterr()
+    assert main(["verify", str(tmp_path / "run" / file)]) == 0
+    assert f"Verdict  {verdict}" in capsys.readouterr().out

@@ -66,7 +66,6 @@ Examples:
     p2p-labeldp faults --sites 6 --scenarios 100
 """
 
-_ALL_HOLD = layout.Marked(layout.Tone.GOOD, "every invariant holds")
 MAX_SCENARIOS = 10**6
 BROKEN = 1
 
@@ -170,7 +169,7 @@ def _about_scenario(verdict: ScenarioResult, failure: Failure | None) -> list[la
         *(("BROKEN", line) for line in verdict.broken),
     ]
     if failure is None:
-        return [layout.listing(rows), _ALL_HOLD]
+        return [layout.listing(rows), _nothing_broken(verdict.reports)]
     kept = ", ".join(map(str, failure.kept)) or "none"
     return [layout.listing([*rows, ("sufficient", f"faults {kept} of these")])]
 
@@ -217,4 +216,14 @@ def _about_search(summary: Summary, *, mechanism: str, early_endings: bool) -> l
         kept = ",".join(map(str, failure.kept))
         rows += [("BROKEN", f"seed {failure.seed}: {line}") for line in failure.broken]
         rows.append(("replay", f"p2p-labeldp faults --seed {failure.seed} {options} --only '{kept}'"))
-    return [layout.listing(rows)] if summary.failed else [layout.listing(rows), _ALL_HOLD]
+    if summary.has_biased_selection:
+        rows.append(("BROKEN", "over all scenarios, peers do not select a member uniformly"))
+    return [layout.listing(rows)] if summary.failed else [layout.listing(rows), _nothing_broken(summary.reports)]
+
+
+def _nothing_broken(reports: int) -> layout.Marked:
+    """Returns the verdict if no invariant is violated. Most of them are about reports, so they need at least one."""
+    if reports:
+        return layout.Marked(layout.Tone.GOOD, "every invariant holds")
+    untested = "so those about reports were not tested; try more --scenarios."
+    return layout.Marked(layout.Tone.WARNING, "every invariant holds, but no report arrived,", untested)

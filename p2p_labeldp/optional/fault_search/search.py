@@ -60,9 +60,14 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     rounds: int = 0
 
     @property
+    def has_biased_selection(self) -> bool:
+        """Whether a test over all scenarios finds that peers do not select a member uniformly."""
+        return self.mate_p_value < invariants.MATE_FAILURE
+
+    @property
     def failed(self) -> bool:
-        """Whether a scenario violates an invariant, or a test over all scenarios finds biased member selection."""
-        return bool(self.failures) or self.mate_p_value < invariants.MATE_FAILURE
+        """Whether a scenario violates an invariant, or the selection of members is biased."""
+        return bool(self.failures) or self.has_biased_selection
 
 
 def draw(seed: int, preset: str, *, mechanism: str, early_endings: bool, adversary: str | None = None) -> Scenario:

@@ -87,6 +87,11 @@ class UpdateStatement(msgspec.Struct, frozen=True, kw_only=True):
         """Whether the run had no seed, and its central epsilon is finite."""
         return self.seed is None and math.isfinite(self.central.epsilon)
 
+    @property
+    def largest_epsilon(self) -> float:
+        """The central epsilon, which is the main guarantee."""
+        return self.central.epsilon
+
 
 def files(done: Finished, covered: Mapping[str, bytes], *, keys: Keys | None, manifest: bytes | None) -> dict[str, str]:
     """Returns the texts of ``guarantee.json`` and, with a signed ``manifest``, of ``evidence.json``, by file name."""

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 
+from p2p_labeldp.reports import epsilon_scale
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, Tone
 from p2p_labeldp.results.statement.check_result import Check, Status
@@ -22,27 +23,44 @@ _ROUTINE = frozenset({
 """Checks of which the short form gives only the name if they pass. The others state a guarantee or its conditions."""
 
 
-def sections(checks: Sequence[Check], *, is_private: bool, verbose: bool = False) -> list[TextSection]:
-    """Returns the checks, followed by the verdict. A run ``is_private`` unless it has a known seed."""
+def caveat_of(*, is_private: bool, epsilon: float | None, has_evidence: bool) -> str | None:
+    """Returns why a statement gives little assurance even if it passes all checks; None if there is no such reason.
+
+    Args:
+        is_private: Whether the run had no seed, and its epsilon is finite.
+        epsilon: The largest stated epsilon; None if no cluster took part.
+        has_evidence: Whether the statement is signed, or was compared with the files of its run.
+    """
+    if not is_private:
+        return "this run has no privacy"
+    if epsilon is None:
+        return "no cluster took part"
+    if not has_evidence:
+        return "anyone could have written this file"
+    return "the guarantee is weak" if epsilon_scale.is_weak(epsilon) else None
+
+
+def sections(checks: Sequence[Check], *, caveat: str | None, verbose: bool = False) -> list[TextSection]:
+    """Returns the checks, followed by the verdict with its ``caveat``."""
     routine = [check for check in checks if check.status is Status.OK and check.name in _ROUTINE and not verbose]
     listed = [check for check in checks if check not in routine]
     if not verbose:
         listed.sort(key=lambda check: check.status is Status.FAILED)  # failures stand next to the verdict
     rows = [(_name(one), "FAILED" if one.status is Status.FAILED else one.status.value, one.text) for one in listed]
-    verdict: list[Part] = [_verdict(checks, is_private=is_private)]
+    verdict: list[Part] = [_verdict(checks, caveat)]
     if routine:
         verdict.append(f"Also ok: {', '.join(map(_name, routine))}. --verbose says what each covers.")
     return [TextSection("", [layout.listing(rows)]), TextSection("Verdict", verdict)]
 
 
-def _verdict(checks: Sequence[Check], *, is_private: bool) -> Marked:
+def _verdict(checks: Sequence[Check], caveat: str | None) -> Marked:
     if failed := [_name(check) for check in checks if check.status is Status.FAILED]:
         return Marked(Tone.BAD, "Do not rely on this guarantee.", f"These checks failed: {', '.join(failed)}.")
     passed = sum(check.status is Status.OK for check in checks)
     counts = f"{counted(passed, 'check')} passed, and {len(checks) - passed} could not be made."
-    if is_private:
+    if caveat is None:
         return Marked(Tone.GOOD, "No check failed:", counts)
-    return Marked(Tone.WARNING, "No check failed, but this run has no privacy:", counts)
+    return Marked(Tone.WARNING, f"No check failed, but {caveat}:", counts)
 
 
 def _name(check: Check) -> str:

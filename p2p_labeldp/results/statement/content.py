@@ -110,6 +110,11 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True):
         return self.seed is None and all(math.isfinite(cluster.epsilon) for cluster in self.clusters)
 
     @property
+    def largest_epsilon(self) -> float | None:
+        """The largest epsilon of any cluster; None if no cluster took part."""
+        return max((cluster.epsilon for cluster in self.clusters), default=None)
+
+    @property
     def among_sites(self) -> bool:
         """Whether the round is that of a study."""
         return any(view.view == SITE for view in self.views)

@@ -7,6 +7,7 @@ import pytest
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.events import Outcome, Reason
+from p2p_labeldp.optional.fault_search.checks import invariants
 from p2p_labeldp.protocol import report
 
 
@@ -115,3 +116,22 @@ def test_bad_input_is_one_line(capsys, arguments, named):
     assert out == ""
     assert err.count("\n") == 1
     assert named in err
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("scenarios", ["1", "2"])
+def test_a_search_without_any_report_says_what_it_has_not_tested(capsys, scenarios):
+    asked = "--seed", "1", "--scenarios", scenarios
+    assert json.loads(faults(capsys, *asked, "--json")[1])["reports"] == 0
+    assert "but no report arrived" in faults(capsys, *asked)[1]
+    for mechanism in ("resampling", "masked_counts"):
+        out = faults(capsys, *asked, "--faults", "none", "--mechanism", mechanism)[1]
+        assert out.endswith("every invariant holds\n")
+
+
+@pytest.mark.medium
+def test_a_biased_selection_is_named_as_broken(capsys, monkeypatch):
+    monkeypatch.setattr(invariants, "mate_p_value", lambda shifts: 0.0)
+    status, out, _ = faults(capsys, "--faults", "none", "--scenarios", "2")
+    assert status == 1
+    assert out.splitlines()[-1].startswith("BROKEN")
