@@ -15,8 +15,8 @@ probability.
 - ``coverage``: the 90 % and 99 % intervals miss as seldom as they state (binomial test, level 0.001 each).
 - ``faults``: for each planted fault, the interval either lies above the stated epsilon or contains the true one. No
   interval lies above the true epsilon.
-- ``peer-faults``: an audit of real peers finds each fault that is planted in the malicious rule alone: with its
-  default of 4 trials, or else with 16.
+- ``peer-faults``: an audit of real peers finds each fault that is planted in the malicious rule alone, with its
+  default settings. ``audit_power.py`` computes how this depends on the seed.
 - ``peer-seeds``: correct real peers pass with every seed and get an interval, which misses as seldom as it states.
 - ``peer-costs``: the CPU time of rounds of real peers is within a factor of three of the estimate that a user gets.
 """
@@ -117,10 +117,7 @@ def peer_faults(given: argparse.Namespace) -> Iterator[bool]:
     for name in faulty_peers.FAULTS:
         with faulty_peers.planted(name):
             found = p2p_labeldp.audit(engine="virtual")
-            print(f"{name:22} {found.verdict} {', '.join(found.failed)}", flush=True)
-            if found.verdict == "pass":
-                found = p2p_labeldp.audit(engine="virtual", trials=16)
-                print(f"{'  with 16 trials':22} {found.verdict} {', '.join(found.failed)}", flush=True)
+        print(f"{name:24} {found.verdict} {', '.join(found.failed)}", flush=True)
         yield found.verdict == "fail"
 
 

@@ -15,9 +15,9 @@ from p2p_labeldp.api import own_mechanism
 from p2p_labeldp.api.arguments import Default, check_audited_rounds, conditions_of, own_errors, warn_of_unused
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.measuring import peer_plan
-from p2p_labeldp.api.measuring.cluster_audit import RELEASES, ClusterAudit, silent
+from p2p_labeldp.api.measuring.cluster_audit import RELEASES, ClusterAudit, silent, with_caveat
 from p2p_labeldp.auditing import audit as audits
-from p2p_labeldp.auditing import contract, pools, ranges
+from p2p_labeldp.auditing import caveats, contract, pools, ranges
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.mechanism import measured_epsilon
@@ -26,7 +26,7 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.engines import peer_source, population_source, table
 from p2p_labeldp.engines.peer_source import NetworkSource
-from p2p_labeldp.errors import ConfigurationError, check_integer
+from p2p_labeldp.errors import ConfigurationError, check_integer, warn_caller
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms import kinds, masked_counts, resampling
@@ -67,6 +67,9 @@ class AuditResult(Tabular):
         claim: For a user's mechanism, words that say that ``epsilon`` is not proved.
         engine: Engine of the rounds. ``population`` computes them with arrays, and runs no peer.
         adversary: The rule that real peers ran, ``malicious`` or ``curious``; None without real peers.
+        small_clusters: Number of clusters of four that real peers ran after the trials, to check rare cases.
+        caveat: The reason, if the verdict ``pass`` means little, for example because the trials were too few to find a
+            fault. ``audit`` then also warns.
 
     Example:
         >>> from p2p_labeldp import audit
@@ -95,6 +98,8 @@ class AuditResult(Tabular):
     pool: int | None = None
     engine: str = "population"
     adversary: str | None = None
+    small_clusters: int = 0
+    caveat: str | None = None
 
     def _rows(self) -> list[dict[str, Any]]:
         return [{"test": name, "p_value": p, "failed": name in self.failed} for name, p in self.conformance.items()]
@@ -110,12 +115,14 @@ class AuditResult(Tabular):
         if self.verdict == "fail":
             parts["verdict"] += f": {'; '.join(failed_checks.findings(self.failed))}"
             layout = [("verdict", "finding"), *figures]
+        elif self.caveat:
+            parts["verdict"] += f", but {self.caveat}"
         lines = ["; ".join(f"{name} {parts[name]}" for name in names if name in parts) for names in layout]
         return "\n".join(filter(None, lines))
 
 
-def _naming_unused(function: Callable[P, AuditResult]) -> Callable[P, AuditResult]:
-    """Decorator that warns of arguments that the engine or the mechanism ignores. The command has its own warnings."""
+def _with_warnings(function: Callable[P, AuditResult]) -> Callable[P, AuditResult]:
+    """Decorator that warns of ignored arguments, and of a verdict that means little. The command has its own words."""
 
     @functools.wraps(function)
     def warning(*args: P.args, **kwargs: P.kwargs) -> AuditResult:
@@ -131,13 +138,17 @@ def _naming_unused(function: Callable[P, AuditResult]) -> Callable[P, AuditResul
             warn_of_unused(elsewhere, peers=kwargs.get("peers"), on_round=kwargs.get("on_round"))
         if kwargs.get("steps") and not result.steps:
             warn_of_unused("here, because this audit needs no umbrella sampling; leave it out", steps=kwargs["steps"])
+        # Real peers warn of too few trials before their rounds, but they cannot foresee lost reports.
+        was_announced = result.caveat == caveats.FEW_FLIPS and engine.has_peers and not kwargs.get("conditions")
+        if result.caveat and not was_announced:
+            warn_caller([f"no check failed, but {result.caveat}"], UserWarning)
         return result
 
     return warning
 
 
 @own_errors
-@_naming_unused
+@_with_warnings
 def audit(
     *,
     cluster_size: int = 64,
@@ -169,7 +180,8 @@ def audit(
 
     Args:
         cluster_size: Number of members s, 1 to 20,000.
-        trials: Number of plain rounds, 2 to 10^8. With real peers the default is enough for an interval. A
+        trials: Number of plain rounds, 2 to 10^8. With real peers the default is enough for an interval, and is
+            followed by 48 clusters of four, in which rare cases are frequent. A given number runs without these. A
             mechanism with ``release`` runs as often on each data set, by default 20,000 times.
         flip_probability: Probability that a member flips its label. Default: 0.1, or that of ``mechanism``.
         delta: Delta of the lower bound. Default: 1/s^2.
@@ -197,7 +209,7 @@ def audit(
             without ``pool``, and get a lower bound but no estimate.
 
     Raises:
-        ConfigurationError: A value is out of range, or the mechanism cannot be used.
+        ConfigurationError: A value is out of range, the mechanism cannot be used, or no real peer reported.
 
     Example:
         >>> from p2p_labeldp import audit
@@ -284,7 +296,8 @@ def audit(
     )
     plan = peer_plan.PeerPlan(source=network, given_trials=given_trials, confidence=ranges.confidence(confidence))
     peer_plan.announce([plan])
-    return _result(replace(cluster, trials=plan.trials).of_resampling(network, flip)[1] | {"engine": engine})
+    cluster = replace(cluster, trials=plan.trials, small_clusters=plan.small_clusters)
+    return _result(cluster.of_resampling(network, flip)[1] | {"engine": engine})
 
 
 def _check_pool(pool: int, size: int, *, resampling_itself: bool) -> None:
@@ -321,8 +334,11 @@ def _of_samples(code: own_mechanism.Code, cluster: ClusterAudit, flip: float | N
         rng = np.random.default_rng([seed, 6])
         bound = measured_epsilon(own, cluster_size=size, trials=trials, rng=rng, delta=delta, confidence=confidence)
         record |= {**asdict(bound), "epsilon": getattr(own, "epsilon", None)}
+        # The verdict rests on the contract's bound, which has a far higher confidence than the printed one.
+        about_power = None if checked.bound is None else caveats.of_bound(checked.bound, record["epsilon"])
+        record = with_caveat(record, about_power)
     if checked.broken:
-        record |= {"verdict": "fail", "failed": sorted({*record["failed"], *checked.broken})}
+        record |= {"verdict": "fail", "caveat": None, "failed": sorted({*record["failed"], *checked.broken})}
     return record | {"contract": checked.clauses, "claim": kinds.CLAIMED.format(code.name)}
 
 

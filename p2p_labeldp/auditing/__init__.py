@@ -12,6 +12,8 @@ many_classes       the attack and the audit with three or more classes
 observations       rounds as arrays, and the interface of engines for audits
 transcripts        rounds from the events of any engine
 conformance        all distribution tests by name, with one verdict and one threshold
+peer_checks        the exact checks that only real peers allow, by name
+dummy_calls        checks the cover traffic of real peers
 seeded_choices     compares the choices of real peers with the random words that they were given
 hypothesis_tests   the individual distribution tests
 shared_randomness  tests for random choices that peers, clusters, rounds or purposes share
@@ -19,6 +21,7 @@ p_values           p-values that hold for any number of observations
 mechanism          interface of users' mechanisms, and a lower bound for any mechanism
 contract           tests that every mechanism should pass
 noisy_counts       lower bound on the epsilon of a noisy count
+caveats            when it means little that no check has failed
 ranges             checks of numbers given to an audit
 
 These arguments mean the same in all modules. A value that is out of range raises ``ConfigurationError``.

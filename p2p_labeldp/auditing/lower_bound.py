@@ -21,6 +21,7 @@ from typing import Any
 import numpy as np
 import scipy  # loads its slow parts at their first use
 
+from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.auditing import ranges
 from p2p_labeldp.auditing.observations import Reals
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
@@ -74,6 +75,7 @@ class Tally:
         check_integer(self.hits_neighbour, "hits_neighbour", least=0, most=self.trials_neighbour)
 
 
+@fills_added_fields
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LowerBound:
     """Epsilon at ``delta`` is at least ``epsilon_lower``. This is wrong with probability at most 1 - ``confidence``.
@@ -85,6 +87,7 @@ class LowerBound:
         delta: Delta of the bound.
         direction: Direction of the event that gave the bound.
         tally: The counts behind the bound; None if no round could be counted, so that the bound is 0.
+        events: Number of events that were counted. They share the probability of an error.
     """
 
     epsilon_lower: float
@@ -92,6 +95,7 @@ class LowerBound:
     delta: float
     direction: str
     tally: Tally | None
+    events: int = 1
 
     def __str__(self) -> str:
         rounded_down = float(Context(prec=4, rounding=ROUND_FLOOR).create_decimal(str(self.epsilon_lower)))
@@ -115,6 +119,7 @@ def lower_bound(*tallies: Tally, delta: float, confidence: float = CONFIDENCE) -
         delta=delta,
         direction=tallies[best].direction,
         tally=tallies[best],
+        events=len(tallies),
     )
 
 

@@ -138,6 +138,20 @@ def counts_of(outputs: Array) -> Array:
     return np.array([np.count_nonzero(outputs == 1, axis=1), np.count_nonzero(outputs != UNSEEN, axis=1)])
 
 
+def expected_shown_members(*, cluster_size: int, pool: int) -> float:
+    """Returns the expected number of members whose flipped label is in at least one report of a round."""
+    chance_to_be_selected = 1 - (1 - 1 / cluster_size) ** pool
+    return pool * chance_to_be_selected
+
+
+def has_the_due_reports(rounds: Rounds, pool: int) -> bool:
+    """Returns whether exactly those members of the pool reported that had selected a member of the pool."""
+    assert rounds.mates is not None
+    assert rounds.reports is not None
+    due = (np.arange(rounds.cluster_size) < pool) & (rounds.mates < pool)
+    return np.array_equal(due, rounds.reports != UNSEEN)
+
+
 def audit_pool(
     attack: PoolAttack,
     counts: tuple[Array, Array],
@@ -166,14 +180,11 @@ def audit_pool(
     event = best_tail(
         *attack.distributions, trials=min(trials), delta=delta, alpha=union_bound_alpha(confidence), ones=ones
     )
-    assert rounds.mates is not None
-    assert rounds.reports is not None
-    due = (np.arange(rounds.cluster_size) < pool) & (rounds.mates < pool)
     reports = np.bincount(np.concatenate([data_set[1] for data_set in counts]), minlength=rounds.cluster_size + 1)
     of_reports = np.pad(binomial_distribution(pool, pool / rounds.cluster_size), (0, rounds.cluster_size - pool))
     scores = zip(attack.distributions, samples, strict=True)
     pool_p_values = {
-        "who_reports": 1.0 if np.array_equal(due, rounds.reports != UNSEEN) else p_values.IMPOSSIBLE,
+        "who_reports": 1.0 if has_the_due_reports(rounds, pool) else p_values.IMPOSSIBLE,
         "pool_reports": p_values.fit([p_values.Sample(law=of_reports, counts=reports)]),
         "pool_scores": p_values.fit([p_values.Sample(law=law, counts=sample.histogram) for law, sample in scores]),
     }

@@ -22,14 +22,16 @@ The audit runs many plain rounds of one cluster. In half of them no member has l
 has it. An attack on the reports then has to distinguish the two cases. The output has the epsilon that the attack
 reaches, with a confidence interval, the exact epsilon, and a lower bound from the plain rounds alone. Delta is 1/s^2
 for s members, unless you give it. The verdict is `fail` if the reports do not have the stated distribution, or if the
-measured epsilon is far above the exact one.
+measured epsilon is far above the exact one. A `pass` that means little, for example after too few trials, is printed as
+"Unclear", and --json then has the reason in the key `caveat`.
 
 By default the rounds are computed with arrays, and no peer runs. The outcomes that determine epsilon are too rare to
 occur in plain rounds, so the estimate steers the random draws towards them and corrects for that (umbrella sampling).
 
 With --engine virtual or processes, real peers run the rounds, under the malicious rule as in a real round. Clusters
 above 256 members (128 on processes) run the curious rule, to save time. You can choose with --set exchange.adversary.
-Every flip and selection is checked against the peer's known random numbers. The estimate "by flip rate" is no attack:
+Every flip and selection is checked against the peer's known random numbers, and the dummy calls are counted. Unless you
+give --trials, 48 clusters of four follow, in which rare cases are frequent. The estimate "by flip rate" is no attack:
 it is the formula at the rate at which the peers flipped. Only the lower bound rests on their reports alone.
 
 With --pool M, only M of the members stay, and a member sends no report if it has selected one of the others. The
@@ -138,10 +140,9 @@ def command(
         )
     record = {name: value for name, value in asdict(outcome).items() if name not in ("threshold", "failed")}
     record["failed"] = outcome.failed
-    if outcome.contract is None:
-        del record["contract"]
-    if outcome.pool is None:
-        del record["pool"]
+    for name in ("contract", "pool", "small_clusters", "caveat"):  # most audits have none
+        if not record[name]:
+            del record[name]
     about = f"For one label in a cluster of {cluster_size:,}, against a learner that sees the reports:"
     sections = answers.audited(record, failed=outcome.failed, threshold=outcome.threshold, about=about, verbose=verbose)
     if outcome.adversary == "curious" and adversary is None:

@@ -214,6 +214,8 @@ def _print_json(rows: Sequence[Row], saved: str, *, quiet: bool) -> None:
 
     for failure in captions.failures(rows):
         layout.say(f"warning: the measurement failed {failure}")
+    for caveat in captions.caveats(rows):
+        layout.say(f"warning: no check failed {caveat}")
     if not quiet:
         layout.say(saved)
     typer.echo(json.dumps({"rows": [plain(row) for row in rows]}, allow_nan=False))

@@ -5,8 +5,8 @@ virtual.py          as a deterministic simulation: the sans-I/O state machines o
 link_faults.py      the faults of ``[conditions]``, for that network and for processes
 processes/          with real processes and sockets
 
-``table`` lists the engines. ``population_source`` and ``peer_source`` run the many rounds that an audit needs.
-``tasks`` spreads work over processes or machines.
+``table`` lists the engines. ``population_source`` and ``peer_source`` run the many rounds that an audit needs, and
+``opened_answers`` reads their encrypted answers. ``tasks`` spreads work over processes or machines.
 
 The default deadlines of a round are in ``phase_lengths``. ``phase_clock`` measures how long its phases really took.
 """

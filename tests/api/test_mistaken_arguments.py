@@ -65,9 +65,9 @@ def said(call):
         ("release_labels", {**OWN, "mechanism": "uniform_rr", "tolerated_loss": 0.3}, ["tolerated_loss"]),
         ("release_labels", {**OWN, "groups": GROUPS, "clusters": 7, "minimum_size": 20}, ["clusters", "minimum_size"]),
         ("release_labels", {**OWN, "groups": GROUPS}, []),
-        ("audit", {**QUICK, "cluster_size": 4, "clock": "real"}, ["clock"]),
-        ("audit", {**QUICK, "cluster_size": 4, "on_round": print}, ["on_round"]),
-        ("audit", {"cluster_size": 4, "trials": 20, "mechanism": "uniform_rr", "steps": 20_000}, ["steps"]),
+        ("audit", {**QUICK, "trials": 500, "cluster_size": 4, "clock": "real"}, ["clock"]),
+        ("audit", {**QUICK, "trials": 500, "cluster_size": 4, "on_round": print}, ["on_round"]),
+        ("audit", {"cluster_size": 4, "trials": 100, "mechanism": "uniform_rr", "steps": 20_000}, ["steps"]),
     ],
 )
 def test_an_argument_without_effect_is_named(function, arguments, names):

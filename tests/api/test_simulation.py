@@ -178,7 +178,8 @@ def test_a_mechanism_is_audited_as_an_object():
         def sample(self, labels, rng):
             return labels.copy()
 
-    found = p2p_labeldp.audit(cluster_size=5, trials=1000, mechanism=Keeps())
+    with pytest.warns(UserWarning, match="there is no finite epsilon to check"):
+        found = p2p_labeldp.audit(cluster_size=5, trials=1000, mechanism=Keeps())
     assert found.epsilon_lower > 1
 
 

@@ -224,6 +224,7 @@ CALLS = {
 }
 
 
+@pytest.mark.filterwarnings("ignore:no check failed, but the trials are too few")
 @pytest.mark.parametrize(("name", "epsilon"), at_two_depths(itertools.product(CALLS, EPSILONS)))
 def test_a_function_works_or_refuses_in_one_line(name, epsilon):
     try:

@@ -126,7 +126,9 @@ CALLS = {
         (row.cluster_size, row.flip_probability)
         for row in package.measure(X=X, y=Y, **given(sizes=[8, 9], epsilon=2, out=File("rows"), **SMALL)).rows
     ],
-    "audit": lambda given: package.audit(**given(cluster_size=8, flip_probability=0.1, pool=6, **SMALL)),
+    "audit": lambda given: package.audit(
+        **given(cluster_size=8, flip_probability=0.1, pool=6, **SMALL | {"trials": 500})
+    ),
     "plan": lambda given: package.plan(**given(epsilon=2, colluders=1, local_epsilon=4.1, **CLUSTER)),
     "account": lambda given: package.account(**given(flip_probability=0.1, colluders=[1, 2], **CLUSTER)).guarantees,
     "plan_roster": lambda given: package.plan_roster(

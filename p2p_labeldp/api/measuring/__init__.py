@@ -2,6 +2,7 @@
 
 - ``row``: the results for one cluster size
 - ``peer_plan``: the rule, the number and the time of the rounds of real peers
+- ``small_clusters``: further rounds of real peers, in which rare cases are frequent
 - ``cluster_audit``: runs the rounds of one cluster and measures its epsilon
 - ``model_quality``: trains and tests the models of one cluster size
 - ``one_size``: the settings of a measurement; measures one cluster size

@@ -38,6 +38,15 @@ def failures(rows: Sequence[Row]) -> list[str]:
     return [f"at {sizes(failed)}: {finding}" for finding, failed in by_finding.items()]
 
 
+def caveats(rows: Sequence[Row]) -> list[str]:
+    """Returns each reason why a verdict ``pass`` means little, as in ``at size 8, but there is no finite epsilon``."""
+    by_caveat: dict[str, list[Row]] = {}
+    for row in rows:
+        if row.caveat:
+            by_caveat.setdefault(row.caveat, []).append(row)
+    return [f"at {sizes(chosen)}, but {caveat}" for caveat, chosen in by_caveat.items()]
+
+
 def what_ran(rows: Sequence[Row], *, with_reasons: bool = True) -> Iterator[str]:
     """Yields clauses that name the engine, and the rule of real peers at each size."""
     first = rows[0]

@@ -221,6 +221,10 @@ class MeasureSettings:
             return self.trials or (TRIALS if self.resamples else RELEASES)
         return self.plan_at(size).trials
 
+    def small_clusters_at(self, size: int) -> int:
+        """Returns how many small clusters of real peers run after the trials of this size."""
+        return self.plan_at(size).small_clusters if self.has_peers else 0
+
     @property
     def measured(self) -> tuple[str, int | None, str]:
         """Identifies what is audited: the engine, its peers per round, and any mechanism in its place."""
@@ -294,6 +298,7 @@ def measure(
     progress(f"size {size}: training the models")
     record |= _accuracy(question, size, record.get("flip_probability"))
     record |= {"cluster_size": size, "trials": audit.trials, "engine": engine, "peers": peers}
+    record["small_clusters"] = audit.small_clusters
     record |= {"config_hash": config_hash(question.config), "seed": question.seed, "version": __version__}
     record |= {"mechanism": mechanism, "claim": question.code and kinds.CLAIMED.format(question.code.name)}
     record |= {
@@ -323,6 +328,7 @@ def _cluster_audit(settings: MeasureSettings, size: int, progress: Callable[[str
         confidence=settings.confidence,
         pool=settings.pool_at(size),
         in_sweep=True,
+        small_clusters=settings.small_clusters_at(size),
         progress=progress,
     )
 

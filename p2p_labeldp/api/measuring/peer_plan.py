@@ -10,6 +10,8 @@ import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from p2p_labeldp.api.measuring import small_clusters
+from p2p_labeldp.auditing import pools
 from p2p_labeldp.auditing.audit import EVEN_ROWS
 from p2p_labeldp.auditing.error_bars.flip_rate import members_needed
 from p2p_labeldp.engines import table
@@ -95,9 +97,16 @@ class PeerPlan:
     def trials(self) -> int:
         """Number of audited clusters. They fill whole rounds, and by default they are enough for an interval."""
         wanted = self.given_trials
-        if wanted is None and self._seconds_of(self.needed_trials) <= MOST_DEFAULT_SECONDS:
+        if wanted is None and self._seconds_of(self.needed_trials, self.source.cluster_size) <= MOST_DEFAULT_SECONDS:
             wanted = self.needed_trials
         return self.source.whole_rounds(max(wanted or 0, LEAST_TRIALS))
+
+    @property
+    def small_clusters(self) -> int:
+        """Number of small clusters after the trials. A user who gives the number of trials gets only those."""
+        if self.given_trials is not None:
+            return 0
+        return small_clusters.source_beside(self.source).whole_rounds(small_clusters.COUNT)
 
     @property
     def needed_trials(self) -> int:
@@ -106,17 +115,17 @@ class PeerPlan:
         if source.flip_probability == 0:
             return 0
         pool = source.pool or source.cluster_size
-        chance_to_be_selected = 1 - (1 - 1 / source.cluster_size) ** pool
-        return math.ceil(members_needed(source.flip_probability, self.confidence) / (pool * chance_to_be_selected))
+        shown = pools.expected_shown_members(cluster_size=source.cluster_size, pool=pool)
+        return math.ceil(members_needed(source.flip_probability, self.confidence) / shown)
 
     @property
     def seconds(self) -> float:
         """Rough length of the rounds. A busy or slow computer can take twice as long."""
-        return self._seconds_of(self.trials)
-
-    def _seconds_of(self, trials: int) -> float:
-        costs = _costs(self.source.engine)
         size = self.source.cluster_size
+        return self._seconds_of(self.trials, size) + self._seconds_of(self.small_clusters, small_clusters.SIZE)
+
+    def _seconds_of(self, trials: int, size: int) -> float:
+        costs = _costs(self.source.engine)
         pair = costs.pair + (costs.call if self.source.adversary == "malicious" else 0)
         return trials * size * (costs.peer + (size - 1) * pair)
 

@@ -126,6 +126,7 @@ def notes(rows: Sequence[Row]) -> Iterator[str]:
     if rows[0].table:
         yield "the accuracy was computed from the true labels of your table, so it is not private"
     yield from missing_figures(rows)
+    yield from (f"no check failed {caveat}" for caveat in captions.caveats(rows))
     yield from contradictions(rows)
 
 
@@ -165,6 +166,8 @@ def _cell(row: Row, name: str) -> str:
     if name.endswith("_interval"):
         low, high = (getattr(row, name.replace("interval", end)) for end in ("low", "high"))
         return "none" if low is None else f"{places_down(low)} to {places_up(high)}"
+    if name == "verdict" and row.caveat:
+        return "unclear"
     if name == "pool":
         return str(row.pool or row.cluster_size)
     value = measurements.interval(asdict(row)) if name == "interval" else getattr(row, name)

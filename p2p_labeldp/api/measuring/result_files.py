@@ -117,7 +117,9 @@ def _bands(rows: Sequence[Row]) -> list[plots.Band]:
 
 
 def _failures(rows: Sequence[Row]) -> list[str]:
-    return [f"FAILED {failure}" for failure in captions.failures(rows)]
+    failed = [f"FAILED {failure}" for failure in captions.failures(rows)]
+    unclear = [row for row in rows if row.caveat]
+    return [*failed, f"The audit is unclear at {captions.sizes(unclear)}."] if unclear else failed
 
 
 def _what_ran(rows: Sequence[Row]) -> list[str]:

@@ -126,6 +126,10 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     and in rows of versions before 0.9.0."""
     failed: str | None = None
     """Names of the checks that failed, separated by spaces; null if none did."""
+    small_clusters: int = 0
+    """Number of clusters of four that real peers ran after the trials, to check rare cases; 0 for given ``trials``."""
+    caveat: str | None = None
+    """The reason, if the verdict ``pass`` means little, for example because the trials were too few to find a fault."""
 
 
 def plain(row: Row) -> dict[str, Any]:

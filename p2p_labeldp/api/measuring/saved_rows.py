@@ -57,6 +57,7 @@ class SavedRows:
             and row.table == question.table_digest
             and row.adversary == question.adversary_at(row.cluster_size)
             and row.trials == question.trials_at(row.cluster_size)
+            and row.small_clusters == question.small_clusters_at(row.cluster_size)
             and row.steps == (question.steps if row.peers is None else 0)
         }
 

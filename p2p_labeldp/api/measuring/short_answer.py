@@ -17,6 +17,7 @@ _METHODS = {
     FLIP_RATE: "By flip rate is the formula at their flip rate; it is neither an attack nor a guarantee.",
 }
 _NOT_VALID = "Do not rely on the epsilon below: it holds only for code that passes these checks."
+_NARROW = 0.1  # an interval of this width is narrow enough even for an epsilon near 0
 
 
 def sections(rows: Sequence[Row], *, resamples: bool) -> list[TextSection]:
@@ -40,7 +41,7 @@ def with_verdict(rows: Sequence[Row], figures: Sequence[TextSection]) -> list[Te
 def verdict(rows: Sequence[Row]) -> TextSection:
     """Returns the section that says whether the measurement agrees with the calculated epsilon."""
     failures = [Marked(Tone.BAD, "Failed", f"{failure}.") for failure in captions.failures(rows)]
-    parts: list[Part] = [*failures, _NOT_VALID] if failures else [_agreement(rows)]
+    parts: list[Part] = [*failures, _NOT_VALID] if failures else [*_agreement(rows)]
     parts.append(" ".join(_basis(rows)))
     parts += (layout.warning(f"{text}.") for text in printed_tables.contradictions(rows))
     if missing := list(printed_tables.missing_figures(rows)):
@@ -102,16 +103,28 @@ def _comparison(rows: Sequence[Row]) -> Iterator[str]:
         yield "The accuracy was computed from the true labels of your table, so it is not private."
 
 
-def _agreement(rows: Sequence[Row]) -> Marked:
+def _agreement(rows: Sequence[Row]) -> list[Marked]:
+    """Returns the verdict on rows without a failed check. It says "agrees" only if each has a narrow interval."""
     if above := [row for row in rows if measurements.contradiction(asdict(row))]:
-        return Marked(
-            Tone.WARNING, "Does not agree:", f"the estimate of epsilon is too large at {captions.sizes(above)}."
-        )
+        where = captions.sizes(above)
+        return [Marked(Tone.WARNING, "Does not agree:", f"the estimate of epsilon is too large at {where}.")]
+    if caveats := captions.caveats(rows):
+        return [Marked(Tone.WARNING, "Unclear:", f"no check failed {caveat}.") for caveat in caveats]
     estimated = [row for row in rows if row.epsilon_measured_high is not None]
-    if not estimated:
-        return Marked(Tone.GOOD, "Passed:", "no check failed, and no bound is above the stated epsilon.")
     calculated = captions.heading(rows, "exact")
     if below := [row for row in estimated if (row.epsilon_measured_high or 0.0) < row.epsilon]:
         where = f"At {captions.sizes(below)}, the interval is below the {calculated} one."
-        return Marked(Tone.GOOD, "Passed:", f"no check failed. {where}")
-    return Marked(Tone.GOOD, "Agrees:", f"every interval contains the {calculated} epsilon, and no check failed.")
+        return [Marked(Tone.GOOD, "Passed:", f"no check failed. {where}")]
+    if wide := [row for row in estimated if not _is_narrow(row)]:
+        where = f"at {captions.sizes(wide)} the interval is too wide to confirm the {calculated} epsilon"
+        return [Marked(Tone.WARNING, "Unclear:", f"no check failed, but {where}.")]
+    if len(estimated) < len(rows):
+        return [Marked(Tone.GOOD, "Passed:", "no check failed, and no bound is above the stated epsilon.")]
+    return [Marked(Tone.GOOD, "Agrees:", f"every interval contains the {calculated} epsilon, and no check failed.")]
+
+
+def _is_narrow(row: Row) -> bool:
+    """Returns whether an interval is narrower than the epsilon that it is to confirm."""
+    assert row.epsilon_measured_low is not None
+    assert row.epsilon_measured_high is not None
+    return row.epsilon_measured_high - row.epsilon_measured_low < max(row.epsilon, _NARROW)

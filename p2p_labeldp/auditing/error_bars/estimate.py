@@ -16,6 +16,10 @@ class NoInterval(LabelDPError):
     """An assumption of a method of measuring does not hold. The message says which."""
 
 
+class NoUpperEnd(NoInterval):
+    """The observations do not rule out an infinite epsilon."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Estimate:
     """Measured epsilon, or the reason why there is none.

@@ -27,7 +27,7 @@ import scipy  # loads its slow parts at their first use
 
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.distinguisher import Direction, TailEvent, expected_attack, ones_distribution
-from p2p_labeldp.auditing.error_bars.estimate import UMBRELLA_SAMPLING, Estimate, NoInterval
+from p2p_labeldp.auditing.error_bars.estimate import UMBRELLA_SAMPLING, Estimate, NoInterval, NoUpperEnd
 from p2p_labeldp.auditing.error_bars.tape import Tape
 from p2p_labeldp.auditing.mechanism import Mechanism
 from p2p_labeldp.auditing.observations import UNSEEN, Array, Reals
@@ -142,7 +142,7 @@ def _find_weak_spots(
     abstained = run(members * 0 + 1, UNSEEN) if reporting < 1 else 0
     flips = np.array([zeros.mean(1), 1 - (ones + abstained).mean(1)]) / reporting
     if not flips.any(1).all():
-        raise NoInterval(f"a label never flipped in {rows * size:,} reports; epsilon can be infinite")
+        raise NoUpperEnd(f"a label never flipped in {rows * size:,} reports; epsilon can be infinite")
     differ = abs((flips[0] - flips[1]).mean()) > _CLEARLY * (flips[0] - flips[1]).std() / math.sqrt(rows) + 1e-12
     rates = {label: min(float(flips[label].mean()), 0.5) for label in range(1 + differ)}
     return rates, int(influence.argmax()) if stands_out else None
@@ -295,7 +295,7 @@ def _losses(seen: Reals, delta: float, ramp: int) -> tuple[Reals, Reals]:
     p, q = (scipy.ndimage.convolve1d(tail, np.ones(ramp) / ramp, mode="nearest") for tail in (p, q))
     excess = p - delta * seen[:, 0].sum((1, 2))[:, None, None, None]
     if ((q.sum(0) == 0) & (excess.mean(0) > excess.std(0))).any():
-        raise NoInterval("an event that is more likely than delta occurs on one data set only; epsilon can be infinite")
+        raise NoUpperEnd("an event that is more likely than delta occurs on one data set only; epsilon can be infinite")
     with np.errstate(all="ignore"):
         epsilon = np.log(excess.mean(0) / q.mean(0))
         error = (excess / excess.mean(0) - q / q.mean(0)).std(0, ddof=1) / math.sqrt(_GROUPS)  # the delta method

@@ -1,6 +1,7 @@
 """Simulates a reconstruction attack on a named mechanism, and compares its success with the bound."""
 
 import math
+from dataclasses import replace
 from typing import Any
 
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE, ConformanceVerdict
@@ -55,6 +56,9 @@ def simulate_attack(
     else:
         attack = attack_dictionary(mechanism, members=prior["members"], wrong=prior["wrong"], **settings)
     above = attack.success_lower(1.0 - SIGNIFICANCE) > bound.success
+    perfect_attack = replace(attack, breaches=attack.trials)
+    could_fail = perfect_attack.success_lower(1.0 - SIGNIFICANCE) > bound.success
+    caveat = {} if could_fail else {"caveat": "even an attack that always succeeds would pass with these settings"}
     return {
         "mechanism": name,
         "trials": attack.trials,
@@ -66,4 +70,5 @@ def simulate_attack(
         "confidence": CONFIDENCE,
         "seed": seed,
         "verdict": (ConformanceVerdict.FAIL if above else ConformanceVerdict.PASS).value,
+        **caveat,
     }

@@ -163,10 +163,15 @@ def _audit_verdict(record: Mapping[str, Any], failed: Sequence[str]) -> list[Par
     if record["verdict"] == "fail":
         main, *others = failed_checks.findings(failed)
         return [Marked(Tone.BAD, "Failed:", f"{main}."), *([layout.Bullets(others)] if others else [])]
+    if record.get("caveat"):
+        return [Marked(Tone.WARNING, "Unclear:", f"no check failed, but {record['caveat']}.")]
     count = len(record["conformance"]) + len(record.get("contract", ()))
     if not count:
         return [Marked(Tone.GOOD, "Passed:", "the attack did not refute the stated epsilon.")]
-    return [Marked(Tone.GOOD, "Passed:", f"{counted(count, 'check')} found no fault in the reports.")]
+    text = f"{counted(count, 'check')} found no fault in the reports."
+    if record.get("small_clusters"):
+        text += f" Rare cases were checked in {record['small_clusters']} further clusters of four."
+    return [Marked(Tone.GOOD, "Passed:", text)]
 
 
 def stated(record: Mapping[str, Any], against: Mapping[str, str] | None = None) -> list[TextSection]:
@@ -196,6 +201,8 @@ def reconstructed(record: Mapping[str, Any]) -> list[TextSection]:
             "measured": f"at least {lower}, confidence {attack['confidence']:g}; a lower bound, not a guarantee",
             "verdict": f"{attack['verdict']}: {'above' if attack['verdict'] == 'fail' else 'within'} the bound",
         }
+        if "caveat" in attack:
+            rows["verdict"] += f", but {attack['caveat']}"
         sections.append(TextSection("", [layout.listing(rows.items())]))
     return sections
 

@@ -225,3 +225,10 @@ def test_bad_input_is_one_line_and_status_2(capsys, arguments, line):
 def test_table_of_each_mechanism_names_its_constants(capsys):
     assert main(["account", "privunit2", "--dimension", "3", "--epsilon", "1"]) == 0
     assert "output norm    4.08298" in capsys.readouterr().out
+
+
+def test_an_attack_that_could_not_fail_says_so(capsys):
+    attack = [*DICTIONARY, "--attack", "privunit-inf"]
+    assert "caveat" not in printed(capsys, *attack)["attack"]
+    assert main([*attack, "--trials", "1"]) == 0
+    assert "pass: within the bound, but even an attack" in capsys.readouterr().out

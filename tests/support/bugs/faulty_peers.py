@@ -1,6 +1,6 @@
 """Faults of real peers that occur only under the malicious rule. ``benchmarks/measuring.py`` uses them too.
 
-Each one replaces a method of ``Exchange``. Where ``planted_faults`` has the same fault for arrays, it has that name.
+Each one replaces a method of the peer. Where ``planted_faults`` has the same fault for arrays, it has that name.
 """
 
 import random
@@ -9,9 +9,15 @@ from contextlib import contextmanager
 from typing import Any
 from unittest import mock
 
+from p2p_labeldp.protocol.peer.calls import Calls
+from p2p_labeldp.protocol.peer.pool_rule import PoolRule
 from p2p_labeldp.protocol.peer.resampling import Exchange
 
 WORDS = 2**64
+Fault = tuple[type, str, Callable[..., Any]]  # a class, the name of its method, and the replacement
+_begin = Calls.begin
+_whom_to_call = Calls._whom_to_call
+_seal = Exchange.seal
 
 
 def _flip_word(exchange: Exchange) -> float:
@@ -23,7 +29,7 @@ def _own_place(exchange: Exchange) -> int:
     return exchange.roster.places[exchange._keys.peer_id]
 
 
-def _selecting(place_of: Callable[[Exchange, float], int]) -> tuple[str, Callable[..., Any]]:
+def _selecting(place_of: Callable[[Exchange, float], int]) -> Fault:
     def draw(exchange: Exchange) -> bytes:
         roster = exchange.roster
         word = exchange._randomness.mate_word(
@@ -33,11 +39,49 @@ def _selecting(place_of: Callable[[Exchange, float], int]) -> tuple[str, Callabl
         exchange._select(selected)
         return selected
 
-    return "draw", draw
+    return Exchange, "draw", draw
 
 
-def _flipping(flips: Callable[[Exchange], bool]) -> tuple[str, Callable[..., Any]]:
-    return "flip", lambda exchange: int(exchange._example.label) ^ flips(exchange)
+def _flipping(flips: Callable[[Exchange], bool]) -> Fault:
+    return Exchange, "flip", lambda exchange: int(exchange._example.label) ^ flips(exchange)
+
+
+def _flipping_half_as_often(label: int) -> Fault:
+    def flips(exchange: Exchange) -> bool:
+        factor = 0.5 if exchange._example.label == label else 1
+        return _flip_word(exchange) < factor * exchange.roster.flip_probability
+
+    return _flipping(flips)
+
+
+def calling(keep: Callable[[Exchange, list[bytes]], list[bytes]]) -> Fault:
+    """Returns the fault of calling only the selected member, and those others that ``keep`` returns."""
+
+    def whom_to_call(calls: Calls) -> list[bytes]:
+        due = _whom_to_call(calls)
+        kept = {*keep(calls._exchange, due), calls._exchange.selected}
+        return [member for member in due if member in kept] or due[:1]
+
+    return Calls, "_whom_to_call", whom_to_call
+
+
+def _seal_own_true_label(calls: Calls, now: float) -> None:
+    with mock.patch.object(Exchange, "flip", lambda exchange: exchange._example.label):
+        _begin(calls, now)
+    calls._exchange._flipped_byte = None
+
+
+def _answer_dummies_truly(exchange: Exchange, asker: bytes, *, wanted: bool | bytes) -> bytes:
+    if wanted in (True, b"\1"):
+        return _seal(exchange, asker, wanted=True)
+    with mock.patch.object(Exchange, "flip", lambda exchange: exchange._example.label):
+        sealed_label = _seal(exchange, asker, wanted=True)
+    exchange._flipped_byte = None
+    return sealed_label
+
+
+def _report_own_label(rule: PoolRule, reason: Any, now: float) -> None:
+    rule._delivery.send(rule.exchange.seal(rule._context.keys.peer_id, wanted=True), rule.roster, now)
 
 
 def _favour_the_last(exchange: Exchange, word: float) -> int:
@@ -73,20 +117,27 @@ FAULTS = {
     "KeepsEveryOne": _flipping(
         lambda exchange: exchange._example.label == 0 and _flip_word(exchange) < exchange.roster.flip_probability
     ),
-    "ReportsTheFirstAnswer": ("select_in_constant_time", lambda exchange, sealed_labels: sealed_labels[0]),
+    "ReportsTheFirstAnswer": (Exchange, "select_in_constant_time", lambda exchange, sealed_labels: sealed_labels[0]),
+    "FlipsOnesHalfAsOften": _flipping_half_as_often(1),
+    "FlipsZerosHalfAsOften": _flipping_half_as_often(0),
+    "TrueLabelForItself": (Calls, "begin", _seal_own_true_label),
+    "OwnLabelForAnAbstention": (PoolRule, "_abstain", _report_own_label),
+    "NoDummyCalls": calling(lambda exchange, due: []),
+    "OnePeerSkipsOneCall": calling(lambda exchange, due: due[1:] if exchange._example.label_id == "1" else due),
+    "TrueLabelForDummyCalls": (Exchange, "seal", _answer_dummies_truly),
 }
 
 
 @contextmanager
 def planted(name: str) -> Iterator[None]:
     """Gives the peers in this process one of the ``FAULTS``. Under the curious rule they stay correct."""
-    method, faulty = FAULTS[name]
-    correct = getattr(Exchange, method)
+    part, method, faulty = FAULTS[name]
+    correct = getattr(part, method)
 
-    def replacement(exchange: Exchange, *arguments: Any) -> Any:
-        is_malicious = bool(exchange.roster.roster.states)  # only such a roster names the members' state files
-        return (faulty if is_malicious else correct)(exchange, *arguments)
+    def replacement(self: Any, *arguments: Any, **keywords: Any) -> Any:
+        roster = self._roster if part is Calls else self.roster
+        return (faulty if roster.adversary == "malicious" else correct)(self, *arguments, **keywords)
 
     _anew.seed(1)
-    with mock.patch.object(Exchange, method, replacement):
+    with mock.patch.object(part, method, replacement):
         yield
