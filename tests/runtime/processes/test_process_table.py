@@ -9,9 +9,9 @@ from support.features import needs
 from p2p_labeldp import simulate
 
 
-def tables():
+def unnamed_files():
     with os.scandir("/proc/self/fd") as descriptors:
-        return {entry.name for entry in descriptors if "memfd:p2p-labeldp" in os.readlink(entry.path)}
+        return {entry.name for entry in descriptors if os.readlink(entry.path).endswith("(deleted)")}
 
 
 @pytest.mark.slow
@@ -22,8 +22,8 @@ def test_the_table_is_closed_without_the_garbage_collector(monkeypatch, spawn):
     monkeypatch.setenv("P2P_LABELDP_SPAWN", spawn)
     gc.disable()
     try:
-        before = tables()
+        before = unnamed_files()
         simulate(data="breast-cancer", clusters=1, engine="processes", seed=1, settings={"data.peers": 20})
-        assert tables() <= before
+        assert unnamed_files() <= before
     finally:
         gc.enable()
