@@ -15,7 +15,7 @@ import numpy.typing as npt
 from p2p_labeldp.api import explained_groups
 from p2p_labeldp.data.user_tables import UserTable, disclosure_warnings
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.findings import left_out_warnings, unlabelled_warnings
+from p2p_labeldp.data.user_tables.findings import about_several_rows, left_out_warnings, unlabelled_warnings
 from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, may_be_identifier
 from p2p_labeldp.data.user_tables.index_columns import named_as_index
 from p2p_labeldp.data.user_tables.revealing_columns import revealed_by_groups
@@ -35,7 +35,7 @@ def about_features(X: Any, labels: npt.NDArray[np.integer], *, repeats: bool) ->
     Args:
         X: An array or a frame, shape (n, d).
         labels: Class index of each row, shape (n,).
-        repeats: Whether to count the rows with equal features too.
+        repeats: Whether to look for several rows of one person too.
     """
     try:
         features = np.asarray(X, dtype=np.float64)
@@ -47,8 +47,8 @@ def about_features(X: Any, labels: npt.NDArray[np.integer], *, repeats: bool) ->
     if features.ndim != 2 or len(features) != len(labels) or not features.size:
         return []
     varies = (features != features[0]).any()  # with groups, X can be a placeholder
-    repeated = disclosure_warnings.repeated_rows(features.T) if repeats and varies else []
     names = tuple(map(str, getattr(X, "columns", [f"x{i}" for i in range(features.shape[1])])))
+    repeated = disclosure_warnings.about_repeats(features, names) if repeats and varies else []
     return [*disclosure_warnings.diagnostics(features, names, labels), *repeated, *about_index(names)]
 
 
@@ -76,8 +76,10 @@ def about_table(table: UserTable | None) -> list[str]:
 
 
 def warn_of_table(table: UserTable | None, *, names: bool) -> None:
-    """Warns of revealing columns, and of columns and rows that are left out. With ``names``, see ``about_names``."""
-    warn([*about_table(table), *(about_names(table) if names else ())])
+    """Warns of revealing columns, repeated people, and what is left out. With ``names``, see ``about_names``."""
+    warn(
+        [*about_table(table), *about_several_rows(table.notes if table else ()), *(about_names(table) if names else ())]
+    )
     findings = table.findings if table else ()
     warn([*left_out_warnings(findings), *unlabelled_warnings(findings)], UserWarning)
 

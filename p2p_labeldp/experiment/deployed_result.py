@@ -15,6 +15,7 @@ import msgspec
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import TableReading
+from p2p_labeldp.data.user_tables.findings import about_several_rows
 from p2p_labeldp.events import Event, Listed, Settled, Signed, Traffic
 from p2p_labeldp.experiment import run_round
 from p2p_labeldp.experiment.conclusion import Origin, TrainingPlan, conclude
@@ -47,7 +48,7 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
         peers=sum(roster.size for roster in collected.rosters),
         seed=None,
         clock=None,
-        notes=[],
+        notes=about_several_rows(prepared.notes),
         plain_notes=None,
         complete=collected.complete,
         turnout=all_members,

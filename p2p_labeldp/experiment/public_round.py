@@ -24,6 +24,7 @@ from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading, feature_columns, published_cells, table_layout
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
+from p2p_labeldp.data.user_tables.findings import about_several_rows
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import (
     cluster_remarks,
@@ -59,6 +60,7 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         clustering: The fitted clusters, as a manifest has them.
         sizes: Number of rows in each cluster. The default lengths of the phases follow from them.
         version: Format version of the file.
+        notes: The warning that the peers' table has several rows of one person, for the result. It is set only then.
     """
 
     config: Config
@@ -66,6 +68,7 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
     clustering: dict[str, Any]
     sizes: list[Annotated[int, msgspec.Meta(ge=0, le=_MAX_CLUSTER_ROWS)]]
     version: Literal[1] = 1
+    notes: list[str] | msgspec.UnsetType = msgspec.UNSET
 
     def to_json(self) -> str:
         """Returns the content of the file that ``read`` reads. Its name must end in ``SUFFIX``."""
@@ -103,7 +106,8 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         longer: dict[str, Any] = {phase: max(getattr(local.pace, phase), _MIN_PHASE_SECONDS[phase]) for phase in unset}
         pace = replace(local.pace, **longer)
         parameters = msgspec.structs.replace(local.study.terms, deadlines=pace.deadlines())
-        return replace(local, pace=pace, study=replace(local.study, terms=parameters), reading=self.reading)
+        study = replace(local.study, terms=parameters)
+        return replace(local, pace=pace, study=study, reading=self.reading, notes=(*local.notes, *(self.notes or ())))
 
 
 def of(prepared: PreparedRun) -> PublicRound:
@@ -121,6 +125,7 @@ def of(prepared: PreparedRun) -> PublicRound:
         reading=reading_of(prepared),
         clustering=prepared.study.terms.clustering,
         sizes=prepared.sizes.tolist(),
+        notes=about_several_rows(prepared.notes) or msgspec.UNSET,
     )
 
 

@@ -27,7 +27,7 @@ from p2p_labeldp.events import Averaged, Event, Name
 from p2p_labeldp.optional.updates import updates_table
 from p2p_labeldp.optional.updates.result import FederatedResult
 from p2p_labeldp.reports import chances, epsilon_scale
-from p2p_labeldp.reports.privacy_answer import decided
+from p2p_labeldp.reports.privacy_answer import decided, several_rows
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal import layout, result_table
 from p2p_labeldp.results.adversaries import RULES
@@ -90,7 +90,7 @@ def privacy(result: Result) -> list[str]:
     if math.isinf(claims.learner.epsilon):
         return ["The labels have no privacy: the learner can learn them."]
     the, verb = ("The", "is") if result.seed is None else ("Without a seed, the", "would be")
-    rated = result.seed is None and not result.claim
+    rated = result.seed is None and not result.claim and not several_rows(result.notes)
     proved = not claims.outside_proof and claims.rule != RULES[None]
     whom = claims.whom
     if "," in whom:

@@ -9,8 +9,10 @@ reader must not miss, so a seeded run begins by saying that it has no privacy.
 """
 
 import math
+from collections.abc import Iterable
 from dataclasses import dataclass
 
+from p2p_labeldp.data.user_tables.findings import about_several_rows
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.remedies import Wording
 from p2p_labeldp.reports import chances, epsilon_scale, explanations, losses
@@ -97,6 +99,23 @@ class Statement:
         return f"{self.claim}: {self.reason}."
 
 
+_SEVERAL_ROWS = Statement(
+    "Some people are protected less",
+    "they seem to have several rows, and with k rows a person has up to k times each epsilon, and a larger delta",
+)
+
+
+def several_rows(notes: Iterable[str]) -> Statement | None:
+    """Returns what a reader must know first, if the ``notes`` on a table warn of several rows of one person."""
+    return _SEVERAL_ROWS if about_several_rows(notes) else None
+
+
+def rated_subject(seed: int | None, notes: Iterable[str]) -> tuple[str, str]:
+    """Returns the subject and the verb of the sentence that rates the protection."""
+    subject = "protection of one row" if several_rows(notes) else "protection"
+    return (f"The {subject}", "is") if seed is None else (f"Without a seed, the {subject}", "would be")
+
+
 def decided(result: Result) -> Claims:
     """Decides what may be claimed for a result."""
     mechanism = str(with_codes(result).mechanism)
@@ -161,12 +180,14 @@ def statements(result: Result) -> list[Statement]:
     if math.isinf(learner.epsilon):
         return [Statement("The labels are not private", "the learner can learn them")]
     answer = [] if result.seed is None else [seeded(result.seed, "labels")]
+    if limit := several_rows(result.notes):
+        answer.append(limit)
     if result.claim:
         return [
             *answer,
             Statement("No privacy is proved", f"the guarantee of {_format_guarantee(learner)} is {result.claim}"),
         ]
-    subject, verb = ("The protection", "is") if result.seed is None else ("Without a seed, the protection", "would be")
+    subject, verb = rated_subject(result.seed, result.notes)
     if local is not None and claims.outside_proof:
         proved = Statement(f"{subject} that is proved {verb} {_rating(local)}", _explain_by_test(local))
         why = "calls between participants could fail in this run, and the proof does not cover that"

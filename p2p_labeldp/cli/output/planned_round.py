@@ -61,17 +61,21 @@ def show(
 
 
 def _guarantee(plan: Plan, chosen: Config, *, verbose: bool) -> list[layout.Part]:
+    from p2p_labeldp import experiment
+
     limits = plan.shards[0].limits
     if isinstance(plan, UpdatesPlan):
-        return updates_table.of_plan(*plan.guarantees)
+        return updates_table.of_plan(*plan.guarantees, plan.notes)
     assert plan.guarantee is not None
     about_masks = proof_of_sum(peer_limits.colluders_of(limits), origin="the peers insist on")
+    own_table = experiment.own_table(chosen)
+    notes = () if own_table is None else own_table.notes
     table, conditions = privacy_section.of_plan(
-        plan.guarantee, chosen.mechanism.kind, about_masks=about_masks, verbose=verbose
+        plan.guarantee, chosen.mechanism.kind, about_masks=about_masks, verbose=verbose, notes=notes
     )
     if not chosen.resamples:
-        return [table, conditions]
-    parts: list[layout.Part] = [table, f"Delta allows for clusters of {limits.minimum_size:,}. {conditions}"]
+        return [*table, conditions]
+    parts: list[layout.Part] = [*table, f"Delta allows for clusters of {limits.minimum_size:,}. {conditions}"]
     if verbose:
         with long_step("computing epsilon in the planned clusters"):
             parts += [*_at_one_in_n(plan), _as_planned(plan, chosen)]

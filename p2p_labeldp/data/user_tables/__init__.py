@@ -14,6 +14,7 @@ The file is read as text, a conversion is chosen for each column, and the column
   ``own_separators`` decides what that person means by 45.000
 - ``disclosure_warnings``: what the table may reveal; ``revealing_columns`` finds columns that give some labels away,
   and ``label_ranges`` those whose ranges give most labels
+- ``repeated_people``: the warning about several rows of one person; ``person_codes`` finds their codes by the values
 - ``personal_columns`` and ``published_cells``: names and addresses in a small table, and which cells a learner shows
 - ``unused_readings`` and ``vector_advice``: what to tell the user about a ``--read`` without effect, and about vectors
 - ``earlier_rules``: the switch for a round that began with the columns of version 0.7.0

@@ -68,6 +68,11 @@ def category_column(column: Column, *, hint: str = "") -> Decision:
     return Decision(summary=summary, reading=reading, features=reading.columns(column.cells), findings=findings)
 
 
+def is_date(text: str) -> bool:
+    """Returns whether a text looks like a date, with or without a time."""
+    return bool(_DATE.fullmatch(text))
+
+
 def _needs_encoder(text: str) -> bool:
     """Returns whether a cell looks like a sentence, or like the name of an image file."""
     return len(text.split(maxsplit=_WORDS_OF_A_SENTENCE)) >= _WORDS_OF_A_SENTENCE or bool(_IMAGE.fullmatch(text))

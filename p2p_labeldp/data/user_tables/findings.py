@@ -13,6 +13,8 @@ from p2p_labeldp.wording import counted
 
 FIELD = "data.csv"
 LOST_BY_PANDAS = "pandas reads a class such as 'None' or 'NA' as missing, unless it gets keep_default_na=False"
+SEVERAL_ROWS = "the guarantee is for one row, and weaker for a person with several; keep one row for each person"
+"""End of the warning about several rows of one person. Saved results are searched for it, so it must not change."""
 MOST_WORDS = 8  # categories that a summary names
 
 
@@ -69,6 +71,11 @@ def as_key(name: str) -> Wording:
 def saved_notes(findings: Iterable[Finding]) -> tuple[str, ...]:
     """Returns the sentences that files may hold, sorted. They do not depend on labels or on the order of rows."""
     return tuple(sorted({finding.saved or finding.text for finding in findings if not finding.reads_labels}))
+
+
+def about_several_rows(notes: Iterable[str]) -> list[str]:
+    """Returns those of the notes that warn of several rows of one person."""
+    return [note for note in notes if note.endswith(SEVERAL_ROWS)]
 
 
 def worded_notes(notes: Iterable[str], findings: Iterable[Finding]) -> tuple[str, ...]:

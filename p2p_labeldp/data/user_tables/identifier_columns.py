@@ -27,6 +27,15 @@ _PERSON = re.compile(rf"(^|_){_WHO}_?{_NUMBER}(_|$)|^{_NUMBER}_?{_WHO}$|(^|_)(mr
 _NUMBERED = re.compile(rf"(^|_){_NUMBER}$|(nr|nummer)$")
 _COUNTER = re.compile(rf"|nº?|column_1|{_WHO}|person|participant|respondent|response|student|subject|record")
 """Further names of a column that counts the rows. A name such as ``#`` has no words."""
+PERSON_WORDS = (
+    r"(patient|person|subj(ect)?|user|customer|client|member|participant|case|student|employee|pat|fall|mrn|ssn|svnr"
+    r"|record|respondent|proband|teilnehmer|donor|individual|pseudonym)"
+)
+PLACE = re.compile(
+    r"(^|_)(plz|zip)|post(al|leitzahl|_?code)|latitude|longitude|(breiten|l(ä|ae)ngen)grad|geo_?(hash|code|location)"
+    r"|(^|_)(lat|lon|lng|latlon|latlng|gps|[ck]oord(s|inate[sn]?)?|easting|northing)\d*(_|$)|(^|_)long$"
+)
+"""Names of postcodes and coordinates."""
 
 
 def words(name: str) -> str:

@@ -14,6 +14,7 @@ import msgspec
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data.user_tables import repeated_people
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import (
     READ,
@@ -25,7 +26,7 @@ from p2p_labeldp.data.user_tables.choices import (
 )
 from p2p_labeldp.data.user_tables.column_readings import UNKNOWN, CategoryColumn, ColumnReading, Floats, NumberColumn
 from p2p_labeldp.data.user_tables.dates import same_dates
-from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes
+from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, about_several_rows, quoted, saved_notes
 from p2p_labeldp.data.user_tables.label_column import FIELD, MAX_MISSING, labelled_rows
 from p2p_labeldp.data.user_tables.number_columns import like_an_identifier
 from p2p_labeldp.data.user_tables.records import check_features
@@ -61,10 +62,13 @@ class NumberForm:
         return np.where(better, other, usual)
 
 
-def examined(rows: Rows, *, label: str, choices: Choices, recoded: Collection[str] = ()) -> UserTable:
+def examined(
+    rows: Rows, *, label: str, choices: Choices, recoded: Collection[str] = (), are_held_out: bool = False
+) -> UserTable:
     """Reads unprotected rows as a table. Its ``reading`` also has the user's ``--read`` for texts that they lack.
 
-    In the ``recoded`` columns, the texts of ``--read`` are replaced only in the protected rows.
+    In the ``recoded`` columns, the texts of ``--read`` are replaced only in the protected rows. If the rows
+    ``are_held_out``, people who repeat in them do so in the protected rows too, so that warning stays.
 
     Raises:
         ConfigurationError: The rows are ambiguous (``UnsettledTable``), or have no column of this name.
@@ -92,6 +96,9 @@ def examined(rows: Rows, *, label: str, choices: Choices, recoded: Collection[st
         for one in look.findings
         if one.open or one.kind not in _ABOUT_LABELS
     ]
+    if are_held_out:
+        repeats = about_several_rows(one.text for one in look.findings)
+        findings += [Finding(text=repeated_people.for_sample(text), kind="disclosure") for text in repeats]
     findings += [Finding(text=f"left out {name!r}: it numbers the rows", kind="left out") for name in numbering]
     if look.table is None or look.table.reading is None:
         raise UnsettledTable(findings)

@@ -292,12 +292,14 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
     if not (np.abs(table) < MAX_NUMBER).all():
         raise ConfigurationError("a value is missing or infinite; fill it in, or give a data frame", field="X")
     has_label = indices >= 0
+    labelled = np.ascontiguousarray(table[has_label])
+    names = tuple(f"x{i}" for i in range(table.shape[1]))
     return UserTable(
-        features=np.ascontiguousarray(table[has_label]),
+        features=labelled,
         labels=indices[has_label].astype(np.uint8),
         label_space=label_space,
-        names=tuple(f"x{i}" for i in range(table.shape[1])),
-        notes=(*saved_notes(findings), *disclosure_warnings.repeated_rows(table[has_label].T)),
+        names=names,
+        notes=(*saved_notes(findings), *disclosure_warnings.about_repeats(labelled, names)),
         findings=tuple(findings),
     )
 

@@ -148,7 +148,7 @@ def of_config(config: Config, *, seed: int | None) -> TableSplit:
     rows = divided_rows.read(data.csv, label=data.label, choices=choices, share=share, words=words_of(seed))
     assert rows.held_out is not None
     with naming("held-out rows", len(rows.held_out)):
-        table = protected_rows.examined(rows.held_out, label=data.label, choices=choices)
+        table = protected_rows.examined(rows.held_out, label=data.label, choices=choices, are_held_out=True)
     unused_readings.warn(choices.read, rows.held_out, table.columns, table.findings)
     return _encode_rows(table, rows.protected, choices=choices, source="held-out rows", form=None)
 
@@ -170,7 +170,7 @@ def of_pair(pair: table_pairs.Pair, *, label: str) -> tuple[TableSplit, UserTabl
 def of_rows(public: Rows, protected: Rows, *, label: str, choices: Choices, source: Source) -> TableSplit:
     """Takes the encoding from the ``public`` rows, and applies it to the ``protected`` ones."""
     with naming(source, len(public)):
-        table = protected_rows.examined(public, label=label, choices=choices)
+        table = protected_rows.examined(public, label=label, choices=choices, are_held_out=source == "held-out rows")
     form = NumberForm(sign=choices.decimal or ".", doubtful=",") if source == "public rows" else None
     return _encode_rows(table, protected, choices=choices, source=source, form=form)
 

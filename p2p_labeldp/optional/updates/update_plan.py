@@ -40,9 +40,10 @@ from p2p_labeldp.runtime.address import Address
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UpdatesPlan(Plan):
-    """Also has the central guarantee of the run, and the largest local epsilon of a peer."""
+    """Also has the central guarantee of the run, the largest local epsilon of a peer, and the notes on the rows."""
 
     guarantees: tuple[Central, float]
+    notes: tuple[str, ...] = ()
 
 
 def make(
@@ -112,6 +113,7 @@ def make(
         longest_seconds=longest,
         effort=effort,
         guarantees=_guarantees(prepared, limits),
+        notes=run.public.notes,
     )
 
 

@@ -46,7 +46,7 @@ def statements(result: SharedResult) -> list[Statement]:
     central = result.central
     local = result.local
     is_seeded = result.seed is not None
-    subject, verb = ("Without a seed, the protection", "would be") if is_seeded else ("The protection", "is")
+    subject, verb = privacy_answer.rated_subject(result.seed, result.notes)
     rated_epsilon = central.epsilon_changed_row or central.epsilon  # the scale is explained by a row that is changed
     published = Statement(
         f"{subject} {verb} {epsilon_scale.rating(rated_epsilon, central.delta)} against anyone who sees the models"
@@ -62,9 +62,8 @@ def statements(result: SharedResult) -> list[Statement]:
         f"{subject} {verb} {epsilon_scale.rating(local.epsilon)} against {LOCAL_ADVERSARY}",
         f"the local epsilon is {places_up(local.epsilon)} at delta 0, for all reports of one peer together",
     )
-    if is_seeded:
-        return [privacy_answer.seeded(result.seed, "features and labels"), published, against_learner]
-    return [published, against_learner]
+    seeded = privacy_answer.seeded(result.seed, "features and labels") if is_seeded else None
+    return [*filter(None, (seeded, privacy_answer.several_rows(result.notes))), published, against_learner]
 
 
 def custody(result: SharedResult) -> tuple[str, str]:

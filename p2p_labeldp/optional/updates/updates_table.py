@@ -1,7 +1,7 @@
 """The answer of private updates, in the same three sections as that of a round of labels."""
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from p2p_labeldp.optional.updates import updates_summary
 from p2p_labeldp.optional.updates.guarantees import compared_rows
@@ -28,7 +28,11 @@ def of_shared(result: SharedResult, *, verbose: bool = False, reader: Reader = s
         *([_about_reports(local.reports, local.epsilon_report)] if verbose else []),
         updates_summary.unprotected(result),
     ]
-    privacy = [_first_line(result.seed), privacy_section.table(rows, _HEADING), " ".join(conditions)]
+    privacy = [
+        _first_line(result.seed),
+        *privacy_section.rated_table(rows, result.notes, _HEADING),
+        " ".join(conditions),
+    ]
     privacy += [
         layout.warning(f"{text}.") for code, text in updates_summary.warnings(result).items() if code != "seeded"
     ]
@@ -61,12 +65,12 @@ def of_seeded(done: FederatedResult, *, title: str, verbose: bool = False) -> li
     ]
 
 
-def of_plan(central: Central, local_epsilon: float) -> list[Part]:
-    """Returns the guarantees of a run that has not begun."""
+def of_plan(central: Central, local_epsilon: float, notes: Iterable[str] = ()) -> list[Part]:
+    """Returns the guarantees of a run that has not begun. ``notes`` are those on its unprotected rows."""
     rows = _rows(central, local_epsilon)
     needs_learner = "" if math.isinf(central.epsilon) else " It needs the learner's noise, which no peer can check."
     conditions = f"{_about_central(central)}{needs_learner} {_ABOUT_LOCAL}"
-    return [privacy_section.table(rows, f"as planned, {_HEADING}"), conditions]
+    return [*privacy_section.rated_table(rows, notes, f"as planned, {_HEADING}"), conditions]
 
 
 def _shared_model(result: SharedResult, reader: Reader, *, verbose: bool) -> Iterator[Part]:

@@ -5,7 +5,7 @@ Only a proved guarantee is rated as strong, moderate or weak.
 """
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.remedies import Reader
@@ -24,6 +24,7 @@ LOCAL_ROW = "The last row is the local epsilon, which holds whatever all others 
 NO_LOCAL = "There is no local epsilon: with the help of others, the learner can learn the labels."
 SHUFFLER = "The first row needs a trusted shuffler."
 NOT_PROVED = "not proved"
+PER_ROW = "per row"
 _EVERYONE = "learner+all"
 _HEADINGS = ("a label is protected against the", "epsilon", "delta", "")
 
@@ -37,6 +38,15 @@ def row(adversary: str, epsilon: float, delta: float, rating: str = "") -> tuple
     """Returns a guarantee as a row for ``table``. A given ``rating`` replaces that of the scale."""
     rating = rating or ("none" if math.isinf(epsilon) else epsilon_scale.rating(epsilon, delta))
     return adversary, places_up(epsilon), digits_up(delta), rating
+
+
+def rated_table(rows: Sequence[Sequence[str]], notes: Iterable[str], heading: str = _HEADINGS[0]) -> list[Part]:
+    """Returns the ``table``. If the ``notes`` warn of several rows of one person, it is not praised, and says why."""
+    limit = privacy_answer.several_rows(notes)
+    if limit is None:
+        return [table(rows, heading)]
+    rows = [(*cells, PER_ROW if rating in ("strong", "moderate") else rating) for *cells, rating in rows]
+    return [table(rows, heading), Marked(Tone.WARNING, f"{limit.claim}:", f"{limit.reason}.")]
 
 
 def table(rows: Sequence[Sequence[str]], heading: str = _HEADINGS[0]) -> TextTable:
@@ -58,7 +68,7 @@ def of_result(result: Result, *, verbose: bool, reader: Reader, strict_epsilon: 
 
     protections = [one for one in privacy_answer.protections(result) if verbose or _is_essential(one, claims)]
     parts: list[Part] = [SMALLER_IS_BETTER.format("label") if result.seed is None else seeded(result.seed)]
-    parts.append(table([_rated(one, claims, is_claimed=bool(result.claim)) for one in protections]))
+    parts += rated_table([_rated(one, claims, is_claimed=bool(result.claim)) for one in protections], result.notes)
     conditions = [*_about_learner(claims, result.claim, verbose=verbose), _about_local(claims, result.claim, verbose)]
     parts.append(" ".join([*map(reader, conditions), unprotected]))
     parts += map(warning, claims.admission) if result.open_to_all else claims.admission
@@ -67,8 +77,10 @@ def of_result(result: Result, *, verbose: bool, reader: Reader, strict_epsilon: 
     return TextSection(TITLE, parts)
 
 
-def of_plan(guarantee: PeerGuarantee, mechanism: str, *, about_masks: str, verbose: bool) -> tuple[TextTable, str]:
-    """Returns the table and its conditions for a round that has not begun, from the limits of its peers."""
+def of_plan(
+    guarantee: PeerGuarantee, mechanism: str, *, about_masks: str, verbose: bool, notes: Iterable[str] = ()
+) -> tuple[list[Part], str]:
+    """Returns the ``rated_table`` and its conditions for a round that has not begun, from the limits of its peers."""
     rows = [
         row(guarantee.learner, guarantee.epsilon, guarantee.delta),
         row(name_of(_EVERYONE, mechanism), guarantee.local_epsilon, 0.0),
@@ -76,7 +88,7 @@ def of_plan(guarantee: PeerGuarantee, mechanism: str, *, about_masks: str, verbo
     rule = guarantee.rule
     condition = about_masks if rule is None else str(rule) if verbose else rule.first_row
     conditions = f"{condition} {about_last_row(guarantee.local_epsilon)} {PUBLIC_FEATURES}"
-    return table(rows, "the peers insist on protection against the"), conditions
+    return rated_table(rows, notes, "the peers insist on protection against the"), conditions
 
 
 def about_last_row(local_epsilon: float) -> str:
