@@ -3,6 +3,7 @@
 import math
 import re
 import time
+import unicodedata
 from datetime import UTC, datetime, timedelta
 from decimal import ROUND_CEILING, Context
 
@@ -19,6 +20,14 @@ _STRAIGHT = str.maketrans({
     **dict.fromkeys("\u00a0\u2009\u202f\u3000", " "),
     "\u2026": "...",
 })  # fmt: skip
+_NEW_EMOJI = re.compile("[\U0001f300-\U0001faff]")  # Python does not know those that are newer than itself
+_SPELLING = re.compile(
+    r"(?<=[^\x00-\xa0\s\u200b-\u200f])[\u200c\u200d]|(?<=\U0001f3f4)[\U000e0061-\U000e007a]{4,6}\U000e007f"
+)
+"""Invisible characters that belong to a word or an emoji: one half-space or joiner after it, or the tags of a flag."""
+_ESCAPED_JOINER = re.compile(r"(?<=[^\x00-\xa0\s])\\u200[cd]")
+_ESCAPE = re.compile(r"\\(x[0-9a-f]{2}|u[0-9a-f]{4}|U000[0-9a-f]{5}|[nrt])")
+_VARIATION_SELECTORS = re.compile("[\ufe00-\ufe0f]")
 
 
 def straightened(text: str) -> str:
@@ -53,11 +62,47 @@ def rounded_up(bound: float) -> str:
     return f"{float(rounded):.3g}"
 
 
-def printable(line: str) -> str:
-    """Replaces control characters by "?", so that text from another party cannot control the terminal."""
+def printable(line: str, *, hidden: str = "?") -> str:
+    """Replaces control characters by ``hidden``, so that text from another party cannot control or reorder a line.
+
+    A special space becomes a plain one. The half-space of Persian and the joiners of emoji stay, as in any spelling.
+    """
     if line.isprintable():
         return line
-    return "".join(character if character.isprintable() else "?" for character in line)
+    spelling = {place for match in _SPELLING.finditer(line) for place in range(*match.span())}
+
+    def shown(place: int, character: str) -> str:
+        if character.isprintable() or place in spelling or _NEW_EMOJI.match(character):
+            return character
+        return " " if unicodedata.category(character) == "Zs" else hidden
+
+    return "".join(map(shown, range(len(line)), line))
+
+
+def with_joiners(sentence: str) -> str:
+    r"""Restores the half-spaces and joiners that ``repr`` has written as ``\u200c`` or ``\u200d`` in a quoted name."""
+    return _ESCAPED_JOINER.sub(lambda match: unescaped(match[0]), sentence)
+
+
+def unescaped(name: str, *, controls: bool = True) -> str:
+    r"""Returns a name that was copied from a message, with its characters in place of escapes such as ``\xa0``.
+
+    Only the escapes that ``repr`` writes are read, and those of control characters only with ``controls``.
+    """
+
+    def read(match: re.Match[str]) -> str:
+        character = match[0].encode("ascii").decode("unicode_escape")
+        is_wanted = controls or unicodedata.category(character) in ("Cf", "Zs")
+        return character if is_wanted and not character.isprintable() else match[0]
+
+    return _ESCAPE.sub(read, name)
+
+
+def without_invisible(name: str) -> str:
+    """Removes the characters that take no room, such as joiners, soft hyphens and marks of direction."""
+    if name.isascii():
+        return name
+    return "".join(one for one in _VARIATION_SELECTORS.sub("", name) if unicodedata.category(one) != "Cf")
 
 
 def duration(seconds: float) -> str:

@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterable
 
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.wording import unescaped
 
 HOW_TO_NAME_A_COMMA = r"write a comma within a name with a backslash, as in Yes\, daily"
 
@@ -26,6 +27,7 @@ def names_in(text: str) -> tuple[str, ...]:
         names = tuple(map(_name_of, matches))
     else:
         names = tuple(map(_unescape_commas, _SEPARATOR.split(text)))
+    names = tuple(unescaped(name, controls=False) for name in names)  # a message can have shown them so
     if len(set(names)) < len(names):
         problem = f"a class is named twice; give each name once, and {HOW_TO_NAME_A_COMMA}"
         raise ConfigurationError(problem, field="--classes")

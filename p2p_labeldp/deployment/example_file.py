@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from p2p_labeldp.errors import ConfigurationError, refusing_path
-from p2p_labeldp.wording import straightened
+from p2p_labeldp.wording import straightened, without_invisible
 
 _FORM = '{"features": {"name": value, ...}, "label": "class"}'
 _KEYS = ("features", "label")
@@ -84,7 +84,7 @@ def read(file: str, *, field: str) -> tuple[list[float] | dict[str, Any], str]:
 def class_named(label: str, classes: Sequence[str]) -> str | None:
     """Returns the class that a label names, or None. Numbers are compared by value, so 1.0 and true name ``1``.
 
-    The forms of quotes, dashes and accents count only where they tell two classes apart.
+    Invisible characters and the forms of quotes, dashes and accents count only where they tell two classes apart.
     """
     if label in classes:
         return label
@@ -96,7 +96,7 @@ def class_named(label: str, classes: Sequence[str]) -> str | None:
 
 
 def _without_typography(text: str) -> str:
-    return unicodedata.normalize("NFC", straightened(text))
+    return unicodedata.normalize("NFC", straightened(without_invisible(text)))
 
 
 def _value(text: str) -> Decimal | None:

@@ -101,7 +101,7 @@ class Statement:
 
 _SEVERAL_ROWS = Statement(
     "Some people are protected less",
-    "they seem to have several rows, and with k rows a person has up to k times each epsilon, and a larger delta",
+    "they seem to have several rows, and k rows give up to k times each epsilon, with a larger delta",
 )
 
 

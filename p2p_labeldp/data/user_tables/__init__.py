@@ -17,6 +17,7 @@ The file is read as text, a conversion is chosen for each column, and the column
 - ``repeated_people``: the warning about several rows of one person; ``person_codes`` finds their codes by the values
 - ``personal_columns`` and ``published_cells``: names and addresses in a small table, and which cells a learner shows
 - ``unused_readings`` and ``vector_advice``: what to tell the user about a ``--read`` without effect, and about vectors
+- ``printed_names``: finds a column or a class whose name was copied from the output
 - ``earlier_rules``: the switch for a round that began with the columns of version 0.7.0
 - ``table``: combines these steps
 - ``divided_rows`` and ``protected_rows``: the same for private features, where only held-out rows may be examined

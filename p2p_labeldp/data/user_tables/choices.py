@@ -3,16 +3,20 @@
 import difflib
 import fnmatch
 import re
+import unicodedata
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import cast
 
+from p2p_labeldp.data.user_tables.cells import cleaned
 from p2p_labeldp.data.user_tables.findings import Finding, quoted, short, table_error
+from p2p_labeldp.data.user_tables.printed_names import texts_named
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.spellings import folded, normalised
+from p2p_labeldp.data.user_tables.spellings import folded
 from p2p_labeldp.errors import ConfigurationError, warn_caller
 from p2p_labeldp.plain_values import classes_in
 from p2p_labeldp.remedies import Wording
+from p2p_labeldp.wording import unescaped, without_invisible
 
 READ = "data.read"
 HIDDEN_ROWS = "hidden rows"
@@ -95,9 +99,21 @@ def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
         means_rows = name == HIDDEN_ROWS or (name == UNLABELLED_ROWS and key == "data.leave_out")
         if means_rows and name not in rows.names:
             continue
-        alike = fnmatch.filter(rows.names, name.replace("[", "[[]")) if "*" in name and not rows.find(name) else []
+        alike = _matching(name, rows) if "*" in name and not rows.find(name) else []
         matches.update(alike or [check_column(name, rows, key)])
     return matches
+
+
+def _matching(pattern: str, rows: Rows) -> list[str]:
+    """Returns the columns that match a pattern. If none does, their invisible characters do not count."""
+    if names := fnmatch.filter(rows.names, pattern.replace("[", "[[]")):
+        return names
+    visible = _without_unseen(pattern).replace("[", "[[]")
+    return [name for name in rows.names if fnmatch.fnmatchcase(_without_unseen(name), visible)]
+
+
+def _without_unseen(name: str) -> str:
+    return " ".join(unicodedata.normalize("NFKC", without_invisible(unescaped(name))).split())
 
 
 def chosen_rows(rows: Rows, choices: Choices) -> tuple[Rows, list[Finding]]:
@@ -144,11 +160,16 @@ def column_choices(read: Iterable[str], rows: Rows, *, absent: bool = False) -> 
             continue
         parts = _splits(what, "=")
         text, reading = next((pair for pair in reversed(parts) if pair[0] and pair[0] in texts), parts[-1])
-        meant = [text] if text in texts else [other for other in texts if normalised(other) == normalised(text)]
+        meant = [text] if text in texts else texts_named(text, texts)
         if not meant and not absent:
             raise ConfigurationError(f"{entry!r} given; no row has {text!r} in column {name!r}", field=READ)
-        choice.texts.update(dict.fromkeys(meant or [text], reading.strip()))
+        choice.texts.update(dict.fromkeys(meant or [_as_cell(text)], _as_cell(reading)))
     return choice_of_column
+
+
+def _as_cell(copy: str) -> str:
+    """Returns a text of an option as it would stand in a cell of the table."""
+    return cleaned(unescaped(copy, controls=False))
 
 
 def _splits(text: str, sign: str) -> list[tuple[str, str]]:

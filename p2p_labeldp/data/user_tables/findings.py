@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.remedies import Wording, Wordings, for_python, joined, worded, wordings_of
-from p2p_labeldp.wording import counted
+from p2p_labeldp.wording import counted, printable
 
 FIELD = "data.csv"
 LOST_BY_PANDAS = "pandas reads a class such as 'None' or 'NA' as missing, unless it gets keep_default_na=False"
@@ -154,9 +154,9 @@ class UnsettledTable(ConfigurationError):
 
 
 def short(text: str, length: int) -> str:
-    """Shortens a text to ``length`` characters. Line breaks and other unprintable characters become spaces."""
-    printable = "".join(c if c.isprintable() else " " for c in text)
-    return printable if len(printable) <= length else f"{printable[: length - 3]}..."
+    """Shortens a text to ``length`` characters. Line breaks and other control characters become spaces."""
+    shown = printable(text, hidden=" ")
+    return shown if len(shown) <= length else f"{shown[: length - 3]}..."
 
 
 def quoted(arguments: Iterable[str]) -> str:
@@ -183,7 +183,12 @@ def _expression(character: str) -> str:
 
 
 def _quote_for_posix_shell(argument: str) -> str:
-    if argument.isprintable():
+    if printable(argument) == argument:
         return shlex.quote(argument)
     codes = {"\\": "\\\\", "'": "\\'"}
-    return "$'" + "".join(codes.get(c, c if c.isprintable() else f"\\u{ord(c):04x}") for c in argument) + "'"
+    return "$'" + "".join(codes.get(c, c if c.isprintable() else _escape(c)) for c in argument) + "'"
+
+
+def _escape(character: str) -> str:
+    code = ord(character)
+    return f"\\u{code:04x}" if code <= 0xFFFF else f"\\U{code:08x}"

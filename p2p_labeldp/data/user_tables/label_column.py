@@ -21,6 +21,7 @@ from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import ColumnChoice
 from p2p_labeldp.data.user_tables.column_readings import MISSING
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes, short
+from p2p_labeldp.data.user_tables.printed_names import class_places
 from p2p_labeldp.data.user_tables.spellings import folded, normalised
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.remedies import Wording, remedy
@@ -110,11 +111,11 @@ def examine(
         space = _label_space_of(classes)
     if space is None:
         return Labels(indices=np.full(len(cells), -1), space=None, missing=missing, findings=findings)
-    index = {normalised(label): i for i, label in enumerate(space.classes)}
-    unknown = sorted(text for text in counts if normalised(text) not in index)
+    place_of_text = dict(zip(counts, class_places(counts, space.classes), strict=True))
+    unknown = sorted(text for text in counts if place_of_text[text] < 0)
     if unknown:
         findings.append(questions.unknown(unknown, space.classes))
-    places = [index.get(normalised(text), -1) if text in counts else -1 for text in meant]
+    places = [place_of_text.get(text, -1) for text in meant]
     indices = np.array(places, dtype=np.int64)[cells.codes]
     return Labels(indices=indices, space=None if unknown else space, missing=missing, findings=findings)
 

@@ -70,7 +70,8 @@ class PublicColumn:
     def values(self, rows: _Indices | slice = slice(None)) -> Floats:
         """Returns one number for each of these rows, which is NaN for a missing number."""
         if self.is_category:
-            return np.sum([place * feature[rows] for place, feature in enumerate(self.features, 1)], axis=0)
+            places: Floats = np.sum([place * feature[rows] for place, feature in enumerate(self.features, 1)], axis=0)
+            return places
         if len(self.features) == 1:
             return self.features[0][rows]
         return np.where(self.features[1][rows] == 1, np.nan, self.features[0][rows])

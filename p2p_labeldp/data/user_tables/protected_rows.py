@@ -29,6 +29,7 @@ from p2p_labeldp.data.user_tables.dates import same_dates
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, about_several_rows, quoted, saved_notes
 from p2p_labeldp.data.user_tables.label_column import FIELD, MAX_MISSING, labelled_rows
 from p2p_labeldp.data.user_tables.number_columns import like_an_identifier
+from p2p_labeldp.data.user_tables.printed_names import class_places
 from p2p_labeldp.data.user_tables.records import check_features
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import normalised
@@ -191,9 +192,6 @@ def label_places(rows: Rows, reading: TableReading, *, choices: Choices) -> npt.
     """Returns the index of the class of each distinct text of the label column, or -1 if it is none of the classes."""
     name = check_column(reading.label, rows, FIELD)
     choice = _label_choice(rows, name, choices)
-    meant = {normalised(text): normalised(label) for text, label in choice.texts.items()}
-    place_of_class = {normalised(label): i for i, label in enumerate(reading.classes)}
-    cells = rows.column(name)
-    return np.array(
-        [place_of_class.get(meant.get(text, text), -1) for text in map(normalised, cells.texts)], dtype=np.int64
-    )
+    meant = {normalised(text): label for text, label in choice.texts.items()}
+    texts = [meant.get(normalised(text), text) for text in rows.column(name).texts]
+    return np.array(class_places(texts, reading.classes), dtype=np.int64)

@@ -9,6 +9,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.printed_names import PrintedColumns
 from p2p_labeldp.data.user_tables.spellings import folded
 from p2p_labeldp.wording import straightened
 
@@ -47,6 +48,7 @@ class Rows:
     _exact: dict[str, int] = field(init=False, repr=False, compare=False, default_factory=dict)
     _loose: dict[str, str | None] = field(init=False, repr=False, compare=False, default_factory=dict)
     _alike: dict[str, str | None] = field(init=False, repr=False, compare=False, default_factory=dict)
+    _printed: list[PrintedColumns] = field(init=False, repr=False, compare=False, default_factory=list)
 
     def __post_init__(self) -> None:
         """Converts columns that were given as lists of texts to ``Cells``, and indexes the names."""
@@ -74,11 +76,15 @@ class Rows:
     def find(self, name: str) -> str | None:
         """Returns a column's name as the table spells it, or None.
 
-        Case, spaces and the forms of quotes and dashes count only where they must.
+        Case, spaces, invisible characters and the forms of quotes and dashes count only where they must.
         """
         if name in self._exact:
             return name
-        return self._loose.get(folded(name), self._alike.get(folded(straightened(name))))
+        if (column := self._loose.get(folded(name), self._alike.get(folded(straightened(name))))) is not None:
+            return column
+        if not self._printed:  # it is seldom needed
+            self._printed.append(PrintedColumns(self.names))
+        return self._printed[0].find(name)
 
     def column(self, name: str) -> Cells:
         """Returns the cells of the column with this name, which must exist."""

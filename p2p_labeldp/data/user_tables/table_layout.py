@@ -17,8 +17,8 @@ from p2p_labeldp.data.user_tables.findings import FIELD, table_error
 from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, is_numbered, may_be_identifier
 from p2p_labeldp.data.user_tables.number_formats import number
 from p2p_labeldp.data.user_tables.other_lines import real_rows
+from p2p_labeldp.data.user_tables.printed_names import PrintedColumns, visible_form
 from p2p_labeldp.data.user_tables.records import Part, Record, Records, check_size, collected
-from p2p_labeldp.data.user_tables.spellings import folded
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.wording import counted
 
@@ -108,8 +108,11 @@ def header_of(
 
 def names_found(record: Record, known: Known) -> int:
     """Counts the known names in a record."""
-    wanted = {folded(name) for name in ([known] if isinstance(known, str) else known or ())}
-    return len(wanted and wanted.intersection(folded(cell) for cell in record if isinstance(cell, str)))
+    names = [known] if isinstance(known, str) else known or ()
+    if not names:
+        return 0
+    columns = PrintedColumns(cell for cell in record if isinstance(cell, str))
+    return len({visible_form(name) for name in names if columns.has(name)})
 
 
 def _header_place(cells: list[list[str]], width: int, known: Known) -> int:

@@ -25,9 +25,10 @@ from p2p_labeldp.data.user_tables.encodings import shows_encoding, text_of
 from p2p_labeldp.data.user_tables.file_kinds import SHEET, Content, content
 from p2p_labeldp.data.user_tables.findings import FIELD, UnsettledTable, as_key, quoted
 from p2p_labeldp.data.user_tables.label_column import FIELD as LABEL
+from p2p_labeldp.data.user_tables.printed_names import visible_form
 from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.spellings import folded, normalised
+from p2p_labeldp.data.user_tables.spellings import normalised
 from p2p_labeldp.data.user_tables.table_layout import names_found
 from p2p_labeldp.data.user_tables.table_reading import TableReading
 from p2p_labeldp.errors import ConfigurationError
@@ -180,7 +181,7 @@ def _fitting(file: Content, choices: Choices, label: str, *, encoding: str | Non
     separator = choices.separator
     if separator is not None and file.kind == "text":
         lines = text_of(file.data[:_HEAD_BYTES], encoding).splitlines()
-        header = next((line for line in lines if folded(label) in folded(line)), "")
+        header = next((line for line in lines if visible_form(label) in visible_form(line)), "")
         with suppress(csv.Error):
             if not names_found(next(csv.reader([header], delimiter=separator, skipinitialspace=True), ()), label):
                 separator = None

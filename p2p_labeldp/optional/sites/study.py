@@ -17,6 +17,7 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.optional.sites.limits import MAX_CLUSTERS, MAX_FEATURES, MAX_ROWS, MAX_SITES
 from p2p_labeldp.runtime.address import parse_place
+from p2p_labeldp.wording import printable
 
 PULSES_A_PHASE = 10
 LONGEST_PULSE_SECONDS = 15.0
@@ -210,7 +211,7 @@ class Study(Part, frozen=True, kw_only=True):
 def _check_names(names: Collection[str], field: str) -> None:
     seen = set()
     for name in names:
-        if not name.isprintable() or name != name.strip():
+        if printable(name) != name or name != name.strip():
             raise ConfigurationError(f"{name!r} given; remove control characters and outer spaces", field=field)
         if name.casefold() in seen:
             raise ConfigurationError(f"{name!r} is given twice; give each name once", field=field)

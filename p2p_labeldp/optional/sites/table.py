@@ -18,8 +18,8 @@ from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.feature_columns import Features
 from p2p_labeldp.data.user_tables.findings import FIELD, Finding, quoted, table_error
 from p2p_labeldp.data.user_tables.label_column import labelled_rows
+from p2p_labeldp.data.user_tables.printed_names import class_places
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.spellings import normalised
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.sites.study import Study
 from p2p_labeldp.wording import counted
@@ -71,11 +71,13 @@ def labelled_examples(rows: Rows, study: Study, features: npt.NDArray[np.float64
     """Returns one example for each row, from the given features and the row's label."""
     if not 1 <= len(rows) <= study.max_rows:
         raise table_error(f"{len(rows)} rows given; the invitation allows 1 to {study.max_rows}")
-    exact, loose = ({form(name): i for i, name in enumerate(study.classes)} for form in (str.casefold, normalised))
+    exact = {name.casefold(): i for i, name in enumerate(study.classes)}
+    cells = rows.column(check_column(study.label, rows, FIELD))
+    loose = dict(zip(cells.texts, class_places(cells.texts, study.classes), strict=True))
     examples = []
-    for row, text in enumerate(rows.column(check_column(study.label, rows, FIELD))):
-        label = exact.get(text.casefold(), loose.get(normalised(text)))
-        if label is None:
+    for row, text in enumerate(cells):
+        label = exact.get(text.casefold(), loose[text])
+        if label < 0:
             raise table_error(f"{rows.place(row)}: {study.label!r} must be one of {', '.join(study.classes)}")
         examples.append(Example(features=tuple(features[row].tolist()), label=label))
     return examples

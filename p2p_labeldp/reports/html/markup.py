@@ -10,6 +10,7 @@ from p2p_labeldp.reports import epsilon_scale, explanations
 from p2p_labeldp.reports.html import svg_charts
 from p2p_labeldp.reports.html.svg_charts import Drawing
 from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.wording import with_joiners
 
 STYLE = resources.files(__package__).joinpath("templates", "page.css").read_text("utf-8")
 HYPHEN = "\N{NON-BREAKING HYPHEN}"
@@ -40,6 +41,7 @@ def _stored_plainly(texts: list[str], plain: dict[str, str] | None) -> list[str]
 _TEMPLATES = jinja2.Environment(
     loader=jinja2.PackageLoader(__package__),
     autoescape=True,
+    finalize=lambda value: with_joiners(value) if type(value) is str else value,  # markup is left as it is
     undefined=jinja2.StrictUndefined,
     trim_blocks=True,
     lstrip_blocks=True,

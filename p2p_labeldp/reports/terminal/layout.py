@@ -27,7 +27,7 @@ from enum import Enum
 from importlib.util import find_spec
 from typing import IO, TYPE_CHECKING, TypeAlias
 
-from p2p_labeldp.wording import printable
+from p2p_labeldp.wording import printable, with_joiners
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -401,4 +401,4 @@ def _width_of(columns: Sequence[int], widths: Sequence[int]) -> int:
 
 
 def _clean(text: str) -> str:
-    return printable(text.replace("\N{NO-BREAK SPACE}", " "))
+    return printable(with_joiners(text))

@@ -14,7 +14,7 @@ from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSecti
 from p2p_labeldp.results.result import ClusterResult, Result
 from p2p_labeldp.results.turnout import count_stranded
 from p2p_labeldp.results.verdict import Usefulness, Verdict
-from p2p_labeldp.wording import counted
+from p2p_labeldp.wording import counted, printable
 
 SEEDED = "seeded run: no privacy for these labels"
 UNVERIFIED = "the data set differs from the published one"
@@ -197,6 +197,6 @@ def _classes(verdict: Verdict) -> TextTable:
     rows = []
     for one in verdict.classes:
         baseline = one.rows if one.label == verdict.commonest else 0
-        name = one.label if one.label.isprintable() else repr(one.label)
+        name = one.label if printable(one.label) == one.label else repr(one.label)
         rows.append([name, f"{one.found} of {one.rows}", f"{baseline} of {one.rows}"])
     return TextTable(rows, ("held-out rows", "correct", f"always {verdict.commonest!r}"))

@@ -1,0 +1,69 @@
+"""No answer praises the protection of a person if the table has several rows of one."""
+
+import json
+import signal
+from pathlib import Path
+
+import numpy as np
+import pytest
+from support.network.free_ports import free_ports
+
+from p2p_labeldp import simulate
+from p2p_labeldp.cli import main
+from p2p_labeldp.errors import PrivacyWarning
+from p2p_labeldp.reports import privacy_answer
+from p2p_labeldp.runtime.sockets.host import Host
+
+pytestmark = pytest.mark.medium
+
+LIMIT = "Some people are protected less"
+TABLE = ["visits.csv", "--label=ill"]
+
+
+@pytest.fixture(autouse=True)
+def rows(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    random = np.random.default_rng(0)
+    people = np.c_[random.choice(10**4, 60, replace=False), random.integers(20, 80, (60, 2))].repeat(6, axis=0)
+    table = np.c_[people, random.random(360).round(4), people[:, 0] % 2]
+    np.savetxt("visits.csv", table, fmt="%g", delimiter=",", header="kod,wiek,waga,marker,ill", comments="")
+    return table
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        ["run", *TABLE, "--engine=population"],
+        ["federate", *TABLE, "--engine=population"],
+        ["deploy", "compose", *TABLE],
+        ["deploy", "compose", *TABLE, "--set=updates.rounds=20"],
+    ],
+    ids=" ".join,
+)
+def test_the_answer_rates_only_a_row(command, capsys):
+    assert main([*command, "--out=out"]) == 0
+    answer = " ".join(capsys.readouterr().out.split())
+    assert LIMIT in answer
+    assert " per row " in answer
+    assert "strong" not in answer
+    if command[0] != "deploy":
+        assert main(["report", "out"]) == 0
+        page = Path("out/report.html").read_text(encoding="utf-8")
+        assert page.index(LIMIT) < page.index("The protection of one row is")
+
+
+def test_the_result_of_a_deployment_has_the_warning(monkeypatch):
+    assert main(["deploy", "compose", *TABLE, "--out=out"]) == 0
+    assert main(["keygen", "k"]) == 0
+    start = Host.start
+    monkeypatch.setattr(Host, "start", lambda *a, **k: (start(*a, **k), signal.raise_signal(signal.SIGTERM)))
+    [file] = Path("out").glob("*.public.json")
+    assert main(["learner", str(file), "--key=k", f"--listen=127.0.0.1:{free_ports(1)[0]}", "--out=result"]) == 0
+    [note] = json.loads(Path("result/result.json").read_text(encoding="utf-8"))["notes"]
+    assert note.startswith("'kod' repeats")
+
+
+def test_a_function_warns(rows):
+    with pytest.warns(PrivacyWarning, match="'x0' repeats, up to 6 rows"):
+        run = simulate(X=rows[:, :-1], y=rows[:, -1], engine="population")
+    assert privacy_answer.statements(run.result)[0].claim == LIMIT
