@@ -25,7 +25,8 @@ _CODE = (
     "**/*.py",
     "py.typed",
     "reports/dashboard/*.js",
-    "reports/dashboard/page.*",
+    "reports/dashboard/page.css",
+    "reports/dashboard/page.html",
     "reports/html/templates/*.css",
     "reports/html/templates/*.html",
 )
@@ -89,8 +90,9 @@ def _files_of_package() -> dict[str, Path]:
 
 
 def _matching(folder: Path, patterns: tuple[str, ...]) -> dict[str, Path]:
-    found = (file for pattern in patterns for file in folder.glob(pattern) if file.is_file())
-    return {file.relative_to(folder).as_posix(): file for file in found}
+    """Returns the files that match, by their relative paths, without hidden ones such as the backups of editors."""
+    found = {file.relative_to(folder).as_posix(): file for pattern in patterns for file in folder.glob(pattern)}
+    return {name: file for name, file in found.items() if "/." not in f"/{name}"}
 
 
 def _write_for_script(folder: Path) -> None:

@@ -71,6 +71,7 @@ def test_tables_keys_and_results_that_lie_in_a_checkout_stay_out(checkout):
     for folder in ("p2p_labeldp", "p2p_labeldp/reports", "configs", "configs/deploy", "configs/experiments"):
         for name in ("patients.csv", "labels.txt", "0.key", "0.json", "peers.yaml", "report.html", "r/secrets/a.json"):
             write(checkout / folder / name, "secret")
+    (checkout / "p2p_labeldp/._version.py").write_bytes(b"\xff")  # as macOS leaves them on other file systems
     assert build_context.files() == before
 
 

@@ -17,6 +17,7 @@ from support.features import has_mode
 from support.network.free_ports import free_ports
 from support.results.secrecy import told
 
+from p2p_labeldp import __version__
 from p2p_labeldp.cli.app import main
 
 
@@ -179,7 +180,7 @@ def test_restarted_learner_has_every_report(tmp_path, capsys, start):
     assert not (tmp_path / "out" / "result.json").exists()
     again = start(*serving)
     *ended, result = [json.loads(party.output()) for party in (*peers, again)]
-    assert "it resumes its interrupted round" in again.said()
+    assert f"it resumes its interrupted round; version {__version__}" in again.said()
     assert "peers can join" not in again.said()
     assert [one["outcome"] for one in ended] == ["reported"] * 3
     assert result["outcomes"] == {"reported": 3}

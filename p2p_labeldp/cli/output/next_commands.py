@@ -191,15 +191,16 @@ def _publishing(directory: str, images: Mapping[str, str]) -> list[NextCommand]:
 
     context = _file(directory, build_context.FOLDER)
     taggable = {name: ours for name, ours in images.items() if is_taggable(name)}
-    publishing = partial(NextCommand, "build the images unless the cluster has them")
+    building = partial(NextCommand, "build the images unless the cluster has them")
+    pushing = partial(NextCommand, "push them")
     commands = []
     for ours in dict.fromkeys(taggable.values()):
         kind = ["--build-arg", build_context.FOR_SHARDS] if ours == SHARD_IMAGE else []
-        commands.append(publishing(["docker", "build", *kind, "-t", ours, context]))
+        commands.append(building(["docker", "build", *kind, "-t", ours, context]))
     for name, ours in taggable.items():
         if name not in (IMAGE, SHARD_IMAGE):
-            commands.append(publishing(["docker", "tag", ours, name]))
-            commands.append(publishing(["docker", "push", name]))
+            commands.append(pushing(["docker", "tag", ours, name]))
+            commands.append(pushing(["docker", "push", name]))
     return commands
 
 
