@@ -23,6 +23,7 @@ FOR_SHARDS = "KIND=shard"
 _PACKAGE = Path(__file__).resolve().parents[1]
 _CODE = (
     "**/*.py",
+    "**/*.pyi",
     "py.typed",
     "reports/dashboard/*.js",
     "reports/dashboard/page.css",
