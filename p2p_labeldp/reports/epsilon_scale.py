@@ -6,6 +6,7 @@ epsilon 3 it can have 95 %, so beyond that the guarantee excludes hardly anythin
 
 For resampling, this scale is the only rule for delta. The usual advice, a delta below 1/n for n people, is meant to
 exclude a mechanism that publishes a few labels. Resampling cannot do that, because its local epsilon holds at delta 0.
+Where the user chooses delta, as in private updates, a strong guarantee must follow that advice too.
 """
 
 from typing import Literal
@@ -36,11 +37,12 @@ def is_weak(epsilon: float) -> bool:
     return not epsilon <= WEAK_ABOVE  # NaN compares false
 
 
-def rating(epsilon: float, delta: float = 0.0) -> Literal["strong", "moderate", "weak"]:
-    """Returns the word for a guarantee."""
+def rating(epsilon: float, delta: float = 0.0, *, people: int = 0) -> Literal["strong", "moderate", "weak"]:
+    """Returns the word for a guarantee. The number of ``people`` is given if no flip bounds what delta allows."""
     if is_weak(epsilon) or not delta * _WEAK_ONE_IN <= 1:
         return "weak"
-    return "strong" if epsilon <= STRONG_UP_TO and not is_large_delta(delta) else "moderate"
+    has_small_delta = not is_large_delta(delta) and delta * people < 1
+    return "strong" if epsilon <= STRONG_UP_TO and has_small_delta else "moderate"
 
 
 def is_large_delta(delta: float) -> bool:

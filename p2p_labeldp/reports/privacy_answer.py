@@ -61,6 +61,7 @@ class Claims:
         caveats: What weakens the claim of ``rule``: clusters with an older rule, or calls that could fail.
         admission: Who could join a real round, and what follows from that; empty for a simulation or a study.
         about_masks: What is proved for a masked sum, and who can rely on it; empty for other mechanisms.
+        unflipped_people: The number of peers if they do not flip their labels, and otherwise 0.
     """
 
     mechanism: str
@@ -73,6 +74,7 @@ class Claims:
     caveats: list[str]
     admission: list[str]
     about_masks: list[str]
+    unflipped_people: int
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -134,6 +136,7 @@ def decided(result: Result) -> Claims:
         caveats=[_OUTSIDE_PROOF] if outside_proof else _older_rule(result, guarantee),
         admission=[guarantee.admission] if guarantee is not None and guarantee.admission else [],
         about_masks=_about_masks(result, mechanism),
+        unflipped_people=result.peers if all(one.flip_probability is None for one in result.clusters) else 0,
     )
 
 
@@ -204,7 +207,8 @@ def statements(result: Result) -> list[Statement]:
     whom = claims.whom
     if claims.rule == RULES[None]:
         whom += " and no member is missing or late"
-    answer.append(Statement(f"{subject} {verb} {_rating(learner)} against the {whom}", _explain_by_test(learner)))
+    rating = epsilon_scale.rating(learner.epsilon, learner.delta, people=claims.unflipped_people)
+    answer.append(Statement(f"{subject} {verb} {rating} against the {whom}", _explain_by_test(learner)))
     if claims.curator:
         answer.append(Statement(f"There {verb} none against the curator", "this trusted party sees all true labels"))
     elif local is not None:

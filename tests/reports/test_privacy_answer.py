@@ -89,6 +89,14 @@ def test_a_claimed_local_epsilon_is_not_said_to_hold(verbose):
     assert "holds whatever" not in printed(result, verbose=verbose) + warnings
 
 
+@pytest.mark.parametrize(("flip", "word"), [(0.03, "strong"), (None, "moderate")])
+def test_a_delta_of_one_in_n_is_strong_only_if_labels_are_flipped(flip, word):
+    clusters = [cluster(adversary="curious", flip_probability=flip)]
+    result = msgspec.structs.replace(resampled(), clusters=clusters, peers=10_000)
+    assert f"1.00e-4 {word}" in printed(result)
+    assert claims(result)[0].startswith(f"The protection is {word}")
+
+
 def test_a_claimed_guarantee_is_not_rated():
     result = changed(views=[msgspec.structs.replace(view("learner", 1.0), method="claimed by Mine, not proved")])
     assert claims(result) == ["No privacy is proved"]

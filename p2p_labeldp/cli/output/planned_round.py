@@ -65,7 +65,7 @@ def _guarantee(plan: Plan, chosen: Config, *, verbose: bool) -> list[layout.Part
 
     limits = plan.shards[0].limits
     if isinstance(plan, UpdatesPlan):
-        return updates_table.of_plan(*plan.guarantees, plan.notes)
+        return updates_table.of_plan(*plan.guarantees, plan.notes, peers=plan.peers)
     assert plan.guarantee is not None
     about_masks = proof_of_sum(peer_limits.colluders_of(limits), origin="the peers insist on")
     own_table = experiment.own_table(chosen)

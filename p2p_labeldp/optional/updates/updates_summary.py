@@ -48,9 +48,10 @@ def statements(result: SharedResult) -> list[Statement]:
     is_seeded = result.seed is not None
     subject, verb = privacy_answer.rated_subject(result.seed, result.notes)
     rated_epsilon = central.epsilon_changed_row or central.epsilon  # the scale is explained by a row that is changed
+    rating = epsilon_scale.rating(rated_epsilon, central.delta, people=result.peers)
     published = Statement(
-        f"{subject} {verb} {epsilon_scale.rating(rated_epsilon, central.delta)} against anyone who sees the models"
-        " without knowing which peers took part in a round",
+        f"{subject} {verb} {rating} against anyone who sees the models without knowing which peers took part in a"
+        " round",
         f"the central epsilon is {places_up(central.epsilon)} at delta {digits_up(central.delta)};"
         f" {compared_rows(central.epsilon_changed_row)}",
     )

@@ -21,7 +21,7 @@ _ABOUT_LOCAL = f"The last row is the local epsilon, against {LOCAL_ADVERSARY}."
 def of_shared(result: SharedResult, *, verbose: bool = False, reader: Reader = str) -> list[TextSection]:
     """Returns the answer for a user's table or a real run. The ``reader`` chooses the words of its advice."""
     local = result.local
-    rows = _rows(result.central, local.epsilon)
+    rows = _rows(result.central, local.epsilon, result.peers)
     conditions = [
         _about_central(result.central),
         _ABOUT_LOCAL,
@@ -65,9 +65,9 @@ def of_seeded(done: FederatedResult, *, title: str, verbose: bool = False) -> li
     ]
 
 
-def of_plan(central: Central, local_epsilon: float, notes: Iterable[str] = ()) -> list[Part]:
+def of_plan(central: Central, local_epsilon: float, notes: Iterable[str], *, peers: int) -> list[Part]:
     """Returns the guarantees of a run that has not begun. ``notes`` are those on its unprotected rows."""
-    rows = _rows(central, local_epsilon)
+    rows = _rows(central, local_epsilon, peers)
     needs_learner = "" if math.isinf(central.epsilon) else " It needs the learner's noise, which no peer can check."
     conditions = f"{_about_central(central)}{needs_learner} {_ABOUT_LOCAL}"
     return [*privacy_section.rated_table(rows, notes, f"as planned, {_HEADING}"), conditions]
@@ -93,14 +93,14 @@ def _seeded_privacy(done: FederatedResult, *, verbose: bool) -> list[Part]:
     if done.masks is None:
         assert done.local is not None
         local = done.local
-        rows = _rows(central, local.epsilon)
+        rows = _rows(central, local.epsilon, done.peers)
         sentences = [_about_central(central), _ABOUT_LOCAL]
         if verbose:
             sentences.append(_about_reports(local.participations, local.epsilon_report))
             sentences.append("It has no budget." if local.budget is None else f"Its budget is {local.budget:g}.")
     else:
         rows = [
-            _central_row(f"the learner and {counted(done.masks.colluders, 'malicious peer')}", central),
+            _central_row(f"the learner and {counted(done.masks.colluders, 'malicious peer')}", central, done.peers),
             privacy_section.row(
                 "the learner and any number of malicious peers", done.masks.epsilon_with_all, central.delta
             ),
@@ -120,16 +120,16 @@ def _first_line(seed: int | None) -> Part:
     return privacy_section.SMALLER_IS_BETTER.format("row") if seed is None else privacy_section.seeded(seed)
 
 
-def _rows(central: Central, local_epsilon: float) -> list[tuple[str, ...]]:
+def _rows(central: Central, local_epsilon: float, peers: int) -> list[tuple[str, ...]]:
     """Returns the central and the local guarantee of updates without masks."""
     against_learner = privacy_section.row("the learner", local_epsilon, 0.0)
-    return [_central_row("anyone who sees only the models", central), against_learner]
+    return [_central_row("anyone who sees only the models", central, peers), against_learner]
 
 
-def _central_row(adversary: str, central: Central) -> tuple[str, ...]:
+def _central_row(adversary: str, central: Central, peers: int) -> tuple[str, ...]:
     """The scale is explained by a row that is changed, so that epsilon is rated."""
     rated = central.epsilon_changed_row or central.epsilon
-    rating = "" if math.isinf(rated) else epsilon_scale.rating(rated, central.delta)
+    rating = "" if math.isinf(rated) else epsilon_scale.rating(rated, central.delta, people=peers)
     return privacy_section.row(adversary, central.epsilon, central.delta, rating)
 
 

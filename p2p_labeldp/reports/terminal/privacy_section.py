@@ -34,9 +34,11 @@ def seeded(seed: int) -> Marked:
     return Marked(Tone.WARNING, "None in this run,", f"because its seed ({seed}) is known. Without a seed:")
 
 
-def row(adversary: str, epsilon: float, delta: float, rating: str = "") -> tuple[str, str, str, str]:
-    """Returns a guarantee as a row for ``table``. A given ``rating`` replaces that of the scale."""
-    rating = rating or ("none" if math.isinf(epsilon) else epsilon_scale.rating(epsilon, delta))
+def row(
+    adversary: str, epsilon: float, delta: float, rating: str = "", *, people: int = 0
+) -> tuple[str, str, str, str]:
+    """Returns a guarantee as a row for ``table``. A given ``rating`` replaces that of the scale for ``people``."""
+    rating = rating or ("none" if math.isinf(epsilon) else epsilon_scale.rating(epsilon, delta, people=people))
     return adversary, places_up(epsilon), digits_up(delta), rating
 
 
@@ -87,6 +89,8 @@ def of_plan(
     ]
     rule = guarantee.rule
     condition = about_masks if rule is None else str(rule) if verbose else rule.first_row
+    if math.isinf(guarantee.epsilon):
+        condition = "The peers accept rounds without any privacy."
     conditions = f"{condition} {about_last_row(guarantee.local_epsilon)} {PUBLIC_FEATURES}"
     return rated_table(rows, notes, "the peers insist on protection against the"), conditions
 
@@ -116,7 +120,8 @@ def _rated(protection: Protection, claims: Claims, *, is_claimed: bool) -> tuple
     view = protection.guarantee
     needs_proof_of_rule = view.view.startswith(LEARNER) and view.view != _EVERYONE
     is_unproved = needs_proof_of_rule and (claims.outside_proof or claims.rule == RULES[None])
-    return row(protection.adversary, view.epsilon, view.delta, NOT_PROVED if is_claimed or is_unproved else "")
+    rating = NOT_PROVED if is_claimed or is_unproved else ""
+    return row(protection.adversary, view.epsilon, view.delta, rating, people=claims.unflipped_people)
 
 
 def _about_learner(claims: Claims, claim: str, *, verbose: bool) -> Iterator[str]:

@@ -5,6 +5,7 @@ import json
 import re
 import shutil
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import yaml
@@ -12,7 +13,7 @@ from support.features import has_mode
 from support.inputs import unique_value_table
 
 from p2p_labeldp.cli import main
-from p2p_labeldp.optional.updates import update_plan
+from p2p_labeldp.optional.updates import update_plan, updates_table
 from p2p_labeldp.randomness import Secret
 
 pytestmark = pytest.mark.usefixtures("coarse_accountant")
@@ -78,6 +79,13 @@ def test_the_printed_local_epsilon_is_the_limit_of_the_peers_and_not_the_learner
     out = capsys.readouterr().out
     assert re.search(r"the learner +500.000 +0", out)
     assert "It needs the learner's noise, which no peer can check." in out
+
+
+@pytest.mark.parametrize(("peers", "word"), [(999, "strong"), (1000, "moderate")])
+def test_a_central_delta_that_allows_for_a_published_row_is_not_strong(peers, word):
+    central = SimpleNamespace(epsilon=0.5, epsilon_changed_row=1.0, delta=0.001)
+    table, _ = updates_table.of_plan(central, 18.0, (), peers=peers)
+    assert table.rows[0][-1] == word
 
 
 @pytest.mark.medium
