@@ -14,6 +14,7 @@ from p2p_labeldp.data.user_tables.spellings import folded, normalised
 from p2p_labeldp.wording import printable, straightened, unescaped, without_invisible
 
 _ELLIPSIS = "..."
+_SHORTEST_CUT = 30  # characters of a name that was cut off; a shorter one has dots of its own, as in "I feel..."
 _CHANGED_ASCII = re.compile(r"[\\`]|--")
 
 
@@ -56,7 +57,8 @@ class PrintedColumns:
     def _candidates(self, copy: str) -> set[str]:
         """A long name can be cut off, as ``look`` prints it."""
         form = visible_form(copy)
-        if form in self._names_of_form or not copy.endswith(_ELLIPSIS):
+        is_cut_off = copy.endswith(_ELLIPSIS) and len(copy) >= _SHORTEST_CUT
+        if form in self._names_of_form or not is_cut_off:
             return self._names_of_form.get(form, set())
         start = form.rstrip()
         return {name for whole, names in self._names_of_form.items() if whole.startswith(start) for name in names}

@@ -90,6 +90,7 @@ def test_a_name_that_was_cut_off_counts_if_only_one_column_begins_so():
     question = "How many cigarettes do you smoke on a usual day?"
     write(["age", "score", question])
     assert user_tables.load("t.csv", label=short(question, 30)).reading.label == question
+    assert user_tables.read("t.csv").find("How many...") is None
     write(["age", question.replace("day", "week"), question])
     with pytest.raises(ConfigurationError, match="no column"):
         user_tables.load("t.csv", label=short(question, 30))
