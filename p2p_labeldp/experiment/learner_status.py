@@ -103,9 +103,9 @@ class LearnerStatus:
             if self._host is not None and self._host.unready is None:
                 machine = self._host.machine
                 progress = machine.find_progress(self._host.now) if isinstance(machine, Collector) else None
-                self.report_progress(self._host.now, joined=self._host.records, progress=progress)
                 if self._patience and isinstance(machine, Collector):
-                    self.report_waits(machine, self._host.now)
+                    self.report_waits(machine, self._host.now)  # first, because the next line repeats its forecast
+                self.report_progress(self._host.now, joined=self._host.records, progress=progress)
             self.report_merging()
 
     def report_merging(self) -> None:
