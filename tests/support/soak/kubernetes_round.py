@@ -45,6 +45,7 @@ class Round:
         """The secret file of each Job."""
         self._printed: dict[str, list[str]] = {}
         self._stored: list[Event] = []
+        self._is_cleaned_up = False
 
     # -- commands ------------------------------------------------------------------------------------------------------
 
@@ -79,6 +80,9 @@ class Round:
 
     def clean_up(self) -> None:
         """Runs the printed command that must delete all but the claims, and then deletes those as the manual does."""
+        if self._is_cleaned_up:
+            return
+        self._is_cleaned_up = True
         self.follow("clean up")
         assert not self.get("jobs,secrets,services,configmaps", "-l", "part-of")["items"], "the clean-up left objects"
         assert len(self.get("persistentvolumeclaims")["items"]) == len(self.secrets), "the clean-up deleted a claim"
