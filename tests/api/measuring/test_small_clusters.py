@@ -31,7 +31,6 @@ def test_the_small_clusters_keep_the_rule_and_the_network_and_a_member_leaves_on
 @pytest.mark.parametrize(
     ("fault", "check"),
     [
-        ("FlipsOnesHalfAsOften", "seeded_flips"),
         ("TrueLabelForItself", "seeded_flips"),
         ("OwnLabelForAnAbstention", "who_reports"),
         ("OnePeerSkipsOneCall", "dummy_calls"),
@@ -42,6 +41,13 @@ def test_a_fault_of_a_rare_case_is_found_by_default(fault, check):
     """The seed is fixed. Fewer than 1 in 1,000 seeds miss any of these faults."""
     with faulty_peers.planted(fault):
         assert check in p2p_labeldp.audit(**SMALL).failed
+
+
+@pytest.mark.slow
+def test_the_small_clusters_find_too_few_flips_of_one_label_with_a_seed_whose_trials_show_none():
+    with faulty_peers.planted("FlipsOnesHalfAsOften"):
+        assert p2p_labeldp.audit(**SMALL, seed=7, trials=6).failed == ()
+        assert p2p_labeldp.audit(**SMALL, seed=7).failed == ("seeded_flips",)
 
 
 @pytest.mark.slow
