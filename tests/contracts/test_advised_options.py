@@ -93,7 +93,6 @@ EXCEPTIONS = {
         ("cli.options.data_source.", "--csv", "join learner look manifest predict"),
         ("data.user_tables.decimal_signs._by_separator", "--decimal", ANYONE),
         ("data.user_tables.decimal_signs.", "--decimal", "peer shard"),
-        ("data.user_tables.merged_notes.merged", "--verbose", "learner manifest federate()"),
         ("data.user_tables.number_columns._units", "--leave-out", "peer predict shard"),
         ("data.user_tables.own_row._number", "--keep", "shard"),
         ("reports.terminal.result_table._clusters", "--json", "open_round() simulate()"),
