@@ -86,9 +86,15 @@ def test_manifest_check_says_what_other_rules_would_change(learner_id, limits, s
 
 @pytest.mark.medium
 @pytest.mark.parametrize(
-    ("settings", "trusts"), [([], False), ([CURIOUS], True), ([CURIOUS, "mechanism.flip_probability=0.1"], False)]
+    ("settings", "trusts"),
+    [
+        ([], False),
+        ([CURIOUS], True),
+        ([CURIOUS, "mechanism.flip_probability=0.1"], True),
+        ([CURIOUS, "mechanism.flip_probability=0"], False),
+    ],
 )
-def test_deployed_peers_trust_only_a_curious_learner(settings, trusts):
+def test_deployed_peers_trust_only_a_curious_learner_and_only_for_a_limit_on_epsilon(settings, trusts):
     assert main(["deploy", "compose", "iris", "--memory=99999", "--out=d", *(f"--set={one}" for one in settings)]) == 0
     assert json.loads(Path("d/secrets/shard-0.json").read_text())["limits"]["trust_learner"] is trusts
 
