@@ -83,9 +83,10 @@ class Round:
         if self._is_cleaned_up:
             return
         self._is_cleaned_up = True
+        claims = len(self.get("persistentvolumeclaims")["items"])
         self.follow("clean up")
         assert not self.get("jobs,secrets,services,configmaps", "-l", "part-of")["items"], "the clean-up left objects"
-        assert len(self.get("persistentvolumeclaims")["items"]) == len(self.secrets), "the clean-up deleted a claim"
+        assert len(self.get("persistentvolumeclaims")["items"]) == claims, "the clean-up deleted a claim"
         self.kubectl("delete", "pvc", "-l", "part-of=p2p-round")
         assert not self.get("jobs,persistentvolumeclaims,secrets,services")["items"], "objects are left"
 
