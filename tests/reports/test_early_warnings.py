@@ -155,5 +155,7 @@ def test_a_deployment_plans_the_epsilon_at_one_in_n_that_its_simulation_has(caps
     options = [*TABLE, "--clusters", "30", "--set", "exchange.adversary=malicious", "--verbose"]
     assert main(["deploy", "compose", *options, "--out", "round"]) == 0
     assert main(["run", *options, "--engine", "population"]) == 0
-    planned, simulated = re.findall("At a delta of 1/800, .*", capsys.readouterr().out)
-    assert planned == simulated
+    printed = capsys.readouterr().out
+    enforced, simulated = re.findall(r"At a delta of 1/800, .* at most (\S+),", printed)
+    assert f"or {simulated} at 1/800" in printed
+    assert float(enforced) > float(simulated)  # the peers also accept rosters with a smaller pool

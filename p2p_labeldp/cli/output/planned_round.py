@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
-from p2p_labeldp.accounting.planning import RosterPlan, holding_minimum, roster_delta
+from p2p_labeldp.accounting.planning import RosterPlan, holding_minimum, plan_rosters, roster_delta
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.cli.output.next_commands import NextCommand
@@ -75,7 +75,8 @@ def _guarantee(plan: Plan, chosen: Config, *, verbose: bool) -> list[layout.Part
     )
     if not chosen.resamples:
         return [*table, conditions]
-    parts: list[layout.Part] = [*table, f"Delta allows for clusters of {limits.minimum_size:,}. {conditions}"]
+    about_delta = f"Delta is that of {limits.minimum_size:,} members, the fewest that the peers accept."
+    parts: list[layout.Part] = [*table, f"{about_delta} {conditions}"]
     if verbose:
         with long_step("computing epsilon in the planned clusters"):
             parts += [*_at_one_in_n(plan), _as_planned(plan, chosen)]
@@ -92,28 +93,38 @@ def _at_one_in_n(plan: Plan) -> list[str]:
 
 def _as_planned(plan: Plan, chosen: Config) -> str:
     """States what the result will say if nothing fails. The peers do not enforce it."""
-    assert plan.guarantee is not None
-    epsilon = chosen.mechanism.target_epsilon
-    if epsilon is None:
-        flip = chosen.mechanism.flip_probability or 0.0
-        classes = len(plan.shards[0].classes)
-        rule = Rule.of(plan.guarantee.adversary)
-        rosters = [
-            RosterPlan(
-                size=size,
-                delta=roster_delta(size),
-                holding_minimum=holding_minimum(size, plan.tolerated_loss),
-                flip_probability=flip,
-                num_classes=classes,
-            ).under(rule)
-            for size in set(plan.cluster_sizes)
-        ]
-        epsilon = worst_cluster.largest_epsilon(rosters)
+    target = chosen.mechanism.target_epsilon
+    coarse_sizes = {size for size in plan.cluster_sizes if size**2 < plan.peers}
+    epsilon = target or worst_cluster.largest_epsilon(_rosters(plan, chosen, set(plan.cluster_sizes)))
     smallest = min(plan.cluster_sizes)
+    figures = f"{places_up(epsilon)} at a delta of 1/{smallest**2:,}"
+    if coarse_sizes:
+        strict_epsilon = worst_cluster.largest_epsilon(_rosters(plan, chosen, coarse_sizes), 1 / plan.peers)
+        figures += f", or {places_up(max(epsilon, strict_epsilon))} at 1/{plan.peers:,}"
     return (
         f"If the learner is honest and all peers join, the smallest cluster has {smallest:,} members, and epsilon is"
-        f" {places_up(epsilon)} at a delta of 1/{smallest**2:,}. The result states what has really held."
+        f" {figures}. The result states what has really held."
     )
+
+
+def _rosters(plan: Plan, chosen: Config, sizes: Iterable[int]) -> list[RosterPlan]:
+    """Returns the rosters that an honest learner signs for clusters of these sizes."""
+    assert plan.guarantee is not None
+    classes = len(plan.shards[0].classes)
+    rule = Rule.of(plan.guarantee.adversary)
+    target = chosen.mechanism.target_epsilon
+    if target is not None:
+        return plan_rosters(list(sizes), target, plan.tolerated_loss, num_classes=classes, rule=rule)
+    return [
+        RosterPlan(
+            size=size,
+            delta=roster_delta(size),
+            holding_minimum=holding_minimum(size, plan.tolerated_loss),
+            flip_probability=chosen.mechanism.flip_probability or 0.0,
+            num_classes=classes,
+        ).under(rule)
+        for size in sizes
+    ]
 
 
 def _planning(plan: Plan, chosen: Config) -> list[NextCommand]:
