@@ -24,7 +24,8 @@ def with_best_constant(verdict: Verdict) -> Verdict:
     sentence = sentence.replace(f"always predicting {stated!r}", f"always predicting {best!r}")
     usefulness = verdict.usefulness
     is_beaten = verdict.risk is None and verdict.accuracy <= verdict.constant_accuracy
-    if usefulness is Usefulness.USEFUL and is_beaten:
+    is_by_chance = sentence.startswith("useful only by chance")  # the model of a single cluster
+    if usefulness is Usefulness.USEFUL and (is_beaten or is_by_chance):
         usefulness = Usefulness.HARDLY
         sentence = re.sub(r"^useful([^,:]*)[^:]*", r"hardly useful\1", sentence)
     return msgspec.structs.replace(verdict, usefulness=usefulness, sentence=sentence, commonest=best)

@@ -224,6 +224,20 @@ def _by_ranking(
     return Usefulness.USEFUL, reason
 
 
+def hardly_beats(score: float, constant: float) -> bool:
+    """Returns whether an accuracy or an AUC covers little of the way from that of the best constant to 1."""
+    return score - constant <= SMALL_SKILL * (1 - constant)
+
+
+def is_poor(verdict: Verdict) -> bool:
+    """Returns whether a model is not useful for another reason than that too few rows confirm its score."""
+    if verdict.usefulness is Usefulness.USEFUL:
+        return False
+    if verdict.risk is not None:
+        return verdict.risk.auc.value < USEFUL_AUC
+    return hardly_beats(verdict.accuracy, verdict.constant_accuracy)
+
+
 def rows_to_be_sure(verdict: Verdict) -> int | None:
     """Estimates how many rows it takes to confirm a useful AUC. None unless too few rows are all that a model lacks."""
     if verdict.risk is None or verdict.risk.auc.value < USEFUL_AUC or verdict.usefulness is Usefulness.USEFUL:

@@ -117,14 +117,17 @@ def test_the_last_command_trains_what_was_scored(capsys, tmp_path, monkeypatch, 
     assert "has no effect" not in err
 
 
-@pytest.mark.parametrize(("constant", "is_beaten"), [(0.69, True), (0.7, False)])
-def test_the_verdict_begins_by_saying_that_no_private_model_beats_a_constant(constant, is_beaten):
+@pytest.mark.parametrize(
+    ("constant", "beginning"),
+    [(0.6, "Highest accuracy"), (0.69, "Even the best private model hardly beats"), (0.7, "No private model beats")],
+)
+def test_the_verdict_begins_by_saying_that_no_private_model_clearly_beats_a_constant(constant, beginning):
     guarantee = {"epsilon": 1.0, "local_epsilon": 3.0, "against": "the learner"}
     rows = [
         {"key": "resampling", "accuracy": 0.7, **guarantee},
         {"key": "majority", "accuracy": constant, "epsilon": math.inf},
     ]
-    assert comparison_table.verdict({"rows": rows}).startswith("No private model beats") != is_beaten
+    assert comparison_table.verdict({"rows": rows}).startswith(beginning)
 
 
 def test_the_recommendation_is_the_best_proved_mechanism_of_run():

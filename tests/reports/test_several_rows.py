@@ -5,10 +5,11 @@ import signal
 from pathlib import Path
 
 import numpy as np
+import pandas as pd
 import pytest
 from support.network.free_ports import free_ports
 
-from p2p_labeldp import simulate
+from p2p_labeldp import federate, simulate
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import PrivacyWarning
 from p2p_labeldp.reports import privacy_answer
@@ -67,3 +68,9 @@ def test_a_function_warns(rows):
     with pytest.warns(PrivacyWarning, match="'x0' repeats, up to 6 rows"):
         run = simulate(X=rows[:, :-1], y=rows[:, -1], engine="population")
     assert privacy_answer.statements(run.result)[0].claim == LIMIT
+
+
+@pytest.mark.parametrize("form", [np.array, pd.DataFrame])
+def test_the_function_for_private_updates_warns(rows, form):
+    with pytest.warns(PrivacyWarning, match="in the held-out rows: .* repeats"):
+        federate(X=form(rows[:, :-1]), y=rows[:, -1], seed=0, settings={"updates.rounds": 1})

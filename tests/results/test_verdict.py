@@ -13,7 +13,7 @@ from p2p_labeldp.experiment import single_cluster
 from p2p_labeldp.legacy.earlier_baselines import commonest_class
 from p2p_labeldp.reports.terminal import result_table
 from p2p_labeldp.results.risk_figures import figures_of
-from p2p_labeldp.results.verdict import Usefulness, corrected, verdict_of
+from p2p_labeldp.results.verdict import Usefulness, corrected, is_poor, verdict_of
 
 FLIP = 0.03
 
@@ -116,6 +116,19 @@ def test_a_verdict_that_was_saved_with_a_worse_constant_is_corrected(rating):
     saved = msgspec.structs.replace(right, usefulness=Usefulness.USEFUL, commonest="ill", sentence=sentence)
     assert corrected(saved) == right
     assert corrected(right) == right
+
+
+def test_a_saved_model_of_a_single_cluster_is_not_useful_although_it_beats_the_constant():
+    sentence = "useful only by chance with a single cluster: the reported labels do not depend on the features"
+    verdict = corrected(msgspec.structs.replace(counted((39, 75), (39, 75)), sentence=sentence))
+    assert (verdict.usefulness, verdict.sentence) == (Usefulness.HARDLY, f"hardly {sentence}")
+
+
+@pytest.mark.parametrize(("found", "poor"), [((3, 4), False), ((2, 2), True)])
+def test_a_model_that_lacks_only_held_out_rows_is_not_poor(found, poor):
+    verdict = counted((4, 4), found)
+    assert verdict.usefulness is not Usefulness.USEFUL
+    assert is_poor(verdict) == poor
 
 
 def test_a_model_of_a_single_cluster_is_never_useful(monkeypatch):

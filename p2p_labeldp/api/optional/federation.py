@@ -15,8 +15,9 @@ from p2p_labeldp.api.seeds import seed_of
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.public_features import given_updates
 from p2p_labeldp.config.uses import Use
+from p2p_labeldp.data.user_tables.findings import about_several_rows
 from p2p_labeldp.engines import table as engines
-from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field, warn_caller
+from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, check_number, renaming_field, warn_caller
 from p2p_labeldp.optional.updates import experiment, given_rows, table_split
 from p2p_labeldp.optional.updates.guarantees import compared_rows
 from p2p_labeldp.optional.updates.mechanisms.masked_average import GRID
@@ -143,6 +144,7 @@ def federate(
     if prepared.own is None and seed is not None:
         return _with_baselines(prepared)
     warn_caller(() if prepared.own is None else prepared.own.left_out, UserWarning)
+    warn_caller(about_several_rows(prepared.notes), PrivacyWarning)
     experiment.refuse_masks(config)
     prepared.check_processes()
     played = experiment.play(prepared)

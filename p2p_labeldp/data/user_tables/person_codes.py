@@ -55,6 +55,7 @@ _NOT_PEOPLE = re.compile(
     r"|town|village|country|municipality|tract|branch|store|shop|product|item|type|category|date|day|week|month|year)"
     r"(s|id|code|name)?(_|$)"
 )
+_PATIENT_NUMBER = re.compile(r"(^|_)(hospital|clinic)_?(no|nr|num|number)$")  # this numbers patients
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,7 +135,9 @@ def _columns_of_codes(
 
 def _can_name_people(name: str) -> bool:
     spelled = words(name)
-    return bool(re.search(PERSON_WORDS, spelled)) or not (_NOT_PEOPLE.search(spelled) or PLACE.search(spelled))
+    if re.search(PERSON_WORDS, spelled) or _PATIENT_NUMBER.search(spelled):
+        return True
+    return not (_NOT_PEOPLE.search(spelled) or PLACE.search(spelled))
 
 
 def _are_whole(values: Floats) -> bool:

@@ -14,13 +14,16 @@ import numpy as np
 from p2p_labeldp.data.user_tables import (
     Choices,
     TableReading,
+    disclosure_warnings,
     divided_rows,
     label_column,
     protected_rows,
+    repeated_people,
     vector_advice,
 )
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.column_readings import Floats, NumberColumn
+from p2p_labeldp.data.user_tables.findings import Finding, about_several_rows
 from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import normalised
@@ -111,7 +114,19 @@ def _of_arrays(
     encoded = protected_rows.labels_of(rows, public.reading, choices=choices, otherwise=public.commonest)
     warnings = table_split.about_unlabelled(int((indices < 0).sum()), public, choices)
     return TableSplit(
-        public=public, features=filled(features, public.reading), labels=encoded, left_out=tuple(warnings)
+        public=public,
+        features=filled(features, public.reading),
+        labels=encoded,
+        findings=_about_repeated_people(public) if source == "held-out rows" else (),
+        left_out=tuple(warnings),
+    )
+
+
+def _about_repeated_people(held_out: PublicRows) -> tuple[Finding, ...]:
+    """People who repeat in the held-out rows do so in the protected rows too, which are not examined."""
+    warnings = disclosure_warnings.about_repeats(np.array(held_out.features), held_out.reading.features)
+    return tuple(
+        Finding(text=repeated_people.for_sample(text), kind="disclosure") for text in about_several_rows(warnings)
     )
 
 

@@ -12,6 +12,7 @@ from p2p_labeldp.reports.chances import FALSE_ALARMS, found_in_100
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSection, TextTable, Tone
+from p2p_labeldp.results.verdict import hardly_beats
 
 Record = Mapping[str, Any]
 
@@ -87,12 +88,15 @@ def _short_verdict(record: Record) -> str:
 
 
 def _against_constant(record: Record) -> list[str]:
-    """Says so if no mechanism with a proof has a higher score than the best constant."""
+    """Says so if no mechanism with a proof has a clearly higher score than the best constant."""
     key, name = _metric(record)
-    constant = max((row[key] for row in record["rows"] if row["key"] == _MAJORITY), default=-math.inf)
-    if max(row[key] for row in _proved_rows(record)) > constant:
+    constant = next((row[key] for row in record["rows"] if row["key"] == _MAJORITY), None)
+    best = max(row[key] for row in _proved_rows(record))
+    if constant is None or not hardly_beats(best, constant):
         return []
-    return [f"No private model beats always predicting the most frequent class, whose {name} is {constant:.3f}."]
+    # The best of several models is usually a little above the constant, even if the labels are random.
+    judgement = "No private model beats" if best <= constant else "Even the best private model hardly beats"
+    return [f"{judgement} always predicting the most frequent class, whose {name} is {constant:.3f}."]
 
 
 def _tone(record: Record) -> Tone:

@@ -156,6 +156,13 @@ def test_neither_the_label_nor_a_column_that_is_left_out_is_a_trait():
     assert warnings(columns, labels=columns.pop("blood")) == []
 
 
+@pytest.mark.parametrize(("name", "is_found"), [("Hospital number", True), ("clinic_no", True), ("hospital", False)])
+def test_a_hospital_number_is_that_of_a_patient(name, is_found):
+    columns = visits(np.random.default_rng(0), [3] * 100, "age", "height")
+    columns[name] = columns.pop("code")
+    assert any(warning.startswith(repr(name)) for warning in warnings(columns)) == is_found
+
+
 def test_codes_that_the_user_leaves_out_still_count():
     assert warnings(visits(np.random.default_rng(0), [4] * 50, "age", "height"), leave_out=("code",))
 
