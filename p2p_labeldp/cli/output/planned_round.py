@@ -75,7 +75,7 @@ def _guarantee(plan: Plan, chosen: Config, *, verbose: bool) -> list[layout.Part
     )
     if not chosen.resamples:
         return [*table, conditions]
-    about_delta = f"Delta is that of {limits.minimum_size:,} members, the fewest that the peers accept."
+    about_delta = f"The peers accept clusters of {limits.minimum_size:,}, which sets delta."
     parts: list[layout.Part] = [*table, f"{about_delta} {conditions}"]
     if verbose:
         with long_step("computing epsilon in the planned clusters"):
