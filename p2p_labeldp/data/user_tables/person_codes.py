@@ -10,7 +10,8 @@ of weight. But so do rows with the next weight, whereas the next patient is some
 region that follows from the first digits of a postcode. A trait that merely renames the codes does not count either.
 
 The values cannot tell a person from a place or a day that has several facts of its own, such as a postcode with its
-income and density. So names and dates rule such columns out, but no name is needed to find one.
+income and density. So names and dates rule such columns out, but no name is needed to find one. Only where each
+code has dozens of rows, as the sites of a study have too, must a trait be named like a fact about a person, as age is.
 
 The result can be saved. It depends only on the codes and the public features: not on labels, not on the other columns
 that are left out, and not on the order of the rows, which can follow the labels. Pairs are therefore drawn with a fixed
@@ -38,6 +39,8 @@ _Indices: TypeAlias = npt.NDArray[np.int64]
 _Mask: TypeAlias = npt.NDArray[np.bool_]
 
 _MOST_ROWS = 25  # of one code; a code with more rows is a category, or stands for "unknown"
+_MOST_ROWS_OF_SERIES = 500  # the same if a trait has the name of a fact about a person
+_OF_A_PERSON = re.compile(r"(^|_)(age|alter|edad|sex|sexo|gender|geschlecht|height|birth|born)(_|$)")
 _PAIRS = 256  # of each of the first two kinds
 _RANDOM_PAIRS = 2048
 _END_COLUMNS = 32  # of a wide table, so many features at each end are examined; facts about people stand there
@@ -98,16 +101,17 @@ def find(
     names = list(public)
     examined = {name: public[name] for name in dict.fromkeys([*names[:_END_COLUMNS], *names[-_END_COLUMNS:]])}
     others = {name: column for name, column in examined.items() if not PLACE.search(words(name))}
+    facts = {name for name in others if _OF_A_PERSON.search(words(name))}
     tests = (len(examined) + len(left_out)) * len(others)
     comparison = None
     found = []
     for name, codes in _columns_of_codes(examined, left_out) if others else ():
-        groups = _Groups.of(codes)
+        groups = _Groups.of(codes, _MOST_ROWS_OF_SERIES if facts else _MOST_ROWS)
         if groups is None:
             continue
         comparison = comparison or _Comparison(others, row_hashes, tests)
         traits = comparison.traits(name, groups, is_text=name in left_out)
-        if traits is not None:
+        if traits is not None and (groups.are_small or facts.intersection(traits)):
             # A person's income repeats too, so the column that is no feature, or has the most values, is named.
             found.append(((name in left_out, len(groups.codes)), Found(name, int(groups.sizes.max()), traits)))
     return max(found, key=lambda one: one[0])[1] if found else None
@@ -146,28 +150,39 @@ def _are_whole(values: Floats) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class _Groups:
-    """The code of each row, the distinct ``codes`` in rising order, and the number of rows of each."""
+    """The code of each row, the distinct ``codes`` in rising order, and the number of rows of each.
+
+    Codes with more than ``most_rows`` rows give no pairs.
+    """
 
     of_rows: Floats
     codes: Floats
     sizes: _Indices
+    most_rows: int
+    are_small: bool
 
     @classmethod
-    def of(cls, of_rows: Floats) -> _Groups | None:
-        """Returns None unless there are many codes with a few rows each, of which some repeat."""
+    def of(cls, of_rows: Floats, most_rows: int) -> _Groups | None:
+        """Returns None unless there are many codes, of which some repeat, with a few or up to ``most_rows`` rows."""
         ordered = np.sort(of_rows)
         ordered = ordered[: np.searchsorted(ordered, np.nan)]
         starts = np.flatnonzero(np.append(True, ordered[1:] != ordered[:-1]))
         sizes = np.diff(starts, append=len(ordered))
+
+        def are_usual(chosen: _Indices) -> bool:
+            return bool(len(chosen) >= FEW and chosen.max() >= 2 and 2 * chosen.sum() >= len(ordered))
+
         small = sizes[sizes <= _MOST_ROWS]
-        if len(small) < FEW or small.max() < 2 or 2 * small.sum() < len(ordered) or len(small) < 2 * small.mean():
-            return None
-        return cls(of_rows, ordered[starts], sizes)
+        if are_usual(small) and len(small) >= 2 * small.mean():
+            return cls(of_rows, ordered[starts], sizes, _MOST_ROWS, are_small=True)
+        if most_rows > _MOST_ROWS and are_usual(sizes[sizes <= most_rows]):
+            return cls(of_rows, ordered[starts], sizes, most_rows, are_small=False)
+        return None
 
     def pairs(self, row_hashes: npt.NDArray[np.uint64]) -> tuple[_Indices, _Indices, _Indices]:
         """Draws rows whose code repeats. Returns them, another row of each code, and a row of a neighbouring code."""
         draws = np.random.default_rng(0)
-        small = np.flatnonzero(self.sizes <= _MOST_ROWS)
+        small = np.flatnonzero(self.sizes <= self.most_rows)
         repeating = np.flatnonzero(self.sizes[small] > 1)
         places = repeating[np.arange(_PAIRS) * len(repeating) // _PAIRS]
         steps = draws.choice([-2, -1, 1, 2], _PAIRS)
@@ -201,7 +216,7 @@ class _Groups:
     @property
     def repeating(self) -> int:
         """Number of codes that give pairs."""
-        return int(np.count_nonzero((self.sizes > 1) & (self.sizes <= _MOST_ROWS)))
+        return int(np.count_nonzero((self.sizes > 1) & (self.sizes <= self.most_rows)))
 
 
 class _Differences(NamedTuple):

@@ -8,6 +8,7 @@ from p2p_labeldp.reports import epsilon_scale, explanations, privacy_answer
 from p2p_labeldp.reports.privacy_answer import Statement
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results.statement import Engine
+from p2p_labeldp.wording import counted
 
 REMEDIES = {
     "seeded": "Use a seed only for tests and public data.",
@@ -106,5 +107,5 @@ def warnings(result: SharedResult, fault: str | None = None) -> dict[str, str]:
             f"a local epsilon of {local.epsilon:g} is weak, so the peers have to trust the learner"
         )
     if not result.complete:
-        text_of_code["incomplete"] = f"the run ended early, after {result.rounds} rounds"
+        text_of_code["incomplete"] = f"the run ended early, after {counted(result.rounds, 'round')}"
     return text_of_code

@@ -47,7 +47,7 @@ def of_shared(result: SharedResult, *, verbose: bool = False, reader: Reader = s
 def of_seeded(done: FederatedResult, *, title: str, verbose: bool = False) -> list[TextSection]:
     """Returns the answer for a seeded run on a built-in data set. ``title`` names the data and the engine."""
     cohort = sum(done.cohorts) / max(1, done.rounds)
-    rounds = f"Simulated {title}: {done.peers:,} peers, {done.rounds} rounds of about {cohort:.1f}"
+    rounds = f"Simulated {title}: {done.peers:,} peers, {counted(done.rounds, 'round')} of about {cohort:.1f}"
     rounds += "" if done.complete else ", ended early"
     if verbose and done.messages is not None:
         rounds += f"; {done.messages:,} messages" + ("" if done.bytes is None else f", {done.bytes / 1e6:,.1f} MB")

@@ -79,6 +79,8 @@ PEOPLE = {
     "codes with gaps": lambda r: without_some_codes(visits(r, r.integers(1, 5, 200), "age", "height"), r),
     "only a counter": lambda r: visits(r, [4] * 200, "visit"),
     "an income that repeats too": lambda r: visits(r, [3] * 200, "income", "age", "height"),
+    "forty rows for all": lambda r: visits(r, [40] * 40, "age", "height"),
+    "ten rows for eighteen people": lambda r: visits(r, [10] * 18, "age", "height"),
     "a wide table": lambda r: visits(r, [3] * 100, "age", "height") | noise(r, 300, 100),
 }
 
