@@ -102,12 +102,12 @@ def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, Cautio
     from p2p_labeldp.optional.updates import statement, updates_summary
     from p2p_labeldp.reports.html import markup
     from p2p_labeldp.reports.result_warnings import Caution
-    from p2p_labeldp.results.verdict import corrected
+    from p2p_labeldp.results.saved_run import corrected_verdict
 
     runs = []
     for directory in directories:
         saved = statement.result_in(directory)
-        runs.append((Path(directory).resolve().name, replace(saved, verdict=corrected(saved.verdict))))
+        runs.append((Path(directory).resolve().name, replace(saved, verdict=corrected_verdict(saved.verdict))))
     faults = list(map(statement.fault_of, directories))
     warnings = [
         (name, Caution(code=code, text=text, remedy=updates_summary.REMEDIES[code]))

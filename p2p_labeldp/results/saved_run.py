@@ -31,7 +31,7 @@ from p2p_labeldp.events import (
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.adversaries import SITE, mechanism_code
 from p2p_labeldp.results.result import Result
-from p2p_labeldp.results.verdict import corrected
+from p2p_labeldp.results.verdict import Verdict
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -116,8 +116,17 @@ def read(directory: str | Path) -> SavedRun:
     if result.open_to_all is None and _is_of_real_peers(result):  # earlier versions saved only the setting
         key = config.get("policy", {}).get("enrolment_key")
         result = msgspec.structs.replace(result, open_to_all=key is None)
-    result = msgspec.structs.replace(result, verdict=corrected(result.verdict))
+    result = msgspec.structs.replace(result, verdict=corrected_verdict(result.verdict))
     return SavedRun(name=path.resolve().name, result=result, config=config, happened=happened)
+
+
+def corrected_verdict(saved: Verdict | None) -> Verdict | None:
+    """Returns a verdict from a file as it is shown. An earlier version may have compared with a worse constant."""
+    if saved is None or not any(one.rows for one in saved.classes):
+        return saved
+    from p2p_labeldp.legacy.earlier_baselines import with_best_constant  # legacy: it rewrites that version's sentence
+
+    return with_best_constant(saved)
 
 
 def _is_of_real_peers(result: Result) -> bool:

@@ -177,15 +177,6 @@ def verdict_of(
     ).advising([] if usefulness is Usefulness.USEFUL else _advice(rows, flip, len(names), alternatives))
 
 
-def corrected(saved: Verdict | None) -> Verdict | None:
-    """Returns a verdict from a file as it is shown. An earlier version may have compared with a worse constant."""
-    if saved is None or not any(one.rows for one in saved.classes):
-        return saved
-    from p2p_labeldp.legacy.earlier_baselines import with_best_constant  # legacy: it rewrites that version's sentence
-
-    return with_best_constant(saved)
-
-
 def with_given_groups(verdict: Verdict) -> Verdict:
     """Names the user's groups as a possible cause of a poor model, because no epsilon makes up for similar groups."""
     if verdict.usefulness is Usefulness.USEFUL:

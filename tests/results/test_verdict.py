@@ -13,7 +13,8 @@ from p2p_labeldp.experiment import single_cluster
 from p2p_labeldp.legacy.earlier_baselines import commonest_class
 from p2p_labeldp.reports.terminal import result_table
 from p2p_labeldp.results.risk_figures import figures_of
-from p2p_labeldp.results.verdict import Usefulness, corrected, is_poor, verdict_of
+from p2p_labeldp.results.saved_run import corrected_verdict
+from p2p_labeldp.results.verdict import Usefulness, is_poor, verdict_of
 
 FLIP = 0.03
 
@@ -114,13 +115,13 @@ def test_a_verdict_that_was_saved_with_a_worse_constant_is_corrected(rating):
     right = counted((39, 75), (39, 25))
     sentence = f"{rating}: 64 of 114 held-out rows are right; always predicting 'ill' gets 39"
     saved = msgspec.structs.replace(right, usefulness=Usefulness.USEFUL, commonest="ill", sentence=sentence)
-    assert corrected(saved) == right
-    assert corrected(right) == right
+    assert corrected_verdict(saved) == right
+    assert corrected_verdict(right) == right
 
 
 def test_a_saved_model_of_a_single_cluster_is_not_useful_although_it_beats_the_constant():
     sentence = "useful only by chance with a single cluster: the reported labels do not depend on the features"
-    verdict = corrected(msgspec.structs.replace(counted((39, 75), (39, 75)), sentence=sentence))
+    verdict = corrected_verdict(msgspec.structs.replace(counted((39, 75), (39, 75)), sentence=sentence))
     assert (verdict.usefulness, verdict.sentence) == (Usefulness.HARDLY, f"hardly {sentence}")
 
 
