@@ -363,10 +363,13 @@ def soak(
     say: Callable[[str], None],
     early: bool,
 ) -> Outcome:
-    """Runs rounds until ``kills`` processes were killed."""
+    """Runs rounds until ``kills`` processes were killed, some at events and some at instants.
+
+    Whether a planned kill finds its victim alive depends on the computer's load, so one round can lack either kind.
+    """
     total = Outcome()
     for number, drawn in enumerate(plans, start=1):
-        if total.kills >= kills:
+        if total.kills >= kills and 0 < total.at_facts < total.kills:
             break
         with tempfile.TemporaryDirectory() as directory:
             done = Round(Path(directory), drawn, forgetful, pace, early).play()
