@@ -17,7 +17,7 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 
 from p2p_labeldp._version import __version__
-from p2p_labeldp.cli.help_layout import CommandWithHeadings, help_text
+from p2p_labeldp.cli.help_layout import FIRST_EXAMPLES, HEADINGS, CommandWithHeadings, Layout
 from p2p_labeldp.cli.options import paths, repeated
 from p2p_labeldp.cli.options.dashboard import Watchable
 from p2p_labeldp.cli.output import streams
@@ -89,7 +89,8 @@ _GROUPS = {
 }
 """The commands under each heading of ``--help``, each with the first line of its help.
 
-A command is a module with the rest of its help in ``HELP``, and with a function ``command`` or an ``app``.
+A larger command has a module in ``usage/`` with its ``USAGE``. A small one is a single module, with the rest of its
+help in ``HELP`` and with a function ``command``. A command with subcommands has ``HELP`` and an ``app``.
 """
 _SUMMARIES = {name: summary for summaries in _GROUPS.values() for name, summary in summaries.items()}
 _OF_OPTIONAL_PARTS = ("faults", "federate", *_GROUPS["Study among sites"])
@@ -156,17 +157,34 @@ def _application(usable: Container[str]) -> typer.Typer:
         rich_markup_mode=None,  # plain help: it imports nothing and reads the same everywhere
         pretty_exceptions_enable=False,
     )
-    for name in (name for name in COMMANDS if name in usable):
-        current = _RENAMED.get(name, name)
-        package = "p2p_labeldp.cli.optional" if current in _OF_OPTIONAL_PARTS else "p2p_labeldp.cli"
-        module = import_module(f"{package}.{current}")
-        text = help_text(current, _SUMMARIES[current], module.HELP)
-        if hasattr(module, "app"):
-            program.add_typer(module.app, name=name, help=text)
-        else:
-            command_class = Watchable if name in ("run", "learner") else CommandWithHeadings
-            program.command(name, help=text, cls=command_class, hidden=name in _RENAMED)(module.command)
+    for name in COMMANDS:
+        if name in usable:
+            _add_command(program, name)
     return program
+
+
+def _add_command(program: typer.Typer, name: str) -> None:
+    current = _RENAMED.get(name, name)
+    module = import_module(_declaring_module(current))
+    summary = _SUMMARIES[current]
+    if hasattr(module, "app"):
+        program.add_typer(module.app, name=name, help=f"{summary}\n\n{module.HELP}")
+    elif hasattr(module, "USAGE"):
+        module.USAGE.add_to(program, name, summary=summary)
+    else:
+        command_class = Watchable if name == "learner" else CommandWithHeadings
+        layout = Layout(
+            first_example=FIRST_EXAMPLES.get(name, ""), headings=HEADINGS.get(name, {}), command_class=command_class
+        )
+        text = layout.text(summary, module.HELP)
+        program.command(name, help=text, cls=layout.for_typer(), hidden=name in _RENAMED)(module.command)
+
+
+def _declaring_module(name: str) -> str:
+    """Returns the module that has the help and the options of a command."""
+    if find_spec(f"p2p_labeldp.cli.usage.{name}") is not None:
+        return f"p2p_labeldp.cli.usage.{name}"
+    return f"p2p_labeldp.cli.optional.{name}" if name in _OF_OPTIONAL_PARTS else f"p2p_labeldp.cli.{name}"
 
 
 def __getattr__(name: str) -> typer.Typer:

@@ -1,15 +1,14 @@
-"""The layout of the longest help texts: one example first, and the options under headings.
+"""The layout of a command's help: one example first, and the options under headings."""
 
-The headings are applied when the help is printed. The parameters of a command's function therefore keep their released
-order, and an option that no heading names is still shown, under "Other options".
-"""
+from __future__ import annotations
 
-from typing import Any
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, ClassVar
 
 from typer.core import TyperCommand
 
 FIRST_EXAMPLES = {
-    "run": "p2p-labeldp run breast-cancer",
     "learner": (
         "p2p-labeldp learner features.csv --label ill --classes no,yes \\\n"
         "        --key learner.key --out results/round-1 --exit-status"
@@ -25,11 +24,6 @@ FIRST_EXAMPLES = {
 _READING = "--leave-out --keep --read --sheet --separator --decimal --encoding"
 _TLS = "--tls-certificate --tls-key --tls-authority"
 HEADINGS = {
-    "run": {
-        "The round": "--epsilon --cluster-size --clusters --mechanism --set --engine --seed --data-dir",
-        "Your own table": f"--label --csv --classes --suggest {_READING}",
-        "Output": "--out --dashboard --json --quiet",
-    },
     "learner": {
         "The round": "--classes --label --epsilon --cluster-size --clusters --set --manifest",
         "Reading the table": _READING,
@@ -52,19 +46,13 @@ HEADINGS = {
 """The options under each heading of a command, in the order in which they are shown."""
 
 
-def help_text(name: str, summary: str, explanation: str) -> str:
-    """Returns the whole text of a command's help, with its first example if it has one."""
-    if name not in FIRST_EXAMPLES:
-        return f"{summary}\n\n{explanation}"
-    return f"{summary}\n\n\b\n    {FIRST_EXAMPLES[name]}\n\n{explanation}"
-
-
 class CommandWithHeadings(TyperCommand):
-    """Command whose help lists the options under its ``HEADINGS``, if it has any."""
+    """Command whose help lists the options under the headings of its layout, if it has any."""
+
+    layout: ClassVar[Layout | None] = None
 
     def format_options(self, ctx: Any, formatter: Any) -> None:
-        headings = HEADINGS.get(self.name or "")
-        if headings is None:
+        if self.layout is None or not self.layout.headings:
             super().format_options(ctx, formatter)
             return
         arguments = []
@@ -78,10 +66,36 @@ class CommandWithHeadings(TyperCommand):
             else:
                 options[parameter.opts[0]] = record
         sections = {"Arguments": arguments}
-        for heading, names in headings.items():
+        for heading, names in self.layout.headings.items():
             sections[heading] = [options.pop(name) for name in names.split() if name in options]
-        sections["Other options"] = list(options.values())
+        last_heading = "Options" if "Options" in sections else "Other options"
+        sections.setdefault(last_heading, []).extend(options.values())
         for heading, records in sections.items():
             if records:
                 with formatter.section(heading):
                     formatter.write_dl(records)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Layout:
+    """How the help of one command is arranged.
+
+    Args:
+        first_example: The usual use of the command, which is shown before any explanation.
+        headings: The options under each heading, in the order in which they are shown. The remaining ones follow
+            under "Other options", or under "Options" if that is a heading.
+        command_class: The class of Typer's command.
+    """
+
+    first_example: str = ""
+    headings: Mapping[str, str] = field(default_factory=dict)
+    command_class: type[CommandWithHeadings] = CommandWithHeadings
+
+    def text(self, summary: str, explanation: str) -> str:
+        """Returns the whole text of the help."""
+        example = self.first_example and f"\b\n    {self.first_example}"
+        return "\n\n".join(paragraph for paragraph in (summary, example, explanation) if paragraph)
+
+    def for_typer(self) -> type[CommandWithHeadings]:
+        """Returns the class of a command with this layout."""
+        return type(self.command_class.__name__, (self.command_class,), {"layout": self})

@@ -5,8 +5,8 @@ import re
 import pytest
 import typer
 
-from p2p_labeldp.cli import help_layout
 from p2p_labeldp.cli.app import app, main
+from p2p_labeldp.cli.usage import run
 
 
 def help_of(capsys, *words):
@@ -46,13 +46,13 @@ def test_an_example_follows_the_first_line(capsys, name):
 def test_every_option_is_listed_once_and_the_headings_name_no_other(capsys, name):
     text = help_of(capsys, name, "--help")
     assert sorted(listed_options(text)) == sorted(options_of(name))
-    for heading, options in help_layout.HEADINGS[name].items():
+    for heading, options in typer.main.get_command(app).commands[name].layout.headings.items():
         assert f"\n{heading}:\n  {options.split()[0]}" in text
         assert set(options.split()) <= set(options_of(name))
 
 
 def test_an_option_without_a_heading_is_still_shown(capsys, monkeypatch):
-    monkeypatch.setitem(help_layout.HEADINGS, "run", {"Output": "--out"})
+    monkeypatch.delitem(run.USAGE.layout.headings, "The round")
     others = help_of(capsys, "run", "--help").partition("\nOther options:\n")[2]
     assert "\n  --engine" in others
 

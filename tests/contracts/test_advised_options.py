@@ -126,12 +126,20 @@ class Caller:
     """A command, such as ``deploy compose``, or a function, such as ``simulate()``, with all that it takes."""
 
     name: str
-    definition: str
+    definitions: tuple[str, ...]
     takes: frozenset[str]
 
 
 def definition_of(function):
     return f"{function.__module__}.{function.__name__}".removeprefix("p2p_labeldp.")
+
+
+def definitions_of(command):
+    """Returns where a command begins: its function, or else its options and its ``main``."""
+    usage = getattr(command.callback, "usage", None)
+    if usage is None:
+        return (definition_of(command.callback),)
+    return definition_of(usage.options), f"cli.{usage.module}.main"
 
 
 def commands(group, prefix=""):
@@ -141,7 +149,7 @@ def commands(group, prefix=""):
             yield from commands(command, f"{name} ")
         elif not command.hidden:
             options = [option for one in command.params for option in (*one.opts, *one.secondary_opts)]
-            yield Caller(name, definition_of(command.callback), frozenset(["--help", *options, *keys_of(name)]))
+            yield Caller(name, definitions_of(command), frozenset(["--help", *options, *keys_of(name)]))
 
 
 def keys_of(command):
@@ -155,7 +163,7 @@ def functions():
         exported = getattr(p2p_labeldp, name)
         if inspect.isfunction(exported) or exported is p2p_labeldp.LabelDPClassifier:
             arguments = [f"{argument}=" for argument in inspect.signature(exported).parameters]
-            yield Caller(f"{name}()", definition_of(exported), frozenset([*arguments, *SCOPES]))
+            yield Caller(f"{name}()", (definition_of(exported),), frozenset([*arguments, *SCOPES]))
 
 
 @cache
@@ -176,7 +184,8 @@ def unusable_advice(source, caller):
     python = caller.name.endswith("()")
     return {
         (definition, advice, caller.name.split()[0])
-        for definition in source.reached_from(caller.definition)
+        for start in caller.definitions
+        for definition in source.reached_from(start)
         if not definition.endswith("HELP")  # its examples show other commands too
         for advice in advised(source.texts(definition, python=python), python=python) - caller.takes
     }
@@ -208,8 +217,8 @@ def test_a_wrong_remedy_is_found_in_another_module_for_both_kinds_of_callers():
     command = "from p2p_labeldp import checks\ndef deploy(): checks.check()"
     source = messages.Source({"checks": checks, "cli": command})
     for name, advice in (("deploy", "--engine"), ("deploy()", "engine=")):
-        assert unusable_advice(source, Caller(name, "cli.deploy", frozenset())) == {("checks.HINT", advice, name)}
-        assert unusable_advice(source, Caller(name, "cli.deploy", frozenset([advice]))) == set()
+        assert unusable_advice(source, Caller(name, ("cli.deploy",), frozenset())) == {("checks.HINT", advice, name)}
+        assert unusable_advice(source, Caller(name, ("cli.deploy",), frozenset([advice]))) == set()
 
 
 def test_every_key_in_a_message_exists():

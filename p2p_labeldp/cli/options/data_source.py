@@ -19,6 +19,7 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import Choices
+    from p2p_labeldp.mechanisms.kinds import Kind
 
 DEFAULT = "breast-cancer"
 _READING = ("classes", "leave_out", "keep", "separator", "decimal", "encoding", "read", "sheet")
@@ -27,6 +28,8 @@ OF_ROUNDS = {"seed": "--seed", "engine": "--engine"}
 OF_BOTH = {"clusters.count": "--clusters", "clusters.size": "--cluster-size", "mechanism.target_epsilon": "--epsilon"}
 """Option that sets each configuration key or parameter, for error messages."""
 
+READING_OPTIONS = "--leave-out --keep --read --sheet --separator --decimal --encoding"
+"""The options that say how a table is read, in the order of a command's help."""
 AS_IN_RUN = {
     "configuration": "csv label classes leave_out keep separator decimal encoding clusters epsilon",
     "quiet": "read sheet",
@@ -229,6 +232,15 @@ class TableOptions:
         if self.classes is not None:
             values["classes"] = list(class_lists.names_in(self.classes))
         return {name: values[name] for name in _READING if values[name] not in (None, [])}
+
+
+def kind_of(mechanism: str | None) -> Kind | None:
+    """Returns the mechanism that the option ``--mechanism`` names, which can be a class in the user's own file."""
+    if mechanism is None:
+        return None
+    from p2p_labeldp.api import own_mechanism  # only now, because it is slow to import
+
+    return own_mechanism.kind_of(mechanism)
 
 
 def _columns_of(csv: str) -> str:

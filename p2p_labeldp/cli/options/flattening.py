@@ -1,0 +1,97 @@
+"""Connects a command's dataclass of options with Typer, which needs a function with one parameter for each option."""
+
+from __future__ import annotations
+
+import inspect
+import typing
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import MISSING, dataclass, field, fields, is_dataclass
+from importlib import import_module
+from typing import Annotated, Any, TypeVar
+
+import typer
+
+from p2p_labeldp.cli.help_layout import Layout
+from p2p_labeldp.cli.options.garbage_collection import rare_collections
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, kw_only=True)
+class Options:
+    """Base class of a command's options.
+
+    A field that is annotated for Typer is an option or an argument. A field that is itself a dataclass stands for all
+    options of that group. A subclass of a group can annotate an option anew, to give it another help or to drop it.
+    """
+
+    given: frozenset[str] = frozenset()
+    """Names of the fields that the user has typed, even if their value is the default."""
+
+    def check(self) -> None:
+        """Refuses wrong options. It runs before the command's module is imported, so it must import nothing slow."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Usage:
+    """A command: the ``module`` whose function ``main`` does its work, its options, and its help."""
+
+    module: str
+    options: type[Options]
+    help: str
+    layout: Layout = field(default_factory=Layout)
+
+    def start(self, values: Mapping[str, Any], given: frozenset[str]) -> Any:
+        """Checks the options, and only then imports and runs the command, so that a mistake is reported at once."""
+        options = _filled(self.options, {**values, "given": given})
+        options.check()
+        with rare_collections():  # an import creates many objects, and hardly any garbage
+            module = import_module(f"p2p_labeldp.cli.{self.module}")
+        return module.main(options)
+
+    def add_to(self, program: typer.Typer, name: str, *, summary: str = "") -> None:
+        """Makes this a command of ``program``. The ``summary`` is the first line of its help, if that lacks one."""
+
+        def command(context: typer.Context, **values: Any) -> Any:
+            return self.start(values, typed_in(context))
+
+        context = inspect.Parameter("context", inspect.Parameter.KEYWORD_ONLY, annotation=typer.Context)
+        function = with_parameters(command, [context, *parameters_of(self.options)])
+        vars(function)["usage"] = self  # for tests, which follow a command into its code
+        program.command(name, help=self.layout.text(summary, self.help), cls=self.layout.for_typer())(function)
+
+
+def typed_in(context: typer.Context) -> frozenset[str]:
+    """Returns the names of the parameters that are on the command line."""
+    sources = {name: context.get_parameter_source(name) for name in context.params}
+    return frozenset(name for name, source in sources.items() if source is not None and source.name != "DEFAULT")
+
+
+def parameters_of(group: type) -> Iterator[inspect.Parameter]:
+    """Yields a parameter for each option of a dataclass, and of the groups in it."""
+    annotations = typing.get_type_hints(group, include_extras=True)
+    for one in fields(group):
+        annotation = annotations[one.name]
+        if typing.get_origin(annotation) is Annotated:
+            default = inspect.Parameter.empty if one.default is MISSING else one.default
+            yield inspect.Parameter(one.name, inspect.Parameter.KEYWORD_ONLY, default=default, annotation=annotation)
+        elif isinstance(annotation, type) and is_dataclass(annotation):
+            yield from parameters_of(annotation)
+
+
+def with_parameters(function: Callable[..., T], parameters: list[inspect.Parameter]) -> Callable[..., T]:
+    """Makes a function that takes any arguments show these parameters to Typer and to ``inspect``."""
+    vars(function)["__signature__"] = inspect.Signature(parameters)
+    function.__annotations__ = {parameter.name: parameter.annotation for parameter in parameters}
+    return function
+
+
+def _filled(group: type[T], values: Mapping[str, Any]) -> T:
+    """Creates a dataclass of options, and the groups in it, from the values of all options."""
+    own = {}
+    for name, annotation in typing.get_type_hints(group).items():
+        if isinstance(annotation, type) and is_dataclass(annotation):
+            own[name] = _filled(annotation, values)
+        elif name in values and annotation is not type(None):
+            own[name] = values[name]
+    return group(**own)

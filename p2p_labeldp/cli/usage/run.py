@@ -1,0 +1,122 @@
+"""The help and the options of ``run``."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from p2p_labeldp.cli.help_layout import Layout
+from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.options.dashboard import DashboardPlace, Watchable, check_watchable
+from p2p_labeldp.cli.options.flattening import Options, Usage
+from p2p_labeldp.cli.output import answers
+from p2p_labeldp.config.uses import Use
+from p2p_labeldp.engines import table as engines
+from p2p_labeldp.errors import ConfigurationError, renaming_field
+
+if TYPE_CHECKING:
+    from p2p_labeldp.mechanisms.kinds import Kind
+
+HELP = """\
+Each row of the data becomes a peer. The peers flip and exchange their labels, and a learner trains a model on their
+reports. The result says whether the model is of use, and how private the labels are.
+
+To run your own table, give its file and name the column to protect with --label; `look` first shows how the table is
+read. The number of clusters is then suggested from the features alone. Otherwise give a configuration: one of the names
+that `p2p-labeldp configs` lists, or the path of a TOML file. Larger clusters have a smaller delta and need less noise,
+and --cluster-size chooses their size.
+
+A run on your own table takes its random choices from the operating system, and a bundled data set uses seed 0. A seed
+is for tests: anyone who knows it can compute every flip, so it protects no label.
+
+By default each peer is a process. `--engine virtual` runs the same peers on a network in memory, and `--engine
+population`, the fastest, computes the round with arrays. The same seed gives the same reports on all three. The
+processes share a simulated clock, so a busy computer makes the round slower but loses no reports; --set
+network.clock=real uses real time. The exit status is 1 if peers missed deadlines and none reported.
+
+Without --engine, a table with more than 1,500 training rows runs on the population engine, or on another one if a
+setting needs it. Peers that do not fit into the free memory share processes. A note says so in both cases.
+
+To simulate a bad network, --set the keys of `conditions`: message_loss, delay, leaving, outage_share, outage_seconds,
+regions and region_delay. `--engine virtual` does so faster. --set data.peers=N chooses the number of peers.
+
+Examples:
+
+\b
+    p2p-labeldp run --set data.peers=60 --set conditions.message_loss=0.2
+    p2p-labeldp run --set data.peers=100 --cluster-size 20
+    p2p-labeldp run breast-cancer --dashboard
+    p2p-labeldp run digits --engine population --seed 7 --json
+    p2p-labeldp run --set mechanism.target_epsilon=0.5 --set data.peers=200 --out runs/half
+    p2p-labeldp run digits --engine population --mechanism cluster_rr
+    p2p-labeldp run patients.csv --label diagnosis --epsilon 1 --suggest
+    p2p-labeldp run patients.csv --label diagnosis --epsilon 1 --out runs/patients
+"""
+
+
+@dataclass(frozen=True, kw_only=True)
+class RunOptions(Options):
+    configuration: data_source.Configuration = None
+    table: data_source.TableOptions
+    suggest: Annotated[bool, typer.Option("--suggest", help="Print suggested clusters and noise, and exit.")] = False
+    engine: Annotated[
+        str,
+        typer.Option(
+            metavar="processes|virtual|population",
+            help="How to run the round: in real processes, in memory, or as arrays. Default: processes, unless there"
+            " are too many peers for them.",
+            show_default=False,
+        ),
+    ] = engines.DEFAULT
+    mechanism: data_source.Mechanism = None
+    seed: data_source.Seed = None
+    overrides: data_source.Overrides = None
+    data_dir: data_source.DataDir = None
+    out: Annotated[
+        str | None, typer.Option(metavar="DIR", help="Save result, events and reports in a new or empty directory.")
+    ] = None
+    dashboard: DashboardPlace = None
+    as_json: Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")] = False
+    quiet: answers.Quiet = False
+    verbose: answers.Verbose = False
+
+    @cached_property
+    def kind(self) -> Kind | None:
+        """The mechanism that ``--mechanism`` names."""
+        return data_source.kind_of(self.mechanism)
+
+    @cached_property
+    def source(self) -> data_source.Subject:
+        """The configuration or table, with the settings of all options."""
+        shortcuts = {"mechanism.kind": ("--mechanism", self.kind and self.kind.key)}
+        return self.table.subject(self.configuration, seed=self.seed, overrides=self.overrides, shortcuts=shortcuts)
+
+    def check(self) -> None:
+        source = self.source
+        if self.suggest and not source.own:
+            raise ConfigurationError("given without --csv; add --csv FILE", field="--suggest")
+        if self.suggest and source.config.clusters.size is not None:
+            raise ConfigurationError("given, but --cluster-size decides the clusters; leave one out", field="--suggest")
+        with renaming_field(source.options):
+            engines.named(self.engine)
+            check_watchable(self.dashboard, self.engine)
+        source.check_keys(Use("run", engine=self.engine))
+
+
+USAGE = Usage(
+    module="run",
+    options=RunOptions,
+    help=HELP,
+    layout=Layout(
+        first_example="p2p-labeldp run breast-cancer",
+        headings={
+            "The round": "--epsilon --cluster-size --clusters --mechanism --set --engine --seed --data-dir",
+            "Your own table": f"--label --csv --classes --suggest {data_source.READING_OPTIONS}",
+            "Output": "--out --dashboard --json --quiet",
+        },
+        command_class=Watchable,
+    ),
+)

@@ -1,0 +1,48 @@
+"""The released function of each command, which takes every option as an argument, in a fixed order.
+
+Today a command has a dataclass of options in ``cli.usage``, and a function ``main``. An option that has no released
+position can be given by keyword, so a new option needs no change here.
+"""
+
+import inspect
+from collections.abc import Callable
+from typing import Any
+
+import typer
+
+from p2p_labeldp.cli.options.flattening import Usage, parameters_of, typed_in, with_parameters
+from p2p_labeldp.cli.usage import run as run_usage
+
+_CONTEXT = inspect.Parameter("context", inspect.Parameter.KEYWORD_ONLY, default=None, annotation=typer.Context)
+
+
+def _in_order(usage: Usage, order: str, *, given_without_context: str | None = None) -> Callable[..., Any]:
+    """Returns the function of a command, whose first arguments have this ``order``.
+
+    Usually the arguments that a caller passes count as typed. But some functions took Typer's ``context``, and only
+    that told them what was typed. ``given_without_context`` has the options that they took as typed if they got none.
+    """
+    by_name = {parameter.name: parameter for parameter in parameters_of(usage.options)}
+    if given_without_context is not None:
+        by_name["context"] = _CONTEXT
+    ordered = [by_name.pop(name).replace(kind=inspect.Parameter.POSITIONAL_OR_KEYWORD) for name in order.split()]
+
+    def command(*args: Any, **kwargs: Any) -> Any:
+        values = inspect.signature(command).bind(*args, **kwargs).arguments
+        context = values.pop("context", None)
+        if given_without_context is None:
+            given = frozenset(values)
+        elif context is None:
+            given = frozenset(given_without_context.split())
+        else:
+            given = typed_in(context)
+        return usage.start(values, given)
+
+    return with_parameters(command, [*ordered, *by_name.values()])
+
+
+run = _in_order(
+    run_usage.USAGE,
+    "configuration csv label classes leave_out keep separator decimal encoding clusters epsilon suggest engine seed"
+    " overrides data_dir out dashboard as_json quiet read sheet mechanism verbose cluster_size",
+)

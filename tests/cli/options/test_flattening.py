@@ -1,0 +1,81 @@
+"""A command gets its options as one object, from the command line or from the arguments of its released function."""
+
+import sys
+from dataclasses import dataclass
+from types import SimpleNamespace
+from typing import Annotated
+
+import pytest
+import typer
+
+from p2p_labeldp.cli.options.flattening import Options, Usage
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.legacy.commands import _in_order
+
+
+@dataclass(frozen=True, kw_only=True)
+class Group:
+    one: Annotated[int, typer.Option()] = 1
+    two: Annotated[int | None, typer.Option()] = None
+
+
+class SmallerGroup(Group):
+    two: None
+
+
+@dataclass(frozen=True, kw_only=True)
+class TrialOptions(Options):
+    file: Annotated[str, typer.Argument()]
+    group: SmallerGroup
+    two: Annotated[str, typer.Option()] = "own"
+
+    def check(self):
+        if self.group.one < 0:
+            raise ConfigurationError("negative")
+
+
+USAGE = Usage(module="trial", options=TrialOptions, help="Tries options.")
+
+
+@pytest.fixture
+def command_that_returns_its_options(monkeypatch):
+    monkeypatch.setitem(sys.modules, "p2p_labeldp.cli.trial", SimpleNamespace(main=lambda options: options))
+
+
+def typed(line):
+    program = typer.Typer(add_completion=False)
+    USAGE.add_to(program, "trial")
+    return program(args=line.split(), standalone_mode=False)
+
+
+@pytest.mark.usefixtures("command_that_returns_its_options")
+def test_the_options_know_which_of_them_were_typed():
+    assert typed("a") == TrialOptions(file="a", group=SmallerGroup(), given=frozenset(["file"]))
+    assert typed("a --one 1").given == {"file", "one"}
+
+
+@pytest.mark.usefixtures("command_that_returns_its_options")
+def test_a_group_does_not_get_the_value_of_an_option_that_it_has_dropped():
+    options = typed("a --one 5 --two other")
+    assert (options.group, options.two) == (SmallerGroup(one=5), "other")
+
+
+def test_wrong_options_are_refused_before_the_command_is_imported():
+    with pytest.raises(ConfigurationError, match="negative"):
+        typed("a --one -1")
+    with pytest.raises(ModuleNotFoundError):
+        typed("a")
+
+
+@pytest.mark.usefixtures("command_that_returns_its_options")
+def test_a_released_function_takes_its_arguments_in_order_and_newer_options_by_keyword():
+    command = _in_order(USAGE, "file two")
+    assert command("a", "other", one=5) == typed("a --two other --one 5")
+    with pytest.raises(TypeError):
+        command("a", "other", 5)
+
+
+@pytest.mark.usefixtures("command_that_returns_its_options")
+def test_a_released_function_without_its_context_cannot_tell_what_was_typed():
+    command = _in_order(USAGE, "file context two", given_without_context="one")
+    assert command("a", None, "other").given == {"one"}
