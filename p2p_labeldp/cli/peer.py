@@ -15,15 +15,14 @@ import typer
 from p2p_labeldp import events
 from p2p_labeldp.cli.options.exit_status import Once, locks_are_faults
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.options.policy import NUMBERS, EnrolmentKey, Limits, warn, warn_without_limit
+from p2p_labeldp.cli.options.policy import NUMBERS, EnrolmentKey, Limits, label_space_of, warn, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
 from p2p_labeldp.cli.running_peers import take_part as take_part  # programs import it from here
-from p2p_labeldp.data import class_lists
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.deployment import example_file
 from p2p_labeldp.deployment.example_file import class_named
 from p2p_labeldp.deployment.shard import ShardContent, read_content
-from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
+from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.network.options import keys_of, parse_learner_address
 from p2p_labeldp.network.peer_causes import objection_in
 from p2p_labeldp.wording import clock_time
@@ -380,12 +379,6 @@ def _say(event: events.Event) -> None:
         case _:
             return
     typer.echo(f"{event.at:6.1f} s  {text}", err=True)
-
-
-def label_space_of(classes: str) -> LabelSpace:
-    """Parses the option ``--classes``."""
-    with renaming_field({"label space": "--classes"}):
-        return LabelSpace(classes=class_lists.names_in(classes))
 
 
 def _example_and_row(

@@ -8,7 +8,10 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
+from p2p_labeldp.data import class_lists
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
+from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.network.options import policy_of as policy_of
 from p2p_labeldp.reports.epsilon_scale import NEGLIGIBLE_ABOVE
 
@@ -101,6 +104,12 @@ class Limits:
     def policy(self, enrolment_key: str | None) -> Policy:
         """Checks the limits, and returns them as the peer's policy."""
         return policy_of(**asdict(self), enrolment_key=enrolment_key)
+
+
+def label_space_of(classes: str) -> LabelSpace:
+    """Parses the option ``--classes``."""
+    with renaming_field({"label space": "--classes"}):
+        return LabelSpace(classes=class_lists.names_in(classes))
 
 
 def warn_without_limit(

@@ -60,6 +60,7 @@ ORDER = "classes epsilon clusters leave_out keep read sheet separator decimal en
 class RoundOptions(data_source.TableOptions):
     """Group of the options for a table that has features and no labels."""
 
+    csv: None  # the table is the command's first argument
     label: Annotated[
         str | None,
         typer.Option(
