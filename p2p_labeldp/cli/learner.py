@@ -130,8 +130,8 @@ def command(
 
     from p2p_labeldp.cli import finished_learner
     from p2p_labeldp.cli.joining_console import JoiningConsole
-    from p2p_labeldp.cli.manifest import proposal_in
     from p2p_labeldp.cli.optional import update_learner
+    from p2p_labeldp.cli.options.manifest_file import proposal_in
     from p2p_labeldp.cli.typed_lines import typed_lines
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment import learner_start

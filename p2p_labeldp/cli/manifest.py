@@ -6,7 +6,6 @@ import json
 import os
 import time
 from dataclasses import replace
-from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
@@ -15,22 +14,19 @@ from p2p_labeldp import errors
 from p2p_labeldp.cli.options import round_source
 from p2p_labeldp.cli.options.data_source import Overrides
 from p2p_labeldp.cli.options.groups import grouped
+from p2p_labeldp.cli.options.manifest_file import ROUND_KEY_BYTES, ROUND_KEY_SUFFIX, read_envelope
 from p2p_labeldp.cli.options.policy import NUMBERS, EnrolmentKey, Limits, label_space_of, warn, warn_without_limit
 from p2p_labeldp.cli.output import new_file
-from p2p_labeldp.errors import ConfigurationError, cause, check_integer, refusing_path
-from p2p_labeldp.network.options import bytes_of, keys_in, peer_id
-from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE, MAX_ENVELOPE_BYTES
+from p2p_labeldp.errors import ConfigurationError, cause, check_integer
+from p2p_labeldp.network.options import keys_in, peer_id
+from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.wording import in_utc
 
 if TYPE_CHECKING:
     from p2p_labeldp.events import Adversary
-    from p2p_labeldp.network.learner import Proposal
     from p2p_labeldp.protocol.manifest import OpenedManifest
     from p2p_labeldp.protocol.peer.policy import Policy
-
-ROUND_KEY_SUFFIX = ".round-key"
-ROUND_KEY_BYTES = 32
 
 HELP = """\
 The manifest has the public parameters of a round, signed by its learner.
@@ -311,46 +307,11 @@ def _manifest_record(opened: OpenedManifest) -> dict[str, Any]:
     }
 
 
-def proposal_in(file: str) -> Proposal:
-    """Reads a manifest that ``manifest create`` wrote, for a learner that is to run its round.
-
-    When the round begins, the learner reads the round key from the file next to the manifest and deletes that file.
-    """
-    from p2p_labeldp.network.learner import Proposal
-
-    secret_file = Path(f"{file}{ROUND_KEY_SUFFIX}")
-    return Proposal(
-        envelope=_read(file, field="--manifest"), secret=lambda: _secret_in(secret_file), begun=secret_file.unlink
-    )
-
-
-def _secret_in(secret_file: Path) -> bytes:
-    try:
-        secret = bytes_of(secret_file.read_text(encoding="ascii", errors="replace").strip())
-    except OSError as exc:
-        raise ConfigurationError(
-            f"{str(secret_file)!r} can't be read: {exc.strerror}; each manifest works for only one round, so create a "
-            "new manifest",
-            field="--manifest",
-        ) from exc
-    if secret is None:
-        raise ConfigurationError(
-            f"{str(secret_file)!r} is not a round key; create a new manifest with `p2p-labeldp manifest create`",
-            field="--manifest",
-        )
-    return secret
-
-
-def _read(file: str, *, field: str = "FILE") -> bytes:
-    with refusing_path(file, "read", field=field), Path(file).open("rb") as opened:
-        return opened.read(MAX_ENVELOPE_BYTES + 1)
-
-
 def _open(file: str) -> OpenedManifest:
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.protocol import manifest as manifests
 
-    envelope = _read(file)
+    envelope = read_envelope(file)
     keys = Keys(bytes(32))  # any key can verify
     signer = keys.verify(manifests.KIND, envelope).peer_id
     return manifests.open_manifest(envelope, keys=keys, learner=signer)

@@ -9,8 +9,8 @@ from support.network.free_ports import free_ports
 
 from p2p_labeldp import config, experiment, simulate
 from p2p_labeldp.cli import main
-from p2p_labeldp.cli.manifest import proposal_in
 from p2p_labeldp.cli.options import round_source
+from p2p_labeldp.cli.options.manifest_file import proposal_in
 from p2p_labeldp.deployment import duration
 from p2p_labeldp.deployment import plan as planning
 from p2p_labeldp.engines import phase_lengths, virtual
