@@ -8,6 +8,7 @@ import json
 import re
 import reprlib
 from collections.abc import Callable, Iterator, Mapping
+from decimal import Decimal
 from numbers import Integral, Real
 from typing import Any, ParamSpec, TypeVar
 
@@ -51,6 +52,7 @@ MAX_AUDITED_SIZE = 20_000
 MAX_TRIALS = 10**8
 """Largest number of trials of an audit."""
 _MOST_NESTED = 2  # sections, as in exchange.deadlines.join
+_NUMBERS = ("int", "float", "int | None", "float | None")
 
 
 class Default(int):
@@ -157,17 +159,16 @@ def conditions_of(given: Mapping[str, float]) -> config.Conditions:
 def own_errors(function: Callable[P, T]) -> Callable[P, T]:
     """Decorator that applies ``plain_arguments``, checks numeric keywords, and makes errors name the arguments."""
     parameters = inspect.signature(function).parameters
-    numbers = {
-        name: parameter.annotation.split(" | ")
-        for name, parameter in parameters.items()
-        if parameter.annotation in ("int", "float", "int | None", "float | None")
-    }
+    annotations = {name: _annotation_as_text(parameter) for name, parameter in parameters.items()}
+    numbers = {name: text.split(" | ") for name, text in annotations.items() if text in _NUMBERS}
 
     @functools.wraps(function)
     def checked(*args: P.args, **kwargs: P.kwargs) -> T:
         if "groups" in parameters:
             _refuse_own_clusters(kwargs.get("clusters"))
         for name in numbers.keys() & kwargs.keys():
+            if isinstance(number := kwargs[name], Decimal) and "float" in numbers[name]:
+                kwargs[name] = float(number)
             _check_number(name, kwargs[name], *numbers[name])
         try:
             return function(*args, **kwargs)
@@ -179,6 +180,12 @@ def own_errors(function: Callable[P, T]) -> Callable[P, T]:
             raise
 
     return plain_arguments(checked)
+
+
+def _annotation_as_text(parameter: inspect.Parameter) -> str:
+    """Returns the same text whether or not the function's module defers its annotations."""
+    annotation = parameter.annotation
+    return annotation if isinstance(annotation, str) else inspect.formatannotation(annotation)
 
 
 def _refuse_own_clusters(clusters: object) -> None:

@@ -11,7 +11,7 @@ from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import Default, check_keys, dotted_settings, overrides_of, own_errors
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.optional.federated_model import FederatedModel
-from p2p_labeldp.api.seeds import seed_of
+from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.public_features import given_updates
 from p2p_labeldp.config.uses import Use
@@ -71,7 +71,7 @@ def federate(
     *,
     data: str | Path = _DATA,
     engine: str = "population",
-    seed: int | None = _SEED,
+    seed: Seed = _SEED,
     settings: Mapping[str, Any] | None = None,
     X: Any = None,
     y: Any = None,
