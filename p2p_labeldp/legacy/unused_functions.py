@@ -17,7 +17,8 @@ import numpy as np
 from p2p_labeldp.api import own_mechanism
 from p2p_labeldp.api.comparing.methods import DP_SGD, MAJORITY, logits
 from p2p_labeldp.api.measuring.cluster_audit import silent
-from p2p_labeldp.api.measuring.one_size import MeasureSettings, Playing, _cluster_audit, _code_to_audit
+from p2p_labeldp.api.measuring.one_size import Playing, _cluster_audit, _code_to_audit
+from p2p_labeldp.api.measuring.settings import MeasureSettings
 from p2p_labeldp.auditing.audit import Audit
 from p2p_labeldp.cli.options.data_source import Subject, TableOptions
 from p2p_labeldp.config import Config, load

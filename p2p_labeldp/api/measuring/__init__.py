@@ -5,7 +5,8 @@
 - ``small_clusters``: further rounds of real peers, in which rare cases are frequent
 - ``cluster_audit``: runs the rounds of one cluster and measures its epsilon
 - ``model_quality``: trains and tests the models of one cluster size
-- ``one_size``: the settings of a measurement; measures one cluster size
+- ``settings``: the settings of a measurement, and their checks
+- ``one_size``: measures one cluster size
 - ``saved_rows``: the file from which an interrupted sweep continues
 - ``result_files``: the table and the figures of a sweep
 - ``captions``: what ran and what failed, in the words that the terminal and the figures share
@@ -13,9 +14,10 @@
 - ``sweep``: measures many sizes in parallel
 """
 
-from p2p_labeldp.api.measuring.one_size import MeasureSettings, measure, planned_flip
+from p2p_labeldp.api.measuring.one_size import measure
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.measuring.saved_rows import SavedRows
+from p2p_labeldp.api.measuring.settings import MeasureSettings, planned_flip
 from p2p_labeldp.api.measuring.sweep import check, sweep
 
 __all__ = ["SavedRows", "MeasureSettings", "Row", "check", "measure", "planned_flip", "sweep"]

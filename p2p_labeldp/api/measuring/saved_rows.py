@@ -12,9 +12,9 @@ from pathlib import Path
 
 from p2p_labeldp import durable_files
 from p2p_labeldp._version import __version__
-from p2p_labeldp.api.measuring.one_size import MeasureSettings
 from p2p_labeldp.api.measuring.result_files import FIGURE, OVERVIEW, TABLE
 from p2p_labeldp.api.measuring.row import Row, from_line, to_line
+from p2p_labeldp.api.measuring.settings import MeasureSettings
 from p2p_labeldp.config import config_hash
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.reports import plots

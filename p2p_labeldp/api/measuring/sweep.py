@@ -7,9 +7,10 @@ from functools import partial
 from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.api.measuring import peer_plan
 from p2p_labeldp.api.measuring.cluster_audit import silent
-from p2p_labeldp.api.measuring.one_size import MeasureSettings, measure
+from p2p_labeldp.api.measuring.one_size import measure
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.measuring.saved_rows import SavedRows
+from p2p_labeldp.api.measuring.settings import MeasureSettings
 from p2p_labeldp.engines import table, tasks
 from p2p_labeldp.engines.peer_source import unwatched
 from p2p_labeldp.errors import ConfigurationError, TransportError
