@@ -11,6 +11,9 @@ from typing import Any
 import typer
 
 from p2p_labeldp.cli.options.flattening import Usage, parameters_of, typed_in, with_parameters
+from p2p_labeldp.cli.usage import federate as federate_usage
+from p2p_labeldp.cli.usage import look as look_usage
+from p2p_labeldp.cli.usage import predict as predict_usage
 from p2p_labeldp.cli.usage import run as run_usage
 
 _CONTEXT = inspect.Parameter("context", inspect.Parameter.KEYWORD_ONLY, default=None, annotation=typer.Context)
@@ -41,6 +44,16 @@ def _in_order(usage: Usage, order: str, *, given_without_context: str | None = N
     return with_parameters(command, [*ordered, *by_name.values()])
 
 
+federate = _in_order(
+    federate_usage.USAGE,
+    "configuration engine seed overrides data_dir as_json quiet csv label classes leave_out keep separator decimal"
+    " encoding read sheet epsilon public_table out verbose",
+)
+look = _in_order(
+    look_usage.USAGE,
+    "file label classes leave_out keep read sheet separator decimal encoding page as_json public_table verbose",
+)
+predict = _in_order(predict_usage.USAGE, "directory file out sheet separator decimal encoding")
 run = _in_order(
     run_usage.USAGE,
     "configuration csv label classes leave_out keep separator decimal encoding clusters epsilon suggest engine seed"

@@ -1,0 +1,128 @@
+"""The help and the options of ``federate``."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Annotated
+
+import typer
+
+from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.options.flattening import Options, Usage
+from p2p_labeldp.cli.output import answers
+from p2p_labeldp.config.uses import Use
+from p2p_labeldp.engines import table as engines
+from p2p_labeldp.errors import renaming_field
+
+HELP = """\
+Every peer holds one example and decides at random in each round whether it takes part. If so, it computes an update of
+the model, privatises the update's direction and norm, and sends it encrypted. The learner shrinks large updates, adds
+them up, divides by the expected number of updates, adds Gaussian noise and changes the model.
+
+With a table of your own, features and labels are both protected, and there is no seed unless you give one. A fifth of
+the rows is held out and not protected: classes, categories, scales and the verdict come from these rows alone, or from
+--public-table. The number of rounds and the step are chosen from the size of the table. --out saves the model for
+`predict`, `verify` and `report`.
+
+By default each peer is a process. The other engines run the same rounds in memory or as arrays; the same seed gives the
+same model. Without --engine, a table with too many rows for processes runs on another engine, and a note says so.
+
+The output has the model's accuracy and two guarantees: `central` holds against an adversary that sees the models, and
+`local` against the learner, which sees the updates. The value `reconstruction` of --json is not a guarantee of the run:
+it assumes that all directions of an update are equally likely. The section `updates` of the configuration has the
+settings; without it, the defaults apply.
+
+With updates.masked the peers add the noise themselves, under masks. The learner then sees only noisy sums,
+and `central` holds against it too. This needs the virtual or the population engine.
+
+Examples:
+
+\b
+    p2p-labeldp federate
+    p2p-labeldp federate patients.csv --label diagnosis --engine population --out runs/private
+    p2p-labeldp federate updates --engine population --json
+    p2p-labeldp federate digits --engine virtual --set data.peers=200 --set updates.central_epsilon=8
+    p2p-labeldp federate --engine population --set updates.sigma=0.05
+    p2p-labeldp federate masked-updates --engine population
+"""
+
+DEFAULT = "updates"
+
+
+class _TableOptions(data_source.TableOptions):
+    label: Annotated[str | None, typer.Option(metavar="COLUMN", help="The column that the model predicts.")]
+    classes: Annotated[
+        str | None, typer.Option(metavar="A,B", help="Label classes. Default: those of the held-out rows.")
+    ]
+    epsilon: Annotated[
+        float | None, typer.Option(metavar="E", help="Target of the central epsilon. Default: as configured, or 2.")
+    ]
+    clusters: None
+    cluster_size: None
+
+
+@dataclass(frozen=True, kw_only=True)
+class FederateOptions(Options):
+    configuration: Annotated[
+        str | None,
+        typer.Argument(
+            metavar="[NAME|PATH|TABLE]",
+            help=f"What to run: a configuration, or a table such as patients.xlsx. Default: {DEFAULT}.",
+            show_default=False,
+        ),
+    ] = None
+    engine: Annotated[
+        str,
+        typer.Option(
+            metavar="processes|virtual|population",
+            help="How to run the rounds: in real processes, in memory, or as arrays. Default: processes, unless there"
+            " are too many peers for them.",
+            show_default=False,
+        ),
+    ] = engines.DEFAULT
+    seed: Annotated[
+        int,
+        typer.Option(
+            metavar="N",
+            help="Seed of all random choices, 0 to 2^64 - 1. Default: 0; with a table none.",
+            show_default=False,
+        ),
+    ] = 0
+    overrides: data_source.Overrides = None
+    data_dir: data_source.DataDir = None
+    as_json: Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")] = False
+    quiet: answers.Quiet = False
+    table: _TableOptions
+    public_table: Annotated[
+        str | None, typer.Option(metavar="FILE", help="A table that needs no protection, in place of held-out rows.")
+    ] = None
+    out: Annotated[
+        str | None, typer.Option(metavar="DIR", help="Save model, guarantee and result in a new or empty directory.")
+    ] = None
+    verbose: answers.Verbose = False
+
+    @cached_property
+    def source(self) -> data_source.Subject:
+        """The configuration or table, with the settings of all options."""
+        return replace(self.table, epsilon=None).subject(
+            self.configuration or (None if self.table.csv else DEFAULT),
+            seed=self.seed if "seed" in self.given else None,  # a table has no seed unless one is given
+            overrides=self.overrides,
+            shortcuts={
+                "updates.central_epsilon": ("--epsilon", self.table.epsilon),
+                "updates.public_table": ("--public-table", self.public_table),
+            },
+        )
+
+    @property
+    def use(self) -> Use:
+        return Use("federate", "updates", self.engine)
+
+    def check(self) -> None:
+        with renaming_field(self.source.options):
+            engines.named(self.engine)
+        self.source.check_keys(self.use)
+
+
+USAGE = Usage(module="optional.federate", options=FederateOptions, help=HELP)
