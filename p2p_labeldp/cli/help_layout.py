@@ -17,7 +17,6 @@ FIRST_EXAMPLES = {
         "p2p-labeldp peer alice.json --key alice.key --classes no,yes \\\n"
         "        --listen 127.0.0.1:7801 --learner ID@127.0.0.1:7800 --max-epsilon 1"
     ),
-    "measure": "p2p-labeldp measure cluster-sizes --out sizes",
 }
 """The usual use of a command, which its help shows before any explanation."""
 

@@ -11,8 +11,10 @@ from typing import Any
 import typer
 
 from p2p_labeldp.cli.options.flattening import Usage, parameters_of, typed_in, with_parameters
+from p2p_labeldp.cli.usage import compare as compare_usage
 from p2p_labeldp.cli.usage import federate as federate_usage
 from p2p_labeldp.cli.usage import look as look_usage
+from p2p_labeldp.cli.usage import measure as measure_usage
 from p2p_labeldp.cli.usage import predict as predict_usage
 from p2p_labeldp.cli.usage import run as run_usage
 
@@ -54,6 +56,17 @@ look = _in_order(
     "file label classes leave_out keep read sheet separator decimal encoding page as_json public_table verbose",
 )
 predict = _in_order(predict_usage.USAGE, "directory file out sheet separator decimal encoding")
+compare = _in_order(
+    compare_usage.USAGE,
+    "configuration csv label classes leave_out keep separator decimal encoding clusters epsilon trials seed overrides"
+    " data_dir as_json quiet read sheet mechanism dask verbose cluster_size",
+)
+measure = _in_order(
+    measure_usage.USAGE,
+    "configuration overrides out sizes trials engine peers mechanism seed confidence jobs dask as_json quiet steps csv"
+    " label classes leave_out keep separator decimal encoding read sheet epsilon context verbose exit_status",
+    given_without_context="sizes steps",
+)
 run = _in_order(
     run_usage.USAGE,
     "configuration csv label classes leave_out keep separator decimal encoding clusters epsilon suggest engine seed"

@@ -24,6 +24,12 @@ ENDINGS = (
     *(".parquet", ".feather", ".sav", ".zsav", ".dta", ".sas7bdat", ".xpt"),
 )
 """File name suffixes of tables."""
+AS_IN_RUN = {
+    "configuration": "csv label classes leave_out keep separator decimal encoding clusters epsilon",
+    "quiet": "read sheet",
+    "verbose": "cluster_size",
+}
+"""Places of the ``TableOptions`` in `run` and `compare`, for ``grouped``."""
 T = TypeVar("T")
 Prior = npt.NDArray[np.float64]
 STAGED = {

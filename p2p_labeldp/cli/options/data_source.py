@@ -30,12 +30,6 @@ OF_BOTH = {"clusters.count": "--clusters", "clusters.size": "--cluster-size", "m
 
 READING_OPTIONS = "--leave-out --keep --read --sheet --separator --decimal --encoding"
 """The options that say how a table is read, in the order of a command's help."""
-AS_IN_RUN = {
-    "configuration": "csv label classes leave_out keep separator decimal encoding clusters epsilon",
-    "quiet": "read sheet",
-    "verbose": "cluster_size",
-}
-"""Places of the ``TableOptions`` in `run` and `compare`."""
 TABLES = (
     *(".csv", ".tsv", ".tab", ".txt", ".gz", ".zip", ".xlsx", ".xlsm", ".xls", ".xlsb", ".ods"),
     *(".parquet", ".feather", ".sav", ".zsav", ".dta", ".sas7bdat", ".xpt"),

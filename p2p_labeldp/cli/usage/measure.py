@@ -1,0 +1,134 @@
+"""The help and the options of ``measure``."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Annotated
+
+import typer
+
+from p2p_labeldp.cli.help_layout import Layout
+from p2p_labeldp.cli.options import data_source, measuring, size_sweep
+from p2p_labeldp.cli.options.flattening import Options, Usage
+from p2p_labeldp.cli.output import answers
+from p2p_labeldp.defaults import AUDIT_CONFIDENCE
+from p2p_labeldp.errors import ConfigurationError
+
+HELP = """\
+This draws how epsilon and accuracy fall as clusters grow, in less than a minute. The configuration cluster-sizes fixes
+the flip probability. Most others fix epsilon, and then show how the flip probability falls.
+
+The command runs many rounds, checks their reports, and estimates how much they reveal. That is a check on the exact
+epsilon, and is not itself a guarantee. A failed check is printed first and marked in the figure.
+
+\b
+For each cluster size, the result has these figures, and --verbose prints all:
+  - the exact epsilon against the learner, at delta = 1/size^2
+  - the measured epsilon, with a confidence interval
+  - a lower bound on epsilon from plain rounds ("at least"), and whether
+    the reports have the stated distribution ("conforms")
+  - for comparison: epsilon with a trusted shuffler, epsilon with 1 colluding
+    member, the local epsilon, and the order of magnitude in the paper
+  - the accuracy of models trained in the clusters of `run --cluster-size`, and
+    for two classes their AUC, with confidence intervals
+
+The data are those of a configuration, or your own TABLE with --label and the other table options of `run`. The accuracy
+is computed from the true labels, so only measure data that you may see. With more than two classes, epsilon gets an
+upper and a lower bound, but no estimate. With --set conditions.leaving=0.25, a quarter of each cluster leaves, and
+epsilon and accuracy are those of the members that remain.
+
+By default the rounds are computed with arrays, and no peer runs. The outcomes that determine epsilon are too rare to
+occur in plain rounds, so the estimate steers the random draws towards them and corrects for that (umbrella sampling).
+
+With --engine virtual or processes, real peers run the rounds, under the malicious rule as in a real round. Clusters
+above 256 members (128 on processes) run the curious rule, to save time. You can choose with --set exchange.adversary.
+The estimate "by flip rate" is no attack: it is the formula at the rate at which the peers flipped. The accuracy always
+comes from arrays.
+
+--mechanism names another mechanism, such as cluster_rr, or your own class. Such a mechanism gets a lower bound from
+20,000 trials, and fails if that bound is above its stated epsilon. A class that has classes = 2, a flip_probability and
+sample(labels, rng) is measured like resampling.
+
+The command writes measure.jsonl, measure.csv and a figure (measure.png, .svg and .pdf) to the directory DIR, and a
+simpler figure as measure-overview.png and .svg. After an interruption, start the same command again: it skips the sizes
+that measure.jsonl already has for the same settings.
+
+Examples:
+
+\b
+    p2p-labeldp measure cluster-sizes --sizes 8,64,512,4096 --out runs/sizes
+    p2p-labeldp measure patients.csv --label diagnosis --set mechanism.flip_probability=0.1 --sizes 10,20,40 --out mine
+    p2p-labeldp measure digits --sizes 8,16,32,64 --jobs 2 --out measured
+    p2p-labeldp measure cluster-sizes --engine virtual --out real
+    p2p-labeldp measure --mechanism mine.py:Resampling --sizes 8,16 --trials 100000 --out own
+"""
+
+SIZES = size_sweep.USUAL.sizes
+
+
+class MeasuredTable(data_source.TableOptions):
+    """The table options of ``run``, without those for clusters, because the sizes decide the clusters."""
+
+    clusters: None
+    cluster_size: None
+
+
+@dataclass(frozen=True, kw_only=True)
+class MeasureOptions(Options):
+    configuration: Annotated[
+        str, typer.Argument(metavar="[NAME|PATH|TABLE]", help="Configuration or table to measure.", show_default=True)
+    ] = data_source.DEFAULT
+    overrides: data_source.Overrides = None
+    out: Annotated[str, typer.Option(metavar="DIR", help="Directory for rows, table and figure.")] = ...  # type: ignore[assignment]  # typer: required
+    sizes: Annotated[
+        str, typer.Option(metavar="S,S,...", help=f"Cluster sizes. For cluster-sizes: {size_sweep.QUICK.sizes}.")
+    ] = SIZES
+    trials: Annotated[
+        int | None,
+        typer.Option(
+            metavar="N",
+            help="Rounds of a cluster for each lower bound. Default: 1,000,000; for cluster-sizes,"
+            f" {size_sweep.QUICK.trials:,}; with peers, enough for an interval.",
+        ),
+    ] = None
+    engine: measuring.Engine = "population"
+    peers: measuring.Peers = None
+    mechanism: data_source.Mechanism = None
+    seed: measuring.Seed = 0
+    confidence: Annotated[float, typer.Option(metavar="C", help="Confidence of each measured epsilon.")] = (
+        AUDIT_CONFIDENCE
+    )
+    jobs: Annotated[int, typer.Option(metavar="N", help="Sizes measured at the same time, each in a process.")] = 1
+    dask: answers.Dask = None
+    as_json: Annotated[bool, typer.Option("--json", help="Print the rows as one JSON object.")] = False
+    quiet: answers.Quiet = False
+    steps: Annotated[
+        int, typer.Option(metavar="N", help=f"{measuring.STEPS_HELP} For cluster-sizes: {size_sweep.QUICK.steps:,}.")
+    ] = size_sweep.USUAL.steps
+    table: MeasuredTable
+    verbose: answers.Verbose = False
+    exit_status: measuring.ExitStatus = False
+
+    @cached_property
+    def source(self) -> data_source.Subject:
+        """The configuration or table, with the settings of all options but ``--mechanism``."""
+        is_replaced = self.table.csv is not None and self.configuration == data_source.DEFAULT
+        return self.table.subject(None if is_replaced else self.configuration, seed=self.seed, overrides=self.overrides)
+
+    @cached_property
+    def cluster_sizes(self) -> list[int]:
+        """The sizes of ``--sizes``, or else the default sizes of the configuration."""
+        sizes = self.sizes if "sizes" in self.given else size_sweep.defaults_for(self.configuration).sizes
+        try:
+            return [int(size) for size in sizes.split(",")]
+        except ValueError as exc:
+            problem = f"{sizes!r} given; whole numbers separated by commas are needed"
+            raise ConfigurationError(problem, field="--sizes") from exc
+
+    def check(self) -> None:
+        _ = self.source, self.cluster_sizes  # each refuses wrong options when it is first read
+
+
+_LAYOUT = Layout(first_example="p2p-labeldp measure cluster-sizes --out sizes")
+USAGE = Usage(module="measure", options=MeasureOptions, help=HELP, layout=_LAYOUT)
