@@ -12,8 +12,11 @@ import typer
 
 from p2p_labeldp.cli.options.flattening import Usage, parameters_of, typed_in, with_parameters
 from p2p_labeldp.cli.usage import compare as compare_usage
+from p2p_labeldp.cli.usage import deploy as deploy_usage
 from p2p_labeldp.cli.usage import federate as federate_usage
+from p2p_labeldp.cli.usage import join as join_usage
 from p2p_labeldp.cli.usage import look as look_usage
+from p2p_labeldp.cli.usage import manifest as manifest_usage
 from p2p_labeldp.cli.usage import measure as measure_usage
 from p2p_labeldp.cli.usage import predict as predict_usage
 from p2p_labeldp.cli.usage import run as run_usage
@@ -46,15 +49,42 @@ def _in_order(usage: Usage, order: str, *, given_without_context: str | None = N
     return with_parameters(command, [*ordered, *by_name.values()])
 
 
+_TABLE_OF_DEPLOY = (
+    "csv label classes leave_out keep separator decimal encoding read sheet clusters epsilon cluster_size"
+)
+deploy_compose = _in_order(
+    deploy_usage.COMPOSE,
+    f"configuration peers out shards examples image subnet memory overrides {_TABLE_OF_DEPLOY}",
+    given_without_context="",
+)
+deploy_k8s = _in_order(
+    deploy_usage.K8S, f"configuration peers out shards examples image overrides storage_class {_TABLE_OF_DEPLOY}"
+)
 federate = _in_order(
     federate_usage.USAGE,
     "configuration engine seed overrides data_dir as_json quiet csv label classes leave_out keep separator decimal"
     " encoding read sheet epsilon public_table out verbose",
 )
+join = _in_order(
+    join_usage.USAGE,
+    "file table site code state listen bind max_epsilon max_local_epsilon max_colluder_epsilon sheet separator decimal"
+    " encoding as_json leave_out keep trust_learner max_delta",
+)
 look = _in_order(
     look_usage.USAGE,
     "file label classes leave_out keep read sheet separator decimal encoding page as_json public_table verbose",
 )
+manifest_check = _in_order(
+    manifest_usage.CHECK,
+    "file learner classes max_epsilon max_local_epsilon colluders max_colluder_epsilon minimum_size enrolment_key size"
+    " as_json trust_learner max_delta mechanism",
+)
+manifest_create = _in_order(
+    manifest_usage.CREATE,
+    "configuration key out overrides as_json classes epsilon clusters leave_out keep read sheet separator decimal"
+    " encoding label cluster_size",
+)
+manifest_show = _in_order(manifest_usage.SHOW, "file as_json")
 predict = _in_order(predict_usage.USAGE, "directory file out sheet separator decimal encoding")
 compare = _in_order(
     compare_usage.USAGE,

@@ -1,174 +1,164 @@
-"""``join``: runs one site of a study."""
+"""``join``: runs one site of a study. ``usage/join.py`` has its options."""
 
 from __future__ import annotations
 
+import asyncio
 import sys
-from dataclasses import replace
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 from functools import partial
-from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from p2p_labeldp.cli.optional.study_options import InvitationFile, Lines
-from p2p_labeldp.cli.options import data_source
-from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.options.policy import MaxDelta, MaxEpsilon, MaxLocalEpsilon, TrustLearner
-from p2p_labeldp.cli.options.serving import Bind, bind_of
+from p2p_labeldp.accounting.ranges import usual_delta
+from p2p_labeldp.cli.optional.study_options import Lines
+from p2p_labeldp.cli.options.data_source import OF_A_TABLE, TableOptions
+from p2p_labeldp.cli.options.serving import bind_of
+from p2p_labeldp.cli.usage.join import HIDDEN, UNLABELLED, JoinOptions
+from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import ConfigurationError, PrivacyError, renaming_field
-from p2p_labeldp.optional.sites import codes
+from p2p_labeldp.network.exits import Exit
+from p2p_labeldp.optional.sites import codes, flips, guarantee, invitation, site, site_state
+from p2p_labeldp.optional.sites.endings import Ending
+from p2p_labeldp.optional.sites.invitation import Invitation
+from p2p_labeldp.optional.sites.study import Study
+from p2p_labeldp.optional.sites.table import read_examples
+from p2p_labeldp.protocol.messages import Place
+from p2p_labeldp.protocol.peer.policy import check_delta
+from p2p_labeldp.reports.epsilon_scale import delta_warning
+from p2p_labeldp.runtime.address import parse_place
+from p2p_labeldp.runtime.sockets.stop_signals import Stopping
+from p2p_labeldp.wording import counted
 
-if TYPE_CHECKING:
-    from p2p_labeldp.optional.sites.invitation import Invitation
-
-HELP = """\
-The command asks for the study code. Call the office for it, at a number that you already had. It then shows a site
-code; read that out when the office calls back. Leave the command running: it waits for the other sites, for days if
-necessary. After a restart, the same command continues. Labels leave only flipped and encrypted; the features that the
-invitation lists go to the learner as they are.
-
-Outgoing connections are enough if the study has a relay. HTTPS_PROXY is used.
-
-\b
-Exit status:
-    0    reported
-    1    local fault; repair it and run the same command
-    2    invalid input
-    3    no report; the labels are free, because they were not released
-    4    no report; the labels are spent, so they count as released
-    5    refused by this site's limits, ledger or checks
-    143  stopped by a signal; the same command continues
-
-Example:
-
-\b
-    p2p-labeldp join heart.invite patients.csv --site Graz
-"""
-_HIDDEN = "'hidden rows'"
-_UNLABELLED = "'rows without a label'"
 _UNTRUSTED = (
     ", if its learner breaks the protocol, because an earlier version wrote the invitation; ask the office for a new"
     " one, or add --trust-learner"
 )
 
 
-@grouped("reading", data_source.TableOptions, after={"max_colluder_epsilon": "sheet separator decimal encoding"})
-def command(
-    file: InvitationFile,
-    table: Annotated[str, typer.Argument(metavar="TABLE", help="Table with one row for each person.")],
-    site: Annotated[str, typer.Option(metavar="NAME", help="Name of this site in the invitation.")],
-    code: Annotated[str | None, typer.Option("--code", metavar="CODE", help="Study code. Default: ask.")] = None,
-    state: Annotated[
-        str | None, typer.Option(metavar="DIR", help="Directory for key, ledgers and receipts. Default: TABLE.site.")
-    ] = None,
-    listen: Annotated[
-        str | None, typer.Option(metavar="HOST:PORT", help="Open port for other sites. Default: use only relays.")
-    ] = None,
-    bind: Bind = None,
-    max_epsilon: MaxEpsilon = None,
-    max_local_epsilon: MaxLocalEpsilon = None,
-    max_colluder_epsilon: Annotated[
-        float | None, typer.Option(metavar="E", help="Largest epsilon against the learner with one site.")
-    ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="Print each line as a JSON object.")] = False,
-    leave_out: Annotated[
-        list[str] | None, typer.Option(metavar="ROWS", help=f"Leave out a workbook's {_HIDDEN}, or {_UNLABELLED}.")
-    ] = None,
-    keep: Annotated[str | None, typer.Option(metavar=_HIDDEN, help="Take part with these rows too.")] = None,
-    trust_learner: TrustLearner = False,
-    max_delta: MaxDelta = None,
-    *,
-    reading: data_source.TableOptions,
-) -> int:
-    import asyncio
+@dataclass(frozen=True, slots=True)
+class _Site:
+    """The invitation within the site's limits, the site's rows with notes on them, and how far its round has come."""
 
-    from p2p_labeldp.accounting.ranges import usual_delta
-    from p2p_labeldp.network.exits import Exit
-    from p2p_labeldp.optional.sites import flips, guarantee, invitation, site_state
-    from p2p_labeldp.optional.sites.endings import Ending
-    from p2p_labeldp.optional.sites.site import check_restart, take_part
-    from p2p_labeldp.optional.sites.table import read_examples
-    from p2p_labeldp.protocol.messages import Place
-    from p2p_labeldp.protocol.peer.policy import check_delta
-    from p2p_labeldp.reports.epsilon_scale import delta_warning
-    from p2p_labeldp.runtime.address import parse_place
-    from p2p_labeldp.runtime.sockets.stop_signals import Stopping
-    from p2p_labeldp.wording import counted
+    invited: Invitation
+    examples: Sequence[Example]
+    notes: Sequence[str]
+    progress: site_state.Progress
 
-    check_delta(max_delta, field="--max-delta")
-    invited = invitation.read(file)
-    lines = Lines(as_json=as_json)
-    study = invited.study
-    directory = Path(state or f"{table}.site")
-    if site not in study.sites:
-        raise ConfigurationError(
-            f"{site!r} given; the sites of the invitation are {', '.join(study.sites)}", field="--site"
-        )
-    if listen is None and (bind is not None or not study.relays):
-        raise ConfigurationError(
-            "missing; HOST:PORT is needed with --bind, or if the study has no relay", field="--listen"
-        )
-    place = None if listen is None else Place(*parse_place(listen, field="--listen"))
-    bound = bind_of(bind)
-    if code is not None or not site_state.confirmed(directory, invited):
-        _check_code(code, invited)
-    choices = replace(
-        reading.choices(),
-        leave_out=_named_rows(leave_out, "--leave-out", _HIDDEN, _UNLABELLED),
-        keep=_named_rows(keep, "--keep", _HIDDEN),
-    )
-    progress = site_state.progress_in(directory)
-    used_flip = progress.flip_probability if progress.bound and progress.study == invited.digest else None
-    invited = flips.within(invited, max_local_epsilon, max_colluder_epsilon, used=used_flip)
-    used = partial(site_state.has_rows, directory) if progress.bound else None
-    with renaming_field({**data_source.OF_A_TABLE, "data.csv": "TABLE"}):
-        examples, notes = read_examples(table, study, choices, used=used)
-    if not state:
-        site_state.refuse_second(directory, invited, site, examples)
-    lines.say(f'"{study.title}": {counted(len(examples), "row")} of {table}')
-    lines.say(f"Private: {study.label}. Sent to the learner as they are: {', '.join(study.features)}.")
-    for sentence in (*guarantee.sentences(invited), *notes):
-        lines.say(sentence)
-    delta = usual_delta(study.minimum_size)
-    if warning := delta_warning(delta, "--max-delta "):
-        lines.say(f"warning: {warning}")
-    if trust_learner and (invited.adversary or max_epsilon is None):
-        lines.say("warning: --trust-learner has an effect only with --max-epsilon and an earlier version's invitation")
 
-    async def run() -> Ending:
-        with site_state.opened(directory, invited, examples) as opened_state, renaming_field({"address": "--listen"}):
-            name = check_restart(opened_state, name=site, place=place, say=lines.say)
-            try:
-                site_state.remember(directory, invited, name)
-            except OSError as exc:
-                if not state:
-                    lines.say(f"warning: {exc}. If you rename the table, give --state {directory}")
-            return await take_part(
-                opened_state, name=name, place=place, bind=bound, say=lines.say, stopped=stopping.event()
+def main(options: JoinOptions) -> int:
+    """Confirms the invitation, reads the table, checks the site's limits and takes part. Returns the exit status."""
+    check_delta(options.max_delta, field="--max-delta")
+    invited = invitation.read(options.file)
+    place = _place_in(invited.study, options)
+    bind = bind_of(options.bind)
+    if options.code is not None or not site_state.confirmed(options.directory, invited):
+        _check_code(options.code, invited)
+    own = _read_site(options, invited)
+    lines = Lines(as_json=options.as_json)
+    _describe_study(options, own, lines)
+
+    async def take_part(stopping: Stopping) -> Ending:
+        with (
+            site_state.opened(options.directory, own.invited, own.examples) as state,
+            renaming_field({"address": "--listen"}),
+        ):
+            name = site.check_restart(state, name=options.site, place=place, say=lines.say)
+            _remember_directory(options, own.invited, name, lines)
+            return await site.take_part(
+                state, name=name, place=place, bind=bind, say=lines.say, stopped=stopping.event()
             )
 
     try:
-        _check_limit("--max-epsilon", max_epsilon, guarantee.epsilon(invited))
-        if invited.adversary is None and not trust_learner:
-            try:
-                _check_limit("--max-epsilon", max_epsilon, invited.local_epsilon, _UNTRUSTED)
-            except PrivacyError as exc:
-                if not progress.bound or progress.checks_trust:
-                    raise
-                # legacy: the version that entered the round may not have had this check, and its command must go on
-                lines.say(f"warning: {exc}. This site goes on, because an earlier version has entered its round")
-        _check_limit("--max-local-epsilon", max_local_epsilon, invited.local_epsilon)
-        _check_limit("--max-colluder-epsilon", max_colluder_epsilon, invited.local_epsilon)
-        if max_delta is not None and delta > max_delta:
-            raise PrivacyError(f"the study has delta {delta:.4g}, above --max-delta {max_delta:g}")
+        _check_limits(options, own, lines)
         with Stopping() as stopping:
-            return lines.end(asyncio.run(run()))
+            return lines.end(asyncio.run(take_part(stopping)))
     except PrivacyError as exc:
-        refusal = f"refused: {exc}. Nothing was sent"
-        has_unfinished_round = progress.opening is not None and progress.ending is None
-        if has_unfinished_round:
-            refusal += ". The site's unfinished round is kept, and continues with the options with which it began"
-        return lines.end(Ending(Exit.REFUSED, refusal))
+        return lines.end(_refusal(exc, own.progress))
+
+
+def _place_in(study: Study, options: JoinOptions) -> Place | None:
+    """Checks that the study has this site, and returns where it listens; None if it uses only relays."""
+    if options.site not in study.sites:
+        raise ConfigurationError(
+            f"{options.site!r} given; the sites of the invitation are {', '.join(study.sites)}", field="--site"
+        )
+    if options.listen is None and (options.bind is not None or not study.relays):
+        raise ConfigurationError(
+            "missing; HOST:PORT is needed with --bind, or if the study has no relay", field="--listen"
+        )
+    return None if options.listen is None else Place(*parse_place(options.listen, field="--listen"))
+
+
+def _read_site(options: JoinOptions, invited: Invitation) -> _Site:
+    """Reads the site's state and its table. A round that has begun keeps its flip probability and its rows."""
+    directory = options.directory
+    reading = TableOptions(
+        sheet=options.sheet, separator=options.separator, decimal=options.decimal, encoding=options.encoding
+    )
+    choices = replace(
+        reading.choices(),
+        leave_out=_named_rows(options.leave_out, "--leave-out", HIDDEN, UNLABELLED),
+        keep=_named_rows(options.keep, "--keep", HIDDEN),
+    )
+    progress = site_state.progress_in(directory)
+    used_flip = progress.flip_probability if progress.bound and progress.study == invited.digest else None
+    limited = flips.within(invited, options.max_local_epsilon, options.max_colluder_epsilon, used=used_flip)
+    used = partial(site_state.has_rows, directory) if progress.bound else None
+    with renaming_field({**OF_A_TABLE, "data.csv": "TABLE"}):
+        examples, notes = read_examples(options.table, invited.study, choices, used=used)
+    if not options.state:
+        site_state.refuse_second(directory, limited, options.site, examples)
+    return _Site(limited, examples, notes, progress)
+
+
+def _describe_study(options: JoinOptions, own: _Site, lines: Lines) -> None:
+    """Says what leaves the site, and with which guarantee."""
+    study = own.invited.study
+    lines.say(f'"{study.title}": {counted(len(own.examples), "row")} of {options.table}')
+    lines.say(f"Private: {study.label}. Sent to the learner as they are: {', '.join(study.features)}.")
+    for sentence in (*guarantee.sentences(own.invited), *own.notes):
+        lines.say(sentence)
+    if warning := delta_warning(usual_delta(study.minimum_size), "--max-delta "):
+        lines.say(f"warning: {warning}")
+    if options.trust_learner and (own.invited.adversary or options.max_epsilon is None):
+        lines.say("warning: --trust-learner has an effect only with --max-epsilon and an earlier version's invitation")
+
+
+def _check_limits(options: JoinOptions, own: _Site, lines: Lines) -> None:
+    """Raises a ``PrivacyError`` if the study exceeds a limit of the site."""
+    invited = own.invited
+    _check_limit("--max-epsilon", options.max_epsilon, guarantee.epsilon(invited))
+    if invited.adversary is None and not options.trust_learner:
+        try:
+            _check_limit("--max-epsilon", options.max_epsilon, invited.local_epsilon, _UNTRUSTED)
+        except PrivacyError as exc:
+            if not own.progress.bound or own.progress.checks_trust:
+                raise
+            # legacy: the version that entered the round may not have had this check, and its command must go on
+            lines.say(f"warning: {exc}. This site goes on, because an earlier version has entered its round")
+    _check_limit("--max-local-epsilon", options.max_local_epsilon, invited.local_epsilon)
+    _check_limit("--max-colluder-epsilon", options.max_colluder_epsilon, invited.local_epsilon)
+    delta = usual_delta(invited.study.minimum_size)
+    if options.max_delta is not None and delta > options.max_delta:
+        raise PrivacyError(f"the study has delta {delta:.4g}, above --max-delta {options.max_delta:g}")
+
+
+def _remember_directory(options: JoinOptions, invited: Invitation, name: str, lines: Lines) -> None:
+    """Records where the site's state is, so that a renamed table cannot release its labels a second time."""
+    try:
+        site_state.remember(options.directory, invited, name)
+    except OSError as exc:
+        if not options.state:
+            lines.say(f"warning: {exc}. If you rename the table, give --state {options.directory}")
+
+
+def _refusal(reason: PrivacyError, progress: site_state.Progress) -> Ending:
+    refusal = f"refused: {reason}. Nothing was sent"
+    has_unfinished_round = progress.opening is not None and progress.ending is None
+    if has_unfinished_round:
+        refusal += ". The site's unfinished round is kept, and continues with the options with which it began"
+    return Ending(Exit.REFUSED, refusal)
 
 
 def _named_rows(given: str | list[str] | None, option: str, *allowed: str) -> tuple[str, ...]:

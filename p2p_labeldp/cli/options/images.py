@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-import typer
-
 from p2p_labeldp.deployment import build_context
 from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE
 
@@ -19,12 +17,6 @@ class Images:
     shards: str
     built: tuple[str, ...] = ()
     files: Mapping[str, str] = field(default_factory=dict)
-
-
-def is_typed(context: typer.Context | None) -> bool:
-    """Returns whether the command line has ``--image``, even if its value is the default."""
-    source = None if context is None else context.get_parameter_source("image")
-    return source is not None and source.name != "DEFAULT"
 
 
 def for_compose(image: str, shard_image: str | None, *, updates: bool, is_typed: bool) -> Images:

@@ -5,8 +5,10 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.network.options import bytes_of
+from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES
 
 if TYPE_CHECKING:
@@ -14,6 +16,14 @@ if TYPE_CHECKING:
 
 ROUND_KEY_SUFFIX = ".round-key"
 ROUND_KEY_BYTES = 32
+
+
+def manifest_in(file: str) -> manifests.OpenedManifest:
+    """Reads a manifest and verifies its signature, whoever has signed it."""
+    envelope = _read(file)
+    keys = Keys(bytes(32))  # any key can verify
+    signer = keys.verify(manifests.KIND, envelope).peer_id
+    return manifests.open_manifest(envelope, keys=keys, learner=signer)
 
 
 def proposal_in(file: str) -> Proposal:
@@ -25,7 +35,7 @@ def proposal_in(file: str) -> Proposal:
 
     secret_file = Path(f"{file}{ROUND_KEY_SUFFIX}")
     return Proposal(
-        envelope=read_envelope(file, field="--manifest"),
+        envelope=_read(file, field="--manifest"),
         secret=lambda: _secret_in(secret_file),
         begun=secret_file.unlink,
     )
@@ -48,7 +58,7 @@ def _secret_in(secret_file: Path) -> bytes:
     return secret
 
 
-def read_envelope(file: str, *, field: str = "FILE") -> bytes:
+def _read(file: str, *, field: str = "FILE") -> bytes:
     """Returns the signed manifest in a file. Of a larger file it reads only enough to have it refused."""
     with refusing_path(file, "read", field=field), Path(file).open("rb") as opened:
         return opened.read(MAX_ENVELOPE_BYTES + 1)

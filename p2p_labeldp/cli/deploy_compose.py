@@ -1,0 +1,131 @@
+"""``deploy compose``: writes a round for Docker Compose on one machine. ``usage/deploy.py`` has its options."""
+
+from __future__ import annotations
+
+import ipaddress
+from collections.abc import Iterator
+from pathlib import Path
+
+from p2p_labeldp.cli.deploy_planning import Planned, about_losses, held_out_file, note, note_files, plan_round
+from p2p_labeldp.cli.options import images
+from p2p_labeldp.cli.options.shard_count import Platform
+from p2p_labeldp.cli.output import next_commands, planned_effort, planned_round, progress
+from p2p_labeldp.cli.usage.deploy import ComposeOptions
+from p2p_labeldp.deployment import compose, files, needs
+from p2p_labeldp.deployment.plan import Plan, check_machine
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.runtime.processes import machine_limits
+
+
+def main(options: ComposeOptions) -> None:
+    """Plans the round, chooses its images, writes its files and prints how to start it."""
+    memory_mib = _memory_mib(options)
+    planned = plan_round(options, _platform(options, memory_mib))
+    used = images.for_compose(
+        options.image, options.shard_image, updates=planned.plan.updates, is_typed="image" in options.given
+    )
+    held_out = _write_files(options, planned, used)
+    table = note_files(options.out, planned, held_out)
+    steps = next_commands.with_compose(options.out, table=table, builds=bool(used.built))
+    _show_answer(options, planned, steps, memory_mib)
+
+
+def _memory_mib(options: ComposeOptions) -> int | None:
+    """Returns the memory of the machine that will run the round, if it is known."""
+    free = machine_limits.read().memory
+    return free >> 20 if options.memory is None and free is not None else options.memory
+
+
+def _platform(options: ComposeOptions, memory_mib: int | None) -> Platform:
+    """Returns the host names of Compose, and the limits that this machine sets to the number of containers."""
+
+    def check(peers: int, shards: int, updates: bool) -> None:
+        # Too many containers for the memory are a mistake that is easily mended. Too many peers only get a warning.
+        with_usual_shards = needs.total_mib(peers=peers, shards=needs.SHARDS, updates=updates)
+        limit = memory_mib if memory_mib is not None and with_usual_shards <= memory_mib else None
+        check_machine(peers=peers, shards=shards, memory_mib=limit, subnet=_network(options.subnet), updates=updates)
+
+    def warns(peers: int, shards: int, updates: bool) -> bool:
+        needed_mib = needs.total_mib(peers=peers, shards=shards, updates=updates)
+        lacks_memory = memory_mib is not None and needed_mib > memory_mib
+        return lacks_memory or bool(_about_neighbours(shards, updates=updates, this_one=options.memory is None))
+
+    return Platform(learner=compose.LEARNER, shard_host=compose.shard_host, check=check, warns=warns)
+
+
+def _write_files(options: ComposeOptions, planned: Planned, used: images.Images) -> dict[str, str]:
+    """Writes compose.yaml, the learner's settings and the secrets. Returns the file of held-out rows among them."""
+    plan = planned.plan
+    uid, gid = files.secrets_owner()
+    document = compose.document(
+        plan, image=used.learner, shard_image=used.shards, built=used.built, user=f"{uid}:{gid}", subnet=options.subnet
+    )
+    with progress.long_step("writing the files"):
+        text = files.as_yaml([document], heading=f"{_containers(plan)}. Written by `p2p-labeldp deploy compose`.")
+        held_out = held_out_file(options, planned)
+        public = {"compose.yaml": text, **used.files}
+        secret = compose.secrets(plan) | held_out
+        (secret if plan.updates else public)[compose.learner_path(plan)] = planned.settings
+        files.write(options.out, public=public, secret=secret)
+    return held_out
+
+
+def _show_answer(
+    options: ComposeOptions, planned: Planned, steps: list[next_commands.NextCommand], memory_mib: int | None
+) -> None:
+    plan = planned.plan
+    cores = machine_limits.read().cores
+    if about_clusters := planned_effort.about_clusters(plan, cores=cores):
+        note(about_clusters)
+    about_machine = _about_machine(plan, this_one=options.memory is None)
+    warnings = [*about_losses(plan, planned.config), *plan.warnings, *about_machine]
+    if warning := planned_effort.warning_for_compose(plan, cores=cores, memory_mib=memory_mib):
+        warnings.append(warning)
+    effort = planned_effort.summary(plan, cores=cores)
+    planned_round.show(
+        plan,
+        planned.config,
+        written=f"{Path(options.out, 'compose.yaml')}: {_containers(plan)}. {effort}",
+        secrets=f"{Path(options.out, 'secrets')} has",
+        warnings=warnings,
+        steps=steps,
+        ending=next_commands.ending(options.out, kubernetes=False),
+        verbose=options.verbose,
+    )
+
+
+def _containers(plan: Plan) -> str:
+    return f"{plan.peers} peers in {len(plan.shards)} containers, and a learner"
+
+
+def _about_machine(plan: Plan, *, this_one: bool) -> Iterator[str]:
+    """Yields the limits of the system that the containers would exceed. Another computer is taken to have defaults."""
+    files = machine_limits.read().descriptors
+    if this_one and files is not None and plan.open_files > files:
+        yield (
+            f"a container asks for {plan.open_files:,} open files, and the hard limit here is {files:,}; Docker cannot"
+            " start it unless its own limit is higher"
+        )
+    if warning := _about_neighbours(len(plan.shards), updates=plan.updates, this_one=this_one):
+        yield warning
+
+
+def _about_neighbours(shards: int, *, updates: bool, this_one: bool) -> str | None:
+    """Returns the warning for more containers than the kernel's ARP cache allows, or None."""
+    entries = needs.neighbours(shards)
+    limit = needs.neighbour_limit() if this_one else needs.USUAL_NEIGHBOURS
+    if entries <= limit or updates:  # there, peers talk only to the learner
+        return None
+    return (
+        f"the containers need {entries:,} entries in Linux's table of neighbours, and above {limit:,} connections"
+        f" fail at random; use fewer shards, or run sysctl -w net.ipv4.neigh.default.gc_thresh3={2 * entries}"
+    )
+
+
+def _network(subnet: str | None) -> ipaddress.IPv4Network | None:
+    try:
+        return None if subnet is None else ipaddress.IPv4Network(subnet)
+    except ValueError as exc:
+        raise ConfigurationError(
+            f"{subnet!r} given; a network such as 10.9.0.0/24 is needed", field="--subnet"
+        ) from exc

@@ -1,0 +1,187 @@
+"""The steps that ``deploy compose`` and ``deploy k8s`` share. ``usage/deploy.py`` has their options."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from msgspec import structs
+
+from p2p_labeldp import experiment
+from p2p_labeldp.cli.optional import update_source
+from p2p_labeldp.cli.options.data_source import Subject
+from p2p_labeldp.cli.options.shard_count import Platform, ShardCount
+from p2p_labeldp.cli.output import new_file, progress, table_notes
+from p2p_labeldp.cli.usage.deploy import DeployOptions
+from p2p_labeldp.config import Config, locate, text_files
+from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
+from p2p_labeldp.config.uses import Use
+from p2p_labeldp.deployment import files
+from p2p_labeldp.deployment import plan as planning
+from p2p_labeldp.deployment.plan import Plan
+from p2p_labeldp.deployment.shard import ShardContent, read_content
+from p2p_labeldp.errors import renaming_field
+from p2p_labeldp.experiment import config_checks, preparation, public_round
+from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.runtime.processes import machine_limits
+
+
+@dataclass(frozen=True, slots=True)
+class Planned:
+    """The plan of a round, its configuration, and the text of the learner's file."""
+
+    plan: Plan
+    config: Config
+    settings: str
+
+
+def plan_round(options: DeployOptions, platform: Platform) -> Planned:
+    """Reads the data, and plans a round of labels on a platform, or private updates if the settings ask for them."""
+    shortcuts = {"data.peers": ("--peers", options.peers)}
+    fields = {} if options.peers is None else {"data.peers": "--peers"}
+    if options.shards is None:
+        fields["--shards"] = "--shards (not given)"
+    shard_count = ShardCount(platform=platform, given=options.shards, one_for_each_peer=options.peers is not None)
+    with renaming_field(fields):
+        source = options.table.subject(
+            options.configuration, seed=None, overrides=options.overrides, deployed=True, shortcuts=shortcuts
+        )
+    if update_source.is_asked_for(source):
+        source = update_source.for_updates(source, options.table, options.overrides or (), shortcuts)
+        source.check_keys(Use("deploy", "updates"))
+        with renaming_field(fields):
+            return _plan_updates(options, replace(source, options={**source.options, **fields}), shard_count)
+    source.check_keys(Use("deploy"))
+    config_checks.check_run_by_peers(source.config)  # before a table is read and clustered
+    with renaming_field({**source.options, **fields}):
+        config = _choose_contacts_and_clusters(source, platform, brief=not options.verbose)
+        plan = _plan_labels(options, source, config, shard_count)
+    _note_shards(shard_count, plan)
+    return Planned(plan, config, plan.public_round or text_files.read(locate(source.title), field="configuration"))
+
+
+def _choose_contacts_and_clusters(source: Subject, platform: Platform, *, brief: bool) -> Config:
+    """Decides what the user has left open. With ``brief``, many notes on how columns are read become one line."""
+    config = source.config
+    if "topology.kind" in source.given:  # its effect would be easy to miss, because it is only in the secret files
+        note(f"topology.kind {config.topology.kind!r} chooses the contacts in the files of the shards")
+    else:  # on a random graph, thousands of peers would not find their clusters in time
+        config = structs.replace(config, topology=structs.replace(config.topology, kind="seeds"))
+    if source.own and source.fixed:
+        table_notes.read_aloud(config, say=True, brief=brief)
+    elif source.own:
+        config, _ = table_notes.chosen_clusters(
+            config, seed=None, fixed=False, say=True, brief=brief, file_bytes=platform.file_bytes
+        )
+    else:
+        table_notes.warn_of_revealing_columns(config)
+    public_round.warn_of_configured_table(config, layout.say)
+    return config
+
+
+def _plan_labels(options: DeployOptions, source: Subject, config: Config, shard_count: ShardCount) -> Plan:
+    peers = options.peers or len(experiment.split_of(config, seed=None).train_labels)
+    hosts = shard_count.hosts(peers=peers, updates=False)
+    with progress.long_step("planning the round and making its keys"):
+        return planning.make(
+            config,
+            peers=peers,
+            hosts=hosts,
+            learner=shard_count.platform.learner,
+            examples=_read_examples(options.examples, peers),
+            settings=source.changes,
+            cores=machine_limits.read().cores,
+            has_fixed_count=source.fixed,
+            shards_return=shard_count.platform.shards_return,
+            count_is_given="clusters.count" in source.given,
+        )
+
+
+def _plan_updates(options: DeployOptions, source: Subject, shard_count: ShardCount) -> Planned:
+    from p2p_labeldp.optional.updates import update_plan
+
+    prepared = update_source.prepared(source, layout.say, brief=not options.verbose)
+    peers = len(prepared.study)
+    hosts = shard_count.hosts(peers=peers, updates=True)
+    with progress.long_step("making the keys"):
+        plan = update_plan.make(
+            prepared,
+            hosts=hosts,
+            learner=shard_count.platform.learner,
+            examples=_read_examples(options.examples, peers),
+            shards_return=shard_count.platform.shards_return,
+        )
+    _note_shards(shard_count, plan)
+    return Planned(plan, source.config, plan.public_round or "")
+
+
+def _note_shards(shard_count: ShardCount, plan: Plan) -> None:
+    if text := shard_count.note(peers=plan.peers, shards=len(plan.shards)):
+        note(text)
+
+
+def _read_examples(directory: str | None, peers: int) -> list[ShardContent] | None:
+    if directory is None:
+        return None
+    return [read_content(str(Path(directory, f"{i}.json")), field="--examples") for i in range(peers)]
+
+
+def held_out_file(options: DeployOptions, planned: Planned) -> dict[str, str]:
+    """Returns the file with the held-out rows of a table by its name, or nothing if the learner can do without."""
+    data = planned.config.data
+    if planned.plan.updates or data.csv is None or not data.test_share or options.examples is not None:
+        return {}
+    return {files.HELD_OUT: files.held_out_csv(planned.config)}
+
+
+def note_files(out: str, planned: Planned, held_out: dict[str, str]) -> str | None:
+    """Says what the written files hold besides the round. Returns the table to suggest for ``predict``."""
+    plan = planned.plan
+    config = planned.config
+    new_file.warn_about_secrets(out)
+    if not held_out:
+        return config.data.csv
+    file = str(Path(out, *held_out))
+    share = f"{config.data.test_share:.0%}"
+    purpose = f"in {file} with their true labels, which are not protected, so that `predict` can test the model"
+    if config.data.peers is None:
+        note(f"{share} of the rows get no peer. They are {purpose}; --set data.test_share=0 deploys all")
+    else:
+        table = experiment.own_table(config)
+        assert table is not None
+        note(f"{plan.peers:,} of {len(table.labels):,} labelled rows get a peer. Another {share} are {purpose}")
+    return file
+
+
+def about_losses(plan: Plan, config: Config) -> Iterator[str]:
+    """Yields warnings if the round can do without fewer peers than it seems, or not without one of its shards."""
+    if plan.updates:  # there, peers that leave cost only their own reports
+        return
+    yield from config_checks.majority_notes(preparation.with_deployed_adversary(config))
+    shards = len(plan.shards)
+    shards_needed = plan.shards_needed
+    if shards_needed is None or shards < shards_needed:
+        share = max(math.ceil(size / shards) / size for size in plan.cluster_sizes)
+        remedies = [] if shards_needed is None else [f"use --shards {shards_needed} or more"]
+        if plan.losses.tolerated_loss_for(1) is not None:
+            remedies.append("raise the tolerated loss")
+        remedy = ", or ".join(remedies) or "use more shards, and raise the tolerated loss"
+        yield (
+            f"one shard holds up to {share:.0%} of a cluster, and mechanism.tolerated_loss is {plan.tolerated_loss:g},"
+            f" so losing a shard can spend labels without reports; {remedy}"
+        )
+    elif shards > 1 and plan.minimum_size is not None and (config.clusters.size or 0) >= USUAL_MINIMUM_SIZE:
+        # A smaller size is its own minimum, and has a warning about delta.
+        needed = math.ceil(plan.minimum_size * shards / (shards - 1))
+        if plan.smallest_cluster < needed:
+            more_peers = "" if plan.peers >= 2 * needed else f", with {2 * needed} peers or more"
+            yield (
+                f"if a shard never starts, clusters fall below the minimum size of {plan.minimum_size} and cannot"
+                f" report; --cluster-size {needed} avoids that{more_peers}"
+            )
+
+
+def note(text: str) -> None:
+    layout.say(f"note: {text}")

@@ -1,0 +1,165 @@
+"""The help and the options of ``deploy compose`` and ``deploy k8s``."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import Annotated, Any, TypeAlias
+
+import typer
+from typer.core import TyperGroup
+
+from p2p_labeldp.cli.help_layout import Layout
+from p2p_labeldp.cli.options.data_source import Configuration, Overrides, TableOptions
+from p2p_labeldp.cli.options.flattening import Options, Usage
+from p2p_labeldp.cli.output.answers import Verbose
+from p2p_labeldp.deployment import image_names, needs
+from p2p_labeldp.errors import ConfigurationError
+
+HELP = """\
+The files contain a new key and the example of every peer. So use this only for trials, or if one owner holds all
+examples. With several owners, each one runs `peer` with a key of its own.
+
+A table is read as by `run`. The learner gets its clusters, classes and how its columns are read, but no label.
+A fifth of the rows gets no peer. They are written to held-out.csv, on which `predict` tests the model.
+
+If the configuration or --set has a key of `updates`, the containers run private updates, which keep the features
+private too. A table and --epsilon are then read as by `federate`, and the learner gets the held-out rows only.
+
+Example:
+
+\b
+    p2p-labeldp deploy compose patients.csv --label diagnosis --epsilon 1 --out round
+    docker compose -f round/compose.yaml up
+"""
+
+COMPOSE_HELP = """Write a Docker Compose file for one machine.
+
+Writes compose.yaml, the learner's settings, secrets/, which only its owner can read, and image/, from which `docker
+compose up` builds the images. Prints the next commands. Says how much memory and time the round needs, and warns if
+that is too much for this computer. Refuses more containers than Compose, a bridge network or the subnet allows.
+
+Examples:
+
+\b
+    p2p-labeldp deploy compose patients.csv --label diagnosis --epsilon 1 --out round
+    p2p-labeldp deploy compose breast-cancer --peers 100 --shards 8 --out round
+    p2p-labeldp deploy compose patients.csv --label diagnosis --cluster-size 30 --out round
+    p2p-labeldp deploy compose patients.csv --label diagnosis --set updates.central_epsilon=2 --out run
+"""
+
+K8S_HELP = """Write the files for a Kubernetes cluster.
+
+Writes peers.yaml and learner.yaml, which contain secrets, result.yaml, and image/ for `docker build`. Prints the next
+commands. The cluster needs a default storage class, and a registry from which it pulls the image: give the image's name
+there with --image.
+
+Examples:
+
+\b
+    p2p-labeldp deploy k8s patients.csv --label diagnosis --image registry.example/p2p-labeldp:1 --out round
+    p2p-labeldp deploy k8s breast-cancer --peers 400 --shards 8 --out round
+"""
+
+
+Peers: TypeAlias = Annotated[
+    int | None, typer.Option(metavar="N", help="Number of peers, one example each. Default: all training rows.")
+]
+Shards: TypeAlias = Annotated[
+    int | None,
+    typer.Option(
+        metavar="M",
+        help=f"Number of containers for the peers. Default: {needs.SHARDS}, or more if a lost one would end the"
+        " round or their Kubernetes Secrets need it; with --peers, one each if so many can run without a warning.",
+    ),
+]
+Out: TypeAlias = Annotated[str, typer.Option(metavar="DIR", help="New or empty directory for the files.")]
+Examples: TypeAlias = Annotated[
+    str | None,
+    typer.Option(
+        metavar="DIR",
+        help="Directory with 0.json, 1.json, ... as `peer` reads them. Default: rows of the data set, for a trial.",
+    ),
+]
+Image: TypeAlias = Annotated[
+    str, typer.Option(metavar="IMAGE", help="Image of the containers. Compose builds one only if this is not given.")
+]
+ShardImage: TypeAlias = Annotated[
+    str | None,
+    typer.Option(
+        metavar="IMAGE",
+        help="Smaller image for the peers. Default: --image; in Compose without --image, p2p-labeldp-shard.",
+    ),
+]
+
+
+@dataclass(frozen=True, kw_only=True)
+class DeployOptions(Options):
+    """The options of both platforms."""
+
+    configuration: Configuration = None
+    peers: Peers = None
+    out: Out = ...  # type: ignore[assignment]  # required; the released functions have it after arguments with defaults
+    shards: Shards = None
+    examples: Examples = None
+    image: Image = "p2p-labeldp"
+    overrides: Overrides = None
+    table: TableOptions
+    shard_image: ShardImage = None
+    verbose: Verbose = False
+
+    def check(self) -> None:
+        image_names.check(self.image, field="--image")
+        image_names.check(self.shard_image or None, field="--shard-image")
+
+
+@dataclass(frozen=True, kw_only=True)
+class ComposeOptions(DeployOptions):
+    subnet: Annotated[
+        str | None, typer.Option(metavar="NETWORK", help="Network of the containers, such as 10.9.0.0/24.")
+    ] = None
+    memory: Annotated[
+        int | None, typer.Option(metavar="MIB", help="Memory of the machine that runs it. Default: free memory here.")
+    ] = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class KubernetesOptions(DeployOptions):
+    storage_class: Annotated[
+        str | None, typer.Option(metavar="NAME", help="Storage class of the volumes. Default: that of the cluster.")
+    ] = None
+
+    def check(self) -> None:
+        super().check()
+        name = self.storage_class
+        if name is not None and not re.fullmatch(r"[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?", name):
+            raise ConfigurationError(
+                f"{name[:80]!r} given; `kubectl get storageclass` lists the names", field="--storage-class"
+            )
+
+
+class _Platforms(TyperGroup):
+    """The command ``deploy``. Typer suggests only similar names, and ``k8s`` is not similar to what it stands for."""
+
+    def resolve_command(self, ctx: Any, args: list[str]) -> Any:
+        if args[0].lower().startswith("kube"):
+            ctx.fail(f"No such command {args[0]!r}; use `deploy k8s`")
+        return super().resolve_command(ctx, args)
+
+
+_FIRST = "--peers --out --shards --examples --image"
+COMPOSE = Usage(
+    module="deploy_compose",
+    options=ComposeOptions,
+    help=COMPOSE_HELP,
+    layout=Layout(headings={"Options": f"{_FIRST} --subnet --memory"}),
+)
+K8S = Usage(
+    module="deploy_k8s",
+    options=KubernetesOptions,
+    help=K8S_HELP,
+    layout=Layout(headings={"Options": f"{_FIRST} --set --storage-class"}),
+)
+app = typer.Typer(cls=_Platforms, help=HELP, rich_markup_mode=None, add_completion=False)
+COMPOSE.add_to(app, "compose")
+K8S.add_to(app, "k8s")

@@ -1,0 +1,80 @@
+"""The help and the options of ``join``."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from p2p_labeldp.cli.optional.study_options import InvitationFile
+from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.options.flattening import Options, Usage
+from p2p_labeldp.cli.options.policy import MaxDelta, MaxEpsilon, MaxLocalEpsilon, TrustLearner
+from p2p_labeldp.cli.options.serving import Bind
+
+HELP = """\
+The command asks for the study code. Call the office for it, at a number that you already had. It then shows a site
+code; read that out when the office calls back. Leave the command running: it waits for the other sites, for days if
+necessary. After a restart, the same command continues. Labels leave only flipped and encrypted; the features that the
+invitation lists go to the learner as they are.
+
+Outgoing connections are enough if the study has a relay. HTTPS_PROXY is used.
+
+\b
+Exit status:
+    0    reported
+    1    local fault; repair it and run the same command
+    2    invalid input
+    3    no report; the labels are free, because they were not released
+    4    no report; the labels are spent, so they count as released
+    5    refused by this site's limits, ledger or checks
+    143  stopped by a signal; the same command continues
+
+Example:
+
+\b
+    p2p-labeldp join heart.invite patients.csv --site Graz
+"""
+HIDDEN = "'hidden rows'"
+UNLABELLED = "'rows without a label'"
+
+
+@dataclass(frozen=True, kw_only=True)
+class JoinOptions(Options):
+    file: InvitationFile
+    table: Annotated[str, typer.Argument(metavar="TABLE", help="Table with one row for each person.")]
+    site: Annotated[str, typer.Option(metavar="NAME", help="Name of this site in the invitation.")]
+    code: Annotated[str | None, typer.Option("--code", metavar="CODE", help="Study code. Default: ask.")] = None
+    state: Annotated[
+        str | None, typer.Option(metavar="DIR", help="Directory for key, ledgers and receipts. Default: TABLE.site.")
+    ] = None
+    listen: Annotated[
+        str | None, typer.Option(metavar="HOST:PORT", help="Open port for other sites. Default: use only relays.")
+    ] = None
+    bind: Bind = None
+    max_epsilon: MaxEpsilon = None
+    max_local_epsilon: MaxLocalEpsilon = None
+    max_colluder_epsilon: Annotated[
+        float | None, typer.Option(metavar="E", help="Largest epsilon against the learner with one site.")
+    ] = None
+    sheet: data_source.Sheet = None
+    separator: data_source.Separator = None
+    decimal: data_source.Decimal = None
+    encoding: data_source.Encoding = None
+    as_json: Annotated[bool, typer.Option("--json", help="Print each line as a JSON object.")] = False
+    leave_out: Annotated[
+        list[str] | None, typer.Option(metavar="ROWS", help=f"Leave out a workbook's {HIDDEN}, or {UNLABELLED}.")
+    ] = None
+    keep: Annotated[str | None, typer.Option(metavar=HIDDEN, help="Take part with these rows too.")] = None
+    trust_learner: TrustLearner = False
+    max_delta: MaxDelta = None
+
+    @property
+    def directory(self) -> Path:
+        """The directory of the site's state."""
+        return Path(self.state or f"{self.table}.site")
+
+
+USAGE = Usage(module="optional.join", options=JoinOptions, help=HELP)

@@ -1,0 +1,130 @@
+"""The help and the options of ``manifest create``, ``manifest show`` and ``manifest check``."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from p2p_labeldp.cli.help_layout import Layout
+from p2p_labeldp.cli.options import round_source
+from p2p_labeldp.cli.options.data_source import READING_OPTIONS, Overrides
+from p2p_labeldp.cli.options.flattening import Options, Usage
+from p2p_labeldp.cli.options.policy import EnrolmentKey, Limits
+from p2p_labeldp.reports.terminal import layout
+
+if TYPE_CHECKING:
+    from p2p_labeldp.config import Config
+    from p2p_labeldp.experiment.public_round import PublicRound
+
+HELP = """\
+The manifest has the public parameters of a round, signed by its learner.
+
+Example:
+
+\b
+    p2p-labeldp manifest create by-hand --key learner.key --out round.manifest
+    p2p-labeldp manifest check round.manifest --learner ID --max-epsilon 1
+"""
+
+CREATE_HELP = """Sign the manifest of one round.
+
+This also writes FILE.round-key, the secret that decrypts the round's reports. Only its owner can read it, and `learner
+--manifest FILE` deletes it when the round begins. The round's deadlines are counted from now on. A TABLE has public
+features and no labels; give `learner` the same table and options.
+
+Examples:
+
+\b
+    p2p-labeldp manifest create by-hand --key learner.key --out round.manifest
+    p2p-labeldp manifest create features.csv --classes no,yes --epsilon 1 --key learner.key --out table.manifest
+"""
+
+SHOW_HELP = """Verify and print a manifest.
+
+Example:
+
+\b
+    p2p-labeldp manifest show round.manifest
+"""
+
+CHECK_HELP = """Check whether a peer would take part.
+
+The options are the peer's limits. The output gives the reasons if it would not take part. The exit status is 0 if it
+would, otherwise 1.
+
+The guarantee of a cluster depends on its size, which the manifest does not contain. It is checked for the smallest size
+that the round allows, or for each --size. In the round the peer checks the real roster again. A peer does not take part
+if this machine's clock says that it is too late to join.
+
+Nor does the manifest name the rule; each roster does. The answer is for a roster against a malicious learner, which is
+the default. A note says if the peer would decide otherwise on a curious roster, or on one of version 0.2.0.
+
+Example:
+
+\b
+    p2p-labeldp manifest check round.manifest --learner ID --classes malignant,benign --max-epsilon 1 --size 20
+"""
+
+File = Annotated[str, typer.Argument(metavar="FILE", help="The signed manifest.")]
+
+
+@dataclass(frozen=True, kw_only=True)
+class CreateOptions(Options):
+    configuration: Annotated[
+        str, typer.Argument(metavar="NAME|PATH|TABLE", help="Configuration, or table of features.")
+    ]
+    key: Annotated[str, typer.Option(metavar="FILE", help="The learner's key file, made by keygen.")]
+    out: Annotated[str, typer.Option(metavar="FILE", help="New file for the manifest.")]
+    overrides: Overrides = None
+    as_json: Annotated[bool, typer.Option("--json", help="Print the round's id as a JSON object.")] = False
+    table: round_source.RoundOptions
+
+    @cached_property
+    def round(self) -> Config | PublicRound:
+        """The round to sign. Its slow imports and its table are reached only if the options are right."""
+        return round_source.chosen(self.configuration, self.overrides, self.table, layout.say)
+
+    def check(self) -> None:
+        _ = self.round
+
+
+@dataclass(frozen=True, kw_only=True)
+class ShowOptions(Options):
+    file: File
+    as_json: Annotated[bool, typer.Option("--json", help="Print it as one JSON object.")] = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class CheckOptions(Options):
+    file: File
+    learner: Annotated[str, typer.Option(metavar="ID", help="The learner this peer expects.")]
+    classes: Annotated[str | None, typer.Option(metavar="A,B", help="Classes this peer expects, in order.")] = None
+    enrolment_key: EnrolmentKey = None
+    size: Annotated[
+        list[int] | None, typer.Option("--size", metavar="S", help="Cluster size to check; may be repeated.")
+    ] = None
+    as_json: Annotated[bool, typer.Option("--json", help="Print the answer as one JSON object.")] = False
+    limits: Limits
+
+
+_ORDER_OF_CREATE = f"--key --out --set --json --classes --epsilon --clusters {READING_OPTIONS}"
+_ORDER_OF_CHECK = (
+    "--learner --classes --max-epsilon --max-local-epsilon --colluders --max-colluder-epsilon --minimum-size"
+)
+CREATE = Usage(
+    module="manifest_create",
+    options=CreateOptions,
+    help=CREATE_HELP,
+    layout=Layout(headings={"Options": _ORDER_OF_CREATE}),
+)
+SHOW = Usage(module="manifest_show", options=ShowOptions, help=SHOW_HELP)
+CHECK = Usage(
+    module="manifest_check", options=CheckOptions, help=CHECK_HELP, layout=Layout(headings={"Options": _ORDER_OF_CHECK})
+)
+app = typer.Typer(help=HELP, rich_markup_mode=None, add_completion=False)
+CREATE.add_to(app, "create")
+SHOW.add_to(app, "show")
+CHECK.add_to(app, "check")
