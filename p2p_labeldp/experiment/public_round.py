@@ -8,6 +8,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from functools import cached_property
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
@@ -49,7 +50,7 @@ _SAMPLE_SIZE_MARGIN = (
 _MAX_CLUSTER_ROWS = 10**7  # of a cluster in a file; bounds the memory that the file can ask for
 
 
-class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, dict=True):
     """The public side of a round: settings and summaries of a table's features, but no labels.
 
     A summary can reveal features. For example, the centre of a cluster with one row is that row.
@@ -75,11 +76,15 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         return msgspec.json.encode(self).decode() + "\n"
 
     def prepared(self) -> PreparedRun:
-        """Prepares the round for its learner. The split of the result has no rows, unless they are bundled ones.
+        """Prepares the round for its learner, once. The split of the result has no rows, unless they are bundled ones.
 
         Raises:
             ConfigurationError: A setting is not allowed.
         """
+        return self._prepared
+
+    @cached_property
+    def _prepared(self) -> PreparedRun:
         config_checks.check_run_by_peers(self.config)
         fitted = Clustering.from_payload(self.clustering)
         names = self.reading.features

@@ -2,6 +2,7 @@
 
 import asyncio
 import warnings
+from unittest.mock import Mock
 
 import numpy as np
 import pandas as pd
@@ -12,7 +13,7 @@ from p2p_labeldp import ConfigurationError, config, open_round, take_part
 from p2p_labeldp.api import public_table
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import column_description
-from p2p_labeldp.experiment import public_round
+from p2p_labeldp.experiment import preparation, public_round
 from p2p_labeldp.network import own_features
 from p2p_labeldp.protocol import timetable
 
@@ -94,3 +95,11 @@ async def test_a_round_with_words_and_gaps_takes_rows_of_its_frame_and_a_person_
     result, _ = await round_of(WORDS, [WORDS.iloc[0], WORDS.iloc[5], {"age": 60, "job": None}])
     assert sorted(result.noisy.features.tolist()) == [[41, 0, 0, 0, 1], [52, 1, 1, 0, 0], [60, 0, 0, 0, 0]]
     assert len(result.predict(WORDS)) == len(WORDS)
+
+
+async def test_a_round_is_prepared_once(monkeypatch):
+    counted = Mock(wraps=preparation.prepare)
+    monkeypatch.setattr(preparation, "prepare", counted)
+    with warnings.catch_warnings(action="ignore"):
+        async with open_round([[age] for age in range(40, 60)], classes=[0, 1], epsilon=1.0, listen="127.0.0.1:0"):
+            assert counted.call_count == 1
