@@ -8,9 +8,9 @@ import tempfile
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.crypto.keys import Keys
@@ -32,16 +32,16 @@ from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.result_so_far import ResultSoFar
 from p2p_labeldp.experiment.run_experiment import Run, save_run
 from p2p_labeldp.experiment.run_round import NoProgress, Progress
+from p2p_labeldp.network import learner
+from p2p_labeldp.network.learner import LearnerSetup
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.roster import plan_for
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
 from p2p_labeldp.wording import duration
-
-if TYPE_CHECKING:
-    from p2p_labeldp.network.learner import LearnerSetup
 
 _log = logging.getLogger(__name__)
 
@@ -81,37 +81,18 @@ async def lead(
         ConfigurationError: The configuration or the state file does not allow a round; none was opened.
         OSError: The state file or ``out`` can't be written.
     """
-    from p2p_labeldp.network import learner
-    from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
-
     began = time.monotonic() - prepared.seconds
     progress = progress or NoProgress()
-    signed = learner.signed_manifest(setup)
-    prepared = tolerated_colluders.adopt_signed_threshold(prepared, signed)
+    warn = warn or say
+    opening = _check_opening(prepared, setup)
+    prepared = opening.prepared
     parameters = prepared.deployed_terms
-    keys = setup.keys
-    opened_at: float | None = None
-    prepared = replace(
-        prepared, config=preparation.with_deployed_adversary(prepared.config)
-    )  # the result names the adversary
-    resumed = learner.in_a_round(setup.store)
-    if not resumed:
-        config_checks.check_deployable(prepared.config)
-        config_checks.check_discovery(prepared.config, quorum=bool(parameters.quorum))
-    if setup.proposal is not None and not resumed:
-        opened_at = learner.check_proposal(setup.proposal, terms=parameters, keys=keys).opened  # before it listens
-    if setup.proposal is None and signed is not None:
-        learner.check_same_parameters(parameters, signed)  # before it says that it resumes
-    stored = [] if setup.store is None else setup.store.facts()
-    warnings = ignored_settings.warnings(parameters, signed, stored, keys)
-    if not resumed and (announcement := single_cluster.announcement(prepared)):
-        warnings.append(announcement)
     kept = KeptEvents()
 
     def train(collected: Collected, seen: Sequence[Event]) -> Run:
-        return deployed_result.trained(prepared, collected, seen, keys, began)
+        return deployed_result.trained(prepared, collected, seen, setup.keys, began)
 
-    so_far = ResultSoFar(out, kept.events, train, warn or say)
+    so_far = ResultSoFar(out, kept.events, train, warn)
     status = LearnerStatus(
         parameters.deadlines,
         say,
@@ -122,75 +103,130 @@ async def lead(
         how_to_end=how_to_end,
         joined_text=joined_text,
     )
-    refusals = LimitedLog(say)
+    real_pace = replace(prepared.pace, clock="real")
+    progress.playing(peers=0, clusters=len(prepared.sizes), engine="processes", pace=real_pace)
+    columns = public_round.reading_of(prepared).columns
+    announcing = replace(setup, columns=columns, announce=partial(opening.announce, say=say, warn=warn))
+    try:
+        collected = await _Listener(parameters, announcing, say, progress, status, kept).collect_reports(stopped)
+    finally:
+        await so_far.wait_until_saved()
+    status.report_merging()
+    say(f"the round is over; reports: {len(collected.reports):,}; training and computing the guarantee")
+    progress.learning()
+    done = await asyncio.to_thread(train, collected, kept.events)
+    _warn_of_unlikely_rows(prepared, collected, done, say)
+    if out is not None and setup.store is not None:
+        await asyncio.to_thread(save_run, done, out)
+    elif out is not None:
+        await _save_with_retries(done, out, stopped)
+    return done
 
-    def remember(event: Event) -> None:
-        kept.add(event)
-        status.count_event(event)
 
-    def on_event(event: Event) -> None:
-        remember(event)
-        progress.happened(event)
-        if isinstance(event, Signed):
-            _warn_of_older_members(event, parameters)
-        if setup.sink is not None:
-            setup.sink(event)
-        elif isinstance(event, SumEnded) and event.failure is not None:
-            say(f"{event.at:4.0f} s  group {event.group} has no sum: {event.failure}")
-        elif isinstance(event, Rejected):
-            refusals.say(f"refused: {event.about}")
+@dataclass(frozen=True, slots=True)
+class _Opening:
+    """A round that the learner may open or resume. ``opened_at`` is the time at which it was proposed, if it was."""
 
-    def announce(address: Address) -> None:
-        left = parameters.deadlines.join - (0.0 if opened_at is None else time.time() - opened_at)
-        what = "it resumes its interrupted round" if resumed else f"peers can join for {left:.0f} s"
+    prepared: PreparedRun
+    setup: LearnerSetup
+    resumed: bool
+    opened_at: float | None
+    warnings: list[str]
+
+    def announce(self, address: Address, *, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
+        """Tells the operator where the learner listens, and under which terms."""
+        parameters = self.prepared.deployed_terms
+        left = parameters.deadlines.join - (0.0 if self.opened_at is None else time.time() - self.opened_at)
+        what = "it resumes its interrupted round" if self.resumed else f"peers can join for {left:.0f} s"
         say(f"the learner is {address!s}; {what}; version {__version__}")
         say(f"classes: {','.join(parameters.classes)}")
-        for text in warnings:
-            (warn or say)("warning: " + text)
+        for text in self.warnings:
+            warn("warning: " + text)
         if parameters.mail:
             say(f"peers need no open port; a cluster waits {duration(parameters.mail)} for a member that is away")
         if parameters.masking is not None:
             say(tolerated_colluders.announcement(parameters))
             say(needed_members.announcement(parameters))
             for advice in needed_members.advice(parameters):
-                (warn or say)(f"warning: {advice}")
-        if warning := open_round_warning(prepared, keys):
+                warn(f"warning: {advice}")
+        if warning := open_round_warning(self.prepared, self.setup.keys):
             say(f"warning: {warning}")
-        for note in config_checks.majority_notes(prepared.config):
+        for note in config_checks.majority_notes(self.prepared.config):
             say(f"note: {note}")
-        if setup.announce is not None:
-            setup.announce(address)
+        if self.setup.announce is not None:
+            self.setup.announce(address)
 
-    async def planned() -> RoundParameters:
-        return parameters
 
-    progress.playing(
-        peers=0, clusters=len(prepared.sizes), engine="processes", pace=replace(prepared.pace, clock="real")
-    )
-    linger = learner.LINGER_SECONDS if setup.linger is None else setup.linger
-    listening = replace(setup, sink=on_event, announce=announce, retold=remember, linger=linger, watcher=status)
+def _check_opening(prepared: PreparedRun, setup: LearnerSetup) -> _Opening:
+    """Refuses a round that cannot be deployed, or that differs from the signed one, before the learner listens."""
+    signed = learner.signed_manifest(setup)
+    prepared = tolerated_colluders.adopt_signed_threshold(prepared, signed)
+    parameters = prepared.deployed_terms
+    prepared = replace(prepared, config=preparation.with_deployed_adversary(prepared.config))  # the result names it
+    resumed = learner.in_a_round(setup.store)
+    opened_at = None
+    if not resumed:
+        config_checks.check_deployable(prepared.config)
+        config_checks.check_discovery(prepared.config, quorum=bool(parameters.quorum))
+        if setup.proposal is not None:
+            opened_at = learner.check_proposal(setup.proposal, terms=parameters, keys=setup.keys).opened
+    if setup.proposal is None and signed is not None:
+        learner.check_same_parameters(parameters, signed)
+    stored = [] if setup.store is None else setup.store.facts()
+    warnings = ignored_settings.warnings(parameters, signed, stored, setup.keys)
+    if not resumed and (announcement := single_cluster.announcement(prepared)):
+        warnings.append(announcement)
+    return _Opening(prepared, setup, resumed, opened_at, warnings)
+
+
+@dataclass(slots=True)
+class _Listener:
+    """Runs the learner's side of the protocol, and passes each of its events to those who follow the round."""
+
+    parameters: RoundParameters
+    setup: LearnerSetup
+    say: Callable[[str], None]
+    progress: Progress
+    status: LearnerStatus
+    kept: KeptEvents
+
+    async def collect_reports(self, stopped: asyncio.Event) -> Collected:
+        async def planned() -> RoundParameters:
+            return self.parameters
+
+        linger = learner.LINGER_SECONDS if self.setup.linger is None else self.setup.linger
+        sink = partial(self._on_event, refusals=LimitedLog(self.say))
+        listening = replace(self.setup, sink=sink, retold=self._remember, linger=linger, watcher=self.status)
+        following = asyncio.create_task(self.status.report_periodically())
+        try:
+            return await learner.run_learner(planned, listening, stopped)
+        finally:
+            following.cancel()
+
+    def _remember(self, event: Event) -> None:
+        self.kept.add(event)
+        self.status.count_event(event)
+
+    def _on_event(self, event: Event, refusals: LimitedLog) -> None:
+        self._remember(event)
+        self.progress.happened(event)
+        if isinstance(event, Signed):
+            _warn_of_older_members(event, self.parameters)
+        if self.setup.sink is not None:
+            self.setup.sink(event)
+        elif isinstance(event, SumEnded) and event.failure is not None:
+            self.say(f"{event.at:4.0f} s  group {event.group} has no sum: {event.failure}")
+        elif isinstance(event, Rejected):
+            refusals.say(f"refused: {event.about}")
+
+
+def _warn_of_unlikely_rows(prepared: PreparedRun, collected: Collected, done: Run, say: Callable[[str], None]) -> None:
     columns = public_round.reading_of(prepared).columns
-    listening = replace(listening, columns=columns)
-    following = asyncio.create_task(status.report_periodically())
-    try:
-        collected = await learner.run_learner(planned, listening, stopped)
-    finally:
-        following.cancel()
-        await so_far.wait_until_saved()
-    status.report_merging()
-    say(f"the round is over; reports: {len(collected.reports):,}; training and computing the guarantee")
-    progress.learning()
-    done = await asyncio.to_thread(train, collected, kept.events)
     if unlikely := int(own_row.unlikely_rows(columns, done.noisy.features).sum()) if collected.reports else 0:
         say(
             f"warning: {unlikely:,} of {len(collected.reports):,} reports have a value that is impossible, or far"
             " outside those of the table; the model is trained on them too"
         )
-    if out is not None and setup.store is not None:
-        await asyncio.to_thread(save_run, done, out)
-    elif out is not None:
-        await _save_with_retries(done, out, stopped)
-    return done
 
 
 def _warn_of_older_members(roster: Signed, parameters: RoundParameters) -> None:
