@@ -1,6 +1,9 @@
 """Writes the files that start one round in containers.
 
-- ``plan``: assigns peers to containers and checks resource limits
+- ``plan``: creates the keys and assigns the peers to containers
+- ``containers``: the resulting ``Plan``, and the ports and images
+- ``timing``: the deadlines of the round
+- ``platform_limits``: refuses more containers than a platform can run
 - ``needs``: the memory and the open files of each container
 - ``shard_losses``: how many shards a round can do without
 - ``shard``: settings and secrets of one container of peers

@@ -4,7 +4,7 @@ from collections.abc import Collection
 from typing import Any
 
 from p2p_labeldp.deployment import build_context
-from p2p_labeldp.deployment.plan import IMAGE, LEARNER_PORT, OPERATOR_PORT, SHARD_IMAGE, Plan
+from p2p_labeldp.deployment.containers import IMAGE, LEARNER_PORT, OPERATOR_PORT, SHARD_IMAGE, Plan
 from p2p_labeldp.deployment.shard import encoded
 
 LEARNER = "learner"

@@ -22,8 +22,9 @@ import shlex
 from typing import Any
 
 from p2p_labeldp.deployment.compose import OPERATOR, learner_arguments, shard_options
-from p2p_labeldp.deployment.plan import FIRST_PORT, INDEXES, LEARNER_PORT, Plan
-from p2p_labeldp.deployment.plan import SECRET_BYTES as SECRET_BYTES
+from p2p_labeldp.deployment.containers import FIRST_PORT, LEARNER_PORT, Plan
+from p2p_labeldp.deployment.platform_limits import INDEXES
+from p2p_labeldp.deployment.platform_limits import SECRET_BYTES as SECRET_BYTES
 from p2p_labeldp.deployment.shard import encoded
 from p2p_labeldp.errors import ConfigurationError
 

@@ -17,7 +17,8 @@ from p2p_labeldp.config import unused_keys
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.deployment import duration
-from p2p_labeldp.deployment.plan import LEARNER_PORT, Plan, check_examples, id_of
+from p2p_labeldp.deployment.containers import LEARNER_PORT, Plan
+from p2p_labeldp.deployment.plan import check_examples, id_of
 from p2p_labeldp.deployment.shard import (
     LONGEST_NUMBER,
     HostsBySize,

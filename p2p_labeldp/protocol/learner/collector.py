@@ -1,6 +1,6 @@
 """The learner's state machine for one round. It passes each message, timer and stored event to the part that it is for.
 
-1. ``roster_signer`` lets peers join, until each cluster has a signed roster.
+1. ``joining`` finds out who takes part, and ``roster_signer`` then signs a roster for each cluster.
 2. The members call each other, which the learner does not see. ``pools`` helps each cluster to agree on a pool.
 3. ``report_intake`` accepts one report from each member of a pool.
 4. When the round is over, ``reports`` has the examples for the training, and the learner drops the key that opens
@@ -23,6 +23,7 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.events import SHORT_ID, Adversary, Counted, Event, Name, Opened, Pooled, Settled
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
+from p2p_labeldp.protocol.learner.joining import Joining
 from p2p_labeldp.protocol.learner.leavers import Leavers
 from p2p_labeldp.protocol.learner.merging import Grouping
 from p2p_labeldp.protocol.learner.outlook import Outlook
@@ -115,7 +116,7 @@ class Collector(StateMachine):
         self._patience = opened.manifest.patience
 
         # Parts
-        self._signer = RosterSigner(
+        self._joining = Joining(
             self,
             envelope=envelope,
             opened=opened,
@@ -124,27 +125,33 @@ class Collector(StateMachine):
             adversary=adversary,
             fan_out=fan_out,
             ends_joining=ends_joining,
-            flawless_network=flawless_network,
             is_gathering=lambda: self.state is CollectorState.GATHERING,
             on_deadline=self._on_join_deadline,
+        )
+        self._signer = RosterSigner(
+            self,
+            self._joining,
+            opened=opened,
+            keys=keys,
+            flawless_network=flawless_network,
             on_timetable=self._on_timetable,
             on_refusal=self._on_refusal,
             screen_roster_request=self._screen_roster_request,
         )
-        self._leavers = Leavers(machine=self, gone=self._signer.records.gone, on_change=self._note_leaver)
+        self._leavers = Leavers(machine=self, gone=self._joining.records.gone, on_change=self._note_leaver)
         self._pools = Pools(machine=self, manifest=opened.manifest, keys=keys)
         self._stragglers = Stragglers(self, deadlines=self._deadlines)
         self._intake = ReportIntake(
             self, opened=opened, keys=keys, signer=self._signer, pools=self._pools, stragglers=self._stragglers
         )
-        self.early_start = self._signer.early_start
+        self.early_start = self._joining.early_start
 
         # State of the parts, which only they change
         self.rosters = self._signer.rosters
         self.addresses = self._signer.addresses
         self.reports = self._intake.reports
         self._cluster_of = self._signer.cluster_of
-        self._gone = self._signer.records.gone
+        self._gone = self._joining.records.gone
 
         # Its own state
         self.accepts_from = self._deadlines.closing  # seconds since the round opened; a timetable makes it earlier
@@ -166,17 +173,17 @@ class Collector(StateMachine):
 
     @property
     def records(self) -> int:
-        return len(self._signer.records)
+        return len(self._joining.records)
 
     @property
     def puts_off_rosters(self) -> bool:
         """Whether it waits to see if silent peers have gone, or were only cut off (``attendance``)."""
-        return self._signer.is_put_off and self.state is CollectorState.GATHERING
+        return self._joining.is_put_off and self.state is CollectorState.GATHERING
 
     @property
     def left_out(self) -> int:
         """Number of outbound-only peers that have joined, but are in no roster."""
-        return 0 if self.state is CollectorState.GATHERING else len(self._signer.records.left_out)
+        return 0 if self.state is CollectorState.GATHERING else len(self._joining.records.left_out)
 
     @property
     def grouping(self) -> Grouping:
@@ -202,7 +209,7 @@ class Collector(StateMachine):
             return
 
         if self.state is CollectorState.GATHERING:
-            self._signer.start(now, restarted=bool(self._log))
+            self._joining.start(now, restarted=bool(self._log))
         else:
             has_timetable = any(isinstance(event, TimedBy) for event in self._log)
             self._pools.start(now)
@@ -251,8 +258,11 @@ class Collector(StateMachine):
     def _recall(self, event: Event) -> None:
         """Applies a stored event after a restart."""
         match event:
-            case Heard() | Recorded() | Introduced() | Visited():
+            case Heard():
+                self._joining.recall(event)
                 self._signer.recall(event)
+            case Recorded() | Introduced() | Visited():
+                self._joining.recall(event)
             case Departed():
                 self._leavers.recall(event)
             case Rostered():
@@ -287,14 +297,17 @@ class Collector(StateMachine):
         """Passes a message to the part that it is for, and returns the reply."""
         match message:
             case GetManifest():
-                return self._signer.reply_with_manifest(message, sender, now)
+                self._signer.note_address(Address(sender, message.host, message.port))
+                return self._joining.reply_with_manifest(message, sender, now, is_rostered=sender in self._cluster_of)
             case CallBack():
-                return self._signer.discovery.call_back(Address(sender, message.host, message.port), now)
+                return self._joining.discovery.call_back(Address(sender, message.host, message.port), now)
             case Digest() if self._fan_out:
-                return self._signer.introduce(message, sender)
+                return self._joining.introduce(message, sender)
             case Push():
                 self._leavers.note(sender, now, is_gone=False)
-                return self._signer.take_record(message, sender, now)
+                if self._patience and self.state is not CollectorState.GATHERING:
+                    return self._signer.take_late_record(message, sender, now)
+                return self._joining.take_record(message, sender, now)
             case GetRoster():
                 self._leavers.note(sender, now, is_gone=False)  # a peer that has its outcome asks no more
                 reply = self._signer.reply_with_roster(message, sender, now)
@@ -315,7 +328,7 @@ class Collector(StateMachine):
         """Ends the round, keeping the accepted reports. Drops the round's key, so no more can be decrypted."""
         if self.state is CollectorState.ENDED:
             return
-        self._signer.survey.close(now)
+        self._joining.survey.close(now)
         self._mark_closed(now)
         for event in self.summarize_clusters(now):
             self.persist(event)
@@ -343,7 +356,8 @@ class Collector(StateMachine):
         self.whole = self.complete or at >= self._deadlines.report + self._patience
         self._transition("end")
         self._round_keys = None
-        self._signer.end()
+        self._joining.end()
+        self._signer.early.end()
 
     # -- rosters and pools -----------------------------------------------------------------------------------------
 
@@ -368,7 +382,7 @@ class Collector(StateMachine):
         if agreement is not None:
             agreement.note_leaver(member, is_gone=is_gone)
         if is_gone:
-            self._signer.attendance.forget(member)
+            self._joining.attendance.forget(member)
             self._stragglers.forget(member)
             self._pools.uninformed.discard(member)
         elif agreement is None and member in self._cluster_of and member not in self.reports:
@@ -399,7 +413,7 @@ class Collector(StateMachine):
 
     def find_progress(self, now: float) -> PhaseProgress | None:
         """Returns how far the long work of this phase is, for the operator; None if there is none."""
-        survey = self._signer.survey
+        survey = self._joining.survey
         if self.state is CollectorState.GATHERING and survey.began is not None:
             return PhaseProgress("gossip", *survey.finished_clusters)
         return self._pools.find_progress(now)
@@ -416,7 +430,7 @@ class Collector(StateMachine):
 
     def foresee_end_of_joining(self) -> float | None:
         """Returns when the learner will go on without the expected peers that have not joined, if it knows that."""
-        return self._signer.discovery.foresee_early_end() if self.early_start.is_joining() else None
+        return self._joining.discovery.foresee_early_end() if self.early_start.is_joining() else None
 
     @property
     def open_clusters(self) -> set[int]:

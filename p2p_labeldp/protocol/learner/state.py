@@ -6,7 +6,7 @@
     ACCEPTING   report deadline   the same, and Report in a cluster under the rule of 0.2.0
     ENDED
 
-``roster_signer`` has the work of the first state, and ``pools`` and ``report_intake`` have that of the next two.
+``joining`` and ``roster_signer`` do the work of the first state, and ``pools`` and ``report_intake`` of the next two.
 """
 
 from enum import Enum, auto

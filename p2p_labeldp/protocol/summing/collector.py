@@ -92,7 +92,7 @@ class SumCollector(Collector):
         late to refuse that record, because the members would insist on a roster with it.
         """
         has_one_group = self.opened.clustering.count == 1
-        return has_one_group and self._signer.discovery.is_group_full(0) and not self._signer.knows(peer)
+        return has_one_group and self._joining.discovery.is_group_full(0) and not self._signer.knows(peer)
 
     def retell(self, log: Iterable[Event]) -> Iterator[Event]:
         """Returns the public events before the last restart, those of the sums included."""

@@ -33,7 +33,7 @@ def test_a_peer_whose_name_works_late_is_asked_for_its_record_again():
     learner = started_learner()
     learner.receive(GetManifest("slow-name", 7000), keys(1).peer_id, 0.0)
     for _ in range(TRIES):
-        learner.machine._signer.discovery.on_pull(0.0)
+        learner.machine._joining.discovery.on_pull(0.0)
         learner.settle()
         learner.fail(learner.sent(Digest)[-1], "unreachable", 0.0)
     learner.run(1.5)

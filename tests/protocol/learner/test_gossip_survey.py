@@ -83,7 +83,7 @@ def test_members_notice_that_a_roster_leaves_somebody_out_only_after_gossip(fan_
     sign_rosters = learner._handlers["join"]
 
     def sign_without_the_victim(now):
-        learner._signer.records.of(0).strike(scene.ids[victim])
+        learner._joining.records.of(0).strike(scene.ids[victim])
         sign_rosters(now)
 
     learner._handlers["join"] = sign_without_the_victim

@@ -98,7 +98,7 @@ def test_before_the_deadline_the_learner_asks_a_hub_and_another_member(hub, monk
     other_members = set()
     for seed in range(10):
         learner = Driver(collector())
-        learner.machine._signer.discovery._rng.seed(seed)
+        learner.machine._joining.discovery._rng.seed(seed)
         learner.start()
         offer_records(learner, *peer_records(MEMBERS))
         learner.run(DEADLINES.join - 0.6)
