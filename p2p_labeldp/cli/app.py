@@ -17,9 +17,8 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 
 from p2p_labeldp._version import __version__
-from p2p_labeldp.cli.help_layout import FIRST_EXAMPLES, HEADINGS, CommandWithHeadings, Layout
+from p2p_labeldp.cli.help_layout import FIRST_EXAMPLES, HEADINGS, Layout
 from p2p_labeldp.cli.options import paths, repeated
-from p2p_labeldp.cli.options.dashboard import Watchable
 from p2p_labeldp.cli.output import streams
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, printing_warnings
 from p2p_labeldp.plain_values import plain
@@ -172,10 +171,7 @@ def _add_command(program: typer.Typer, name: str) -> None:
     elif hasattr(module, "USAGE"):
         module.USAGE.add_to(program, name, summary=summary)
     else:
-        command_class = Watchable if name == "learner" else CommandWithHeadings
-        layout = Layout(
-            first_example=FIRST_EXAMPLES.get(name, ""), headings=HEADINGS.get(name, {}), command_class=command_class
-        )
+        layout = Layout(first_example=FIRST_EXAMPLES.get(name, ""), headings=HEADINGS.get(name, {}))
         text = layout.text(summary, module.HELP)
         program.command(name, help=text, cls=layout.for_typer(), hidden=name in _RENAMED)(module.command)
 

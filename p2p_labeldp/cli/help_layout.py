@@ -8,40 +8,10 @@ from typing import Any, ClassVar
 
 from typer.core import TyperCommand
 
-FIRST_EXAMPLES = {
-    "learner": (
-        "p2p-labeldp learner features.csv --label ill --classes no,yes \\\n"
-        "        --key learner.key --out results/round-1 --exit-status"
-    ),
-    "peer": (
-        "p2p-labeldp peer alice.json --key alice.key --classes no,yes \\\n"
-        "        --listen 127.0.0.1:7801 --learner ID@127.0.0.1:7800 --max-epsilon 1"
-    ),
-}
+FIRST_EXAMPLES: dict[str, str] = {}
 """The usual use of a command, which its help shows before any explanation."""
 
-_READING = "--leave-out --keep --read --sheet --separator --decimal --encoding"
-_TLS = "--tls-certificate --tls-key --tls-authority"
-HEADINGS = {
-    "learner": {
-        "The round": "--classes --label --epsilon --cluster-size --clusters --set --manifest",
-        "Reading the table": _READING,
-        "Key and state": "--key --state --used --new-state",
-        "Network": f"--listen --bind {_TLS}",
-        "Output": "--out --dashboard --json --quiet --log-json",
-        "Running as a service": "--exit-status --end-command --operator",
-    },
-    "peer": {
-        "The round": "--learner --classes --keep --updates --enrolment --once --leave",
-        "Your privacy limits": (
-            "--max-epsilon --max-delta --max-local-epsilon --max-colluder-epsilon --colluders --label-budget"
-            " --minimum-size --mechanism --enrolment-key --trust-learner"
-        ),
-        "Key and state": "--key --state --new-state --label-id --another-roster",
-        "Network": f"--listen --bind --contact {_TLS}",
-        "Output": "--json --quiet --log-json --exit-status --operator",
-    },
-}
+HEADINGS: dict[str, dict[str, str]] = {}
 """The options under each heading of a command, in the order in which they are shown."""
 
 

@@ -1,203 +1,183 @@
-"""``shard``: runs several peers of one round in one process, for example in a container."""
+"""``shard``: runs several peers of one round in one process, for example in a container.
+
+``usage/shard.py`` has its options. ``options.shard`` is the content of its FILE, with a ``Member`` for each peer.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import AbstractContextManager, ExitStack
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 import typer
 
+from p2p_labeldp import durable_files
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options.garbage_collection import rare_collections
-from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.options.policy import TrustLearner, warn, warn_without_limit
+from p2p_labeldp.cli.options.own_example import example_of
+from p2p_labeldp.cli.options.policy import warn, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
+from p2p_labeldp.cli.output.peer_events import tell_outcome
+from p2p_labeldp.cli.output.peer_guarantee import Announcer
+from p2p_labeldp.cli.output.visits import Returns
+from p2p_labeldp.cli.running_peers import take_part
+from p2p_labeldp.cli.usage.shard import ShardOptions
+from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.deployment.shard import Member, Shard, ShardLimits, read
+from p2p_labeldp.deployment.shard import Member, Shard, ShardLimits
 from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
-from p2p_labeldp.events import Ended, Outcome
-from p2p_labeldp.network.options import address_of, bind_of, bytes_of, parse_learner_address, policy_of
+from p2p_labeldp.events import Ended, Event, Outcome
+from p2p_labeldp.network import deployed_peers, key_state
+from p2p_labeldp.network.options import address_of, bind_of, bytes_of, parse_learner_address
+from p2p_labeldp.network.peer_setup import PeerSetup
+from p2p_labeldp.randomness import Secret
+from p2p_labeldp.runtime.address import parse_place
+from p2p_labeldp.runtime.sockets.open_files import raise_descriptor_limit
+from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from p2p_labeldp.network.peer_setup import PeerSetup
     from p2p_labeldp.optional.updates.peer import UpdatePeer
-    from p2p_labeldp.protocol.peer.policy import Policy
 
-    _OpenPeer = Callable[..., AbstractContextManager[PeerSetup | UpdatePeer]]
-    """Opens a member's state file, given the arguments that the functions ``opened`` of both pipelines share."""
-
-HELP = """\
-FILE is a JSON file written by `deploy`. It has learner (ID@HOST:PORT), classes, host, limits (the options of `peer`)
-and peers, each with key, port, example, contacts and enrolment. It contains secrets, so only its owner should be able
-to read it. Each peer has its own state file in --state. Without a limit on epsilon the learner chooses how much is
-revealed, and this command warns.
-
-With "updates": true in FILE, the peers take part in private updates and in nothing else, as with `peer --updates`.
-
-After a crash, a reboot or SIGTERM, the same command continues the round. SIGUSR1 makes the peers leave it, and so does
-Ctrl-C without --exit-status. With that option, the status is 0 only when every peer has an outcome.
-
-A peer with the port 0 and no contacts needs no open port, as with `peer` without --listen. If all are such peers,
---once makes one visit for each. The status is then 6 or 7 if any must come back, and 7 if one of those has spent its
-label.
-
-All peers share one process. Anyone who can read its memory can read all their labels.
-
-Example:
-
-\b
-    p2p-labeldp deploy compose by-hand --peers 3 --shards 1 --out trial
-    p2p-labeldp shard trial/secrets/shard-0.json --state trial/state
-"""
+_Peer: TypeAlias = "PeerSetup | UpdatePeer"  # a peer whose state file is open
 
 
-@grouped("serving", Serving, after="as_json")
+class _Outcomes:
+    """Prints the outcome of each peer as it comes, and keeps what the exit status depends on."""
+
+    def __init__(self, peers: list[_Peer], returns: Returns, *, as_json: bool) -> None:
+        self.unfinished = {peer.name: peer for peer in peers}
+        self.returns = returns  # hears all events, and knows which peers without a port must come back
+        self.must_return_spent = False  # whether one of those has already spent its label
+        self._as_json = as_json
+
+    def add(self, ended: Ended) -> None:
+        peer = self.unfinished.pop(ended.peer)
+        returns_spent = ended.outcome is Outcome.WAITING and bool(peer.spent)
+        self.must_return_spent |= returns_spent
+        tell_outcome(ended, as_json=self._as_json, further=self.returns.fields(ended.peer, spent=returns_spent))
+
+
 @rare_collections()
-def command(
-    file: Annotated[str, typer.Argument(metavar="FILE", help="Settings file of the peers.")],
-    state: Annotated[str, typer.Option(metavar="DIR", help="Directory for the state files; created if missing.")],
-    as_json: Annotated[bool, typer.Option("--json", help="Print each outcome as one JSON object.")] = False,
-    exit_status: statuses.ExitStatus = False,
-    trust_learner: TrustLearner = False,
-    once: statuses.Once = False,
-    *,
-    serving: Serving,
-) -> None:
-    from msgspec.structs import asdict, replace
+def main(options: ShardOptions) -> None:
+    """Opens the peers, announces them, skips the finished ones, runs the others, and says how the shard has ended."""
+    raise_descriptor_limit()  # each peer needs a state file and sockets
+    returns = Returns(_event_printer(options.serving))
+    with statuses.locks_are_faults(options.wants_status), Stopping() as stopping, ExitStack() as state_files:
+        peers = _open_peers(options, state_files)
+        outcomes = _Outcomes(peers, returns, as_json=options.as_json)
+        _announce_peers(options, len(outcomes.unfinished))
+        if options.exit_status:
+            _skip_finished_peers(options, outcomes)
+        _run_unfinished_peers(options, outcomes, stopping)
+    _end_with_status(options, outcomes, stopping)
 
-    from p2p_labeldp.cli.output.peer_guarantee import Announcer
-    from p2p_labeldp.cli.output.visits import Returns
-    from p2p_labeldp.cli.peer import take_part, tell_outcome
-    from p2p_labeldp.network import key_state
-    from p2p_labeldp.runtime.processes.parent_death import raise_descriptor_limit
-    from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 
-    shard = read(file)
-    limits = asdict(replace(shard.limits, trust_learner=True) if trust_learner else shard.limits)
-    policy = policy_of(**limits)
-    place = serving.operator_place()
-    has_port = any(one.port for one in shard.peers)
-    tls = serving.peer_tls(has_port=has_port, is_secure=parse_learner_address(shard.learner, "FILE")[1])
-    if once and has_port:
-        raise ConfigurationError("it needs peers without a port; give each the port 0 in FILE", field="--once")
-    bind = bind_of(serving.bind)
-    raise_descriptor_limit()
-    log = serving.open_log()
+def _event_printer(serving: Serving) -> Callable[[Event], None] | None:
+    """Returns what prints the guarantee of each accepted roster, and with ``--log-json`` also every event."""
 
     def say(line: str) -> None:
-        serving.say(_with_keys_of_file(line))
-
-    on_event = None
-    if log is not None:
-        on_event = Announcer(say, log.hear)
-    elif not serving.quiet:
-        on_event = Announcer(say, None)
-    returns = Returns(on_event)
-    spent = set()
-    with statuses.locks_are_faults(exit_status or once), Stopping() as stopping, ExitStack() as stack:
-        open_peer = (
-            _for_updates(shard, policy, serving, once) if shard.updates else _for_labels(shard, policy, bind, once)
-        )
-        setups = [_party(shard, member, Path(state), open_peer) for member in shard.peers]
-        with key_state.override_lost_state_remedy():
-            waiting = {party.name: party for party in map(stack.enter_context, setups)}
-        if log is None:
-            serving.say(
-                f"{len(waiting)} peers " + (f"at {shard.host}" if has_port or shard.updates else "without an open port")
-            )
-        if not shard.updates:
-            option = "limits.max_epsilon in FILE (--max-epsilon of `peer`)"
-            warn_without_limit(policy, option=option, log_json=bool(log))
-
-        def ended(outcome: Ended) -> None:
-            party = waiting.pop(outcome.peer)
-            if outcome.outcome is Outcome.WAITING and party.spent:
-                spent.add(outcome.peer)
-            tell_outcome(outcome, as_json=as_json, further=returns.fields(outcome.peer, spent=outcome.peer in spent))
-
-        for party in list(waiting.values()) if exit_status else ():
-            last = None if party.has_changed_learner else party.last_outcome()
-            if last is not None and (last.outcome is Outcome.REPORTED or party.spent):  # its learner may be gone by now
-                ended(last)
-        if repeated := len(setups) - len(waiting):
-            serving.say(f"{repeated} of {len(setups)} peers had already finished; their stored outcomes are repeated")
-        if parties := list(waiting.values()):
-            take_part(
-                parties, tell=returns, ended=ended, stopping=stopping, operator=place, tls=tls, resumable=exit_status
-            )
-    if returns.explained is not None and returns.has_fault and (exit_status or once):
-        raise OSError(f"{returns.explained.cause}. {statuses.AFTER_A_FAULT}")
-    if returns:
-        status, line = returns.ending(spent=bool(spent), stopped=stopping.asked)
+        for key in ShardLimits.__struct_fields__:  # a limit is an option of `peer`, but here a key in FILE
+            line = line.replace(f"--{key.replace('_', '-')} ", f"FILE's limits.{key} ")
         serving.say(line)
-        raise typer.Exit(status.value if exit_status or once else 0)
-    if exit_status and waiting:
-        statuses.end_stopped(serving.say)
+
+    log = serving.open_log()
+    if log is not None:
+        return Announcer(say, log.hear)
+    return None if serving.quiet else Announcer(say, None)
+
+
+def _open_peers(options: ShardOptions, state_files: ExitStack) -> list[_Peer]:
+    """Checks all members of FILE, and only then opens their state files."""
+    checked: list[AbstractContextManager[_Peer]]
+    if options.shard.updates:
+        checked = _peers_of_updates(options)
+    else:
+        checked = [_peer_of_labels(options, member) for member in options.shard.peers]
+    with key_state.override_lost_state_remedy():  # this command has no --new-state
+        return [state_files.enter_context(peer) for peer in checked]
+
+
+def _announce_peers(options: ShardOptions, count: int) -> None:
+    """Says how many peers there are, and warns if they have no limit on epsilon."""
+    shard, serving = options.shard, options.serving
+    if not serving.log_json:
+        where = f"at {shard.host}" if options.has_port or shard.updates else "without an open port"
+        serving.say(f"{count} peers {where}")
+    if not shard.updates:
+        limit = "limits.max_epsilon in FILE (--max-epsilon of `peer`)"
+        warn_without_limit(options.policy, option=limit, log_json=serving.log_json)
+
+
+def _skip_finished_peers(options: ShardOptions, outcomes: _Outcomes) -> None:
+    """Repeats the stored outcome of each peer that has finished before a restart. Its learner may be gone by now."""
+    for peer in list(outcomes.unfinished.values()):
+        stored = None if peer.has_changed_learner else peer.last_outcome()
+        if stored is not None and (stored.outcome is Outcome.REPORTED or peer.spent):
+            outcomes.add(stored)
+    count = len(options.shard.peers)
+    if finished := count - len(outcomes.unfinished):
+        options.serving.say(f"{finished} of {count} peers had already finished; their stored outcomes are repeated")
+
+
+def _run_unfinished_peers(options: ShardOptions, outcomes: _Outcomes, stopping: Stopping) -> None:
+    """Lets the peers take part in their round, until each has an outcome or a signal stops them."""
+    if peers := list(outcomes.unfinished.values()):
+        run = partial(take_part, operator=options.serving.operator_place(), tls=options.tls, stopping=stopping)
+        run(peers, tell=outcomes.returns, ended=outcomes.add, resumable=options.exit_status)
+
+
+def _end_with_status(options: ShardOptions, outcomes: _Outcomes, stopping: Stopping) -> None:
+    """Says whether the command must run again: after a fault of this computer, for another visit, or after a signal."""
+    say, returns = options.serving.say, outcomes.returns
+    if returns.explained is not None and returns.has_fault and options.wants_status:
+        raise OSError(f"{returns.explained.cause}. {statuses.AFTER_A_FAULT}")
+    if returns:  # some peers without a port must come back
+        status, line = returns.ending(spent=outcomes.must_return_spent, stopped=stopping.asked)
+        say(line)
+        raise typer.Exit(status.value if options.wants_status else 0)
+    if options.exit_status and outcomes.unfinished:
+        statuses.end_stopped(say)
     if stopping.interrupted:
-        serving.say(statuses.INTERRUPTED)
-    elif stopping.asked and not shard.updates:
-        serving.say("stopped by a signal: the peers that had accepted a roster have left their round for good")
+        say(statuses.INTERRUPTED)
+    elif stopping.asked and not options.shard.updates:
+        say("stopped by a signal: the peers that had accepted a roster have left their round for good")
 
 
-def _with_keys_of_file(line: str) -> str:
-    """Replaces the limits of ``peer`` in a line by their keys in a shard's file."""
-    for key in ShardLimits.__struct_fields__:
-        line = line.replace(f"--{key.replace('_', '-')} ", f"FILE's limits.{key} ")
-    return line
+def _peer_of_labels(options: ShardOptions, member: Member) -> AbstractContextManager[PeerSetup]:
+    """Makes a peer of a member of FILE. Its state file is opened only when the returned context is entered."""
+    own_data = _own_data(options.shard, member, Path(options.state))
+    place = parse_place(f"{options.shard.host}:{member.port}", field="FILE") if member.port else None
+    contacts = [address_of(text, "FILE") for text in member.contacts]
+    if contacts and not member.port:
+        raise ConfigurationError("a peer with the port 0 talks only to the learner; remove its contacts", field="FILE")
+    # --bind is for the peers with a port. If there is none, it is passed on to be refused.
+    bind = bind_of(options.serving.bind) if member.port or not options.has_port else None
+    return deployed_peers.opened(
+        **own_data, place=place, contacts=contacts, bind=bind, policy=options.policy, once=options.once
+    )
 
 
-def _for_labels(shard: Shard, policy: Policy, bind: str | None, once: bool) -> _OpenPeer:
-    from p2p_labeldp.network import deployed_peers
-    from p2p_labeldp.runtime.address import parse_place
-
-    has_port = any(member.port for member in shard.peers)
-
-    def open_peer(member: Member, **common: Any) -> AbstractContextManager[PeerSetup]:
-        place = parse_place(f"{shard.host}:{member.port}", field="FILE") if member.port else None
-        contacts = [address_of(text, "FILE") for text in member.contacts]
-        if contacts and not member.port:
-            raise ConfigurationError(
-                "a peer with the port 0 talks only to the learner; remove its contacts", field="FILE"
-            )
-        own: dict[str, Any] = {
-            "place": place,
-            "contacts": contacts,
-            "bind": bind if member.port or not has_port else None,
-        }
-        return deployed_peers.opened(**common | own, policy=policy, once=once)
-
-    return open_peer
-
-
-def _for_updates(shard: Shard, policy: Policy, serving: Serving, once: bool) -> _OpenPeer:
+def _peers_of_updates(options: ShardOptions) -> list[AbstractContextManager[_Peer]]:
+    """Like ``_peer_of_labels``, for all members of a FILE that asks for private updates."""
     from p2p_labeldp.cli.optional.update_peer import announcer
     from p2p_labeldp.optional.updates import peer
 
-    peer.refuse_visits(once)
-    contacts = any(member.contacts or member.port for member in shard.peers)
+    shard, serving = options.shard, options.serving
+    peer.refuse_visits(options.once)
+    has_port_or_contacts = any(member.contacts or member.port for member in shard.peers)
     with renaming_field({"--listen": "FILE: port or contacts"}):
-        limits = peer.policy_of(policy, bind=serving.bind, listen=contacts)
+        limits = peer.policy_of(options.policy, bind=serving.bind, listen=has_port_or_contacts)
     announce = announcer(serving.say, budget=limits.budget)
     if limits.budget is None:
         warn(peer.NO_TOTAL_LIMIT.format("limits.max_local_epsilon in FILE"), serving.log_json)
-
-    def open_peer(_member: Member, **common: Any) -> AbstractContextManager[UpdatePeer]:
-        return peer.opened(**common, policy=limits, on_run=announce)
-
-    return open_peer
+    state = Path(options.state)
+    return [peer.opened(**_own_data(shard, member, state), policy=limits, on_run=announce) for member in shard.peers]
 
 
-def _party(
-    shard: Shard, member: Member, state: Path, open_peer: _OpenPeer
-) -> AbstractContextManager[PeerSetup | UpdatePeer]:
-    from p2p_labeldp import durable_files
-    from p2p_labeldp.cli.peer import example_of
-    from p2p_labeldp.crypto.keys import Keys
-    from p2p_labeldp.randomness import Secret
-
+def _own_data(shard: Shard, member: Member, state: Path) -> dict[str, Any]:
+    """Checks a member, and returns the arguments that both kinds of peers take. Creates the directory ``state``."""
     label_space = LabelSpace(classes=tuple(shard.classes))
     example = example_of(member.example, label_space, label_id=member.label_id, whose="of a peer", field="FILE")
     secret = bytes_of(member.key)
@@ -209,12 +189,11 @@ def _party(
         raise ConfigurationError("the enrolment of a peer is not hexadecimal", field="FILE") from None
     with refusing_path(state, "written to", field="--state"):
         durable_files.create_directory(state)
-    return open_peer(
-        member,
-        example=example,
-        label_space=label_space,
-        secret=secret,
-        enrolment=enrolment,
-        key=state / Keys(Secret(secret).identity()).peer_id.hex(),
-        learner=parse_learner_address(shard.learner, "FILE")[0],
-    )
+    return {
+        "example": example,
+        "label_space": label_space,
+        "secret": secret,
+        "enrolment": enrolment,
+        "key": state / Keys(Secret(secret).identity()).peer_id.hex(),  # the state file is named after it
+        "learner": parse_learner_address(shard.learner, "FILE")[0],
+    }

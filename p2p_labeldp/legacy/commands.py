@@ -15,11 +15,14 @@ from p2p_labeldp.cli.usage import compare as compare_usage
 from p2p_labeldp.cli.usage import deploy as deploy_usage
 from p2p_labeldp.cli.usage import federate as federate_usage
 from p2p_labeldp.cli.usage import join as join_usage
+from p2p_labeldp.cli.usage import learner as learner_usage
 from p2p_labeldp.cli.usage import look as look_usage
 from p2p_labeldp.cli.usage import manifest as manifest_usage
 from p2p_labeldp.cli.usage import measure as measure_usage
+from p2p_labeldp.cli.usage import peer as peer_usage
 from p2p_labeldp.cli.usage import predict as predict_usage
 from p2p_labeldp.cli.usage import run as run_usage
+from p2p_labeldp.cli.usage import shard as shard_usage
 
 _CONTEXT = inspect.Parameter("context", inspect.Parameter.KEYWORD_ONLY, default=None, annotation=typer.Context)
 
@@ -96,6 +99,26 @@ measure = _in_order(
     "configuration overrides out sizes trials engine peers mechanism seed confidence jobs dask as_json quiet steps csv"
     " label classes leave_out keep separator decimal encoding read sheet epsilon context verbose exit_status",
     given_without_context="sizes steps",
+)
+learner = _in_order(
+    learner_usage.USAGE,
+    "configuration listen key state manifest used new_state overrides out as_json operator dashboard bind"
+    " tls_certificate tls_key tls_authority log_json quiet context classes epsilon clusters leave_out keep read"
+    " sheet separator decimal encoding exit_status end_command label cluster_size",
+    given_without_context="listen",
+)
+peer = _in_order(
+    peer_usage.USAGE,
+    "example key classes listen learner contact max_epsilon max_local_epsilon colluders max_colluder_epsilon"
+    " minimum_size enrolment enrolment_key state new_state label_id another_roster as_json operator bind"
+    " tls_certificate tls_key tls_authority log_json quiet label_budget exit_status trust_learner updates max_delta"
+    " mechanism once keep leave context",
+    given_without_context="example",
+)
+shard = _in_order(
+    shard_usage.USAGE,
+    "file state as_json operator bind tls_certificate tls_key tls_authority log_json quiet exit_status"
+    " trust_learner once",
 )
 run = _in_order(
     run_usage.USAGE,

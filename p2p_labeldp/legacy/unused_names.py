@@ -16,6 +16,7 @@ from p2p_labeldp.mechanisms import kinds, staged_rr
 from p2p_labeldp.wording import counted
 
 MANY, TRIED_ROWS, PIPE_WAIT_SECONDS = 1000, 20_000, 0.1  # have no effect
+ROUND_OPTIONS = "classes epsilon clusters leave_out keep read sheet separator decimal encoding"
 NOT_ON_WINDOWS = "'processes' does not run on Windows; use --engine virtual, which gives the same result, or WSL"
 OPEN_FILES = 1 << 20  # maximum open files of a process, unless fs.nr_open was raised
 MechanismKind: Any = Literal[tuple(kinds.table())]

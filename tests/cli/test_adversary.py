@@ -178,11 +178,10 @@ def test_simulate_tolerates_a_quarter_if_peers_leave_unless_told_otherwise(monke
 
 
 def test_peer_prints_and_logs_the_pool_that_it_took(capsys):
-    from p2p_labeldp.cli import peer
-    from p2p_labeldp.cli.output import logs
+    from p2p_labeldp.cli.output import logs, peer_events
 
     took = Took(peer="a", at=2.0, pool=b"\x0b\x01")
-    peer._say(took)
+    peer_events.say_event(took)
     assert capsys.readouterr().err == "   2.0 s  received the pool: 4 members\n"
     assert logs.fields_of(took) == {"level": "info", "event": "took", "peer": "a", "at": 2.0}
 
@@ -190,7 +189,7 @@ def test_peer_prints_and_logs_the_pool_that_it_took(capsys):
 @pytest.mark.parametrize(("command", "trusts"), [("peer", False), ("peer", True), ("shard", False), ("shard", True)])
 def test_option_to_trust_the_learner_reaches_the_peer(monkeypatch, learner_id, command, trusts):
     setups, address, example = [], f"{learner_id}@127.0.0.1:{free_ports(1)[0]}", {"features": [1.0], "label": "no"}
-    monkeypatch.setattr("p2p_labeldp.cli.peer.take_part", lambda parties, **_: setups.extend(parties))
+    monkeypatch.setattr(f"p2p_labeldp.cli.{command}.take_part", lambda parties, **_: setups.extend(parties))
     shard = {"learner": address, "classes": ["no", "yes"], "host": "127.0.0.1", "limits": {"max_epsilon": 1}}
     shard["peers"] = [{"key": "11" * 32, "port": 1, "example": example}]
     Path("file.json").write_text(json.dumps(example if command == "peer" else shard))

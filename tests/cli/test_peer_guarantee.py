@@ -10,7 +10,7 @@ from support.rounds.deployed_rounds import SUM, DeployedRound
 from support.rounds.round_setup import CLASSES, LEARNER
 from support.rounds.rules import RULE_OF_0_2_0
 
-from p2p_labeldp.cli import main, peer
+from p2p_labeldp.cli import main
 from p2p_labeldp.events import Guaranteed
 from p2p_labeldp.results.adversaries import rule_of
 from p2p_labeldp.results.peer_guarantee import MASKED_SUM
@@ -44,7 +44,7 @@ def run(tmp_path, monkeypatch, capsys):
             for thread in set(threading.enumerate()) - threads:
                 thread.join()
 
-        monkeypatch.setattr(peer, "take_part", take_part)
+        monkeypatch.setattr(f"p2p_labeldp.cli.{'shard' if command == 'shard' else 'peer'}.take_part", take_part)
         peers = [{"key": "00" * 32, "port": 7801, "example": example}]
         shard = {"learner": ADDRESS, "classes": CLASSES, "host": "127.0.0.1", "peers": peers, "limits": limits or {}}
         (tmp_path / "shard.json").write_text(json.dumps(shard))

@@ -127,7 +127,7 @@ def test_exit_status_tells_a_locked_state_file_and_a_signal_from_an_outcome(tmp_
 
 def test_garbage_is_collected_rarely_while_the_peers_run(tmp_path, monkeypatch):
     thresholds, usual = [], gc.get_threshold()
-    monkeypatch.setattr("p2p_labeldp.cli.peer.take_part", lambda *_, **__: thresholds.append(gc.get_threshold()[0]))
+    monkeypatch.setattr("p2p_labeldp.cli.shard.take_part", lambda *_, **__: thresholds.append(gc.get_threshold()[0]))
     file = tmp_path / "shard.json"
     file.write_text(json.dumps(shard_of()))
     assert main(["shard", str(file), "--state", str(tmp_path / "state")]) == 0

@@ -139,7 +139,7 @@ def definitions_of(command):
     usage = getattr(command.callback, "usage", None)
     if usage is None:
         return (definition_of(command.callback),)
-    return definition_of(usage.options), f"cli.{usage.module}.main"
+    return definition_of(usage.options), *(f"cli.{module}.main" for module in (usage.module, usage.dialogue) if module)
 
 
 def commands(group, prefix=""):

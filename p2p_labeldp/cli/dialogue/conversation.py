@@ -22,6 +22,7 @@ from p2p_labeldp.cli.dialogue import (
 from p2p_labeldp.cli.dialogue.organiser import Organiser, ask_organiser, parse_organiser
 from p2p_labeldp.cli.dialogue.quoting import quote
 from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
+from p2p_labeldp.cli.usage.peer import PeerOptions
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.data.user_tables import column_description
 from p2p_labeldp.errors import MalformedMessage, PeerUnreachable
@@ -38,6 +39,13 @@ _REASON_COLUMNS = 300
 
 class _Refused(Exception):
     """The person cannot join this round. The text says why, in a full sentence."""
+
+
+def main(options: PeerOptions) -> int:
+    """Holds the dialogue in the terminal of this process. ``usage/peer.py`` has the options."""
+    authority = options.serving.tls_authority
+    with Terminal() as terminal:
+        return run_dialogue(terminal, address=options.learner, tls_authority=authority, leave=options.leave)
 
 
 def run_dialogue(terminal: Terminal, *, address: str | None, tls_authority: str | None, leave: bool = False) -> int:

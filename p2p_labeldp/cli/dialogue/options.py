@@ -4,7 +4,7 @@ The organiser may have written the command line. An option such as ``--state`` o
 second flip, or a weaker one. The harmless options are listed, so that a new option is refused until it is examined.
 """
 
-import typer
+from collections.abc import Iterable
 
 from p2p_labeldp.errors import ConfigurationError
 
@@ -13,14 +13,12 @@ ALLOWED_OPTIONS = frozenset(("learner", "tls_authority", "leave"))
 must be confirmed, and frees no answer that is spent."""
 
 
-def refuse_others(context: typer.Context) -> None:
+def refuse_others(given: Iterable[str]) -> None:
     """Raises ``ConfigurationError`` if the command line has any other option, even with its default value."""
-    for parameter in context.command.params:
-        source = context.get_parameter_source(parameter.name or "")
-        is_given = source is not None and source.name != "DEFAULT"
-        if is_given and parameter.name not in ALLOWED_OPTIONS:
+    for name in given:
+        if name not in ALLOWED_OPTIONS:
             raise ConfigurationError(
                 "given without EXAMPLE; to answer in a dialogue, type only `p2p-labeldp peer`, and never paste a"
                 " command that somebody has sent you",
-                field=parameter.opts[0],
+                field="--json" if name == "as_json" else f"--{name.replace('_', '-')}",
             )

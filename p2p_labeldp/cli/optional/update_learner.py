@@ -9,6 +9,7 @@ import typer
 
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.output import next_commands, owner_instructions
+from p2p_labeldp.cli.usage.learner import LearnerOptions
 from p2p_labeldp.data import datasets
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.learner import LearnerSetup
@@ -24,47 +25,35 @@ from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 
 
 def lead(
-    run: PublicRun,
-    setup: LearnerSetup,
-    stopping: Stopping,
-    *,
-    say: Callable[[str], None],
-    out: RunDirectory | None,
-    as_json: bool,
-    exit_status: bool,
-    has_owners: bool = True,
+    run: PublicRun, setup: LearnerSetup, stopping: Stopping, out: RunDirectory | None, options: LearnerOptions
 ) -> None:
-    """Runs all rounds, prints the result, and then erases the run from the state file.
-
-    If the run ``has_owners``, who start their own peers, it first prints their instructions.
-    """
+    """Prints how owners take part, runs all rounds, prints the result, and then erases the run from the state file."""
+    say = options.serving.say
     if out is None:
         say("warning: without --out, the model is not saved")
 
     def invite(address: Address, parameters: FederationTerms) -> None:
-        options = deployed_learner.peer_options(parameters)
+        fitting = deployed_learner.peer_options(parameters)
         is_enrolled = parameters.enrolment_key is not None
         for line in owner_instructions.lines(
-            run.public.reading, address, options, is_enrolled=is_enrolled, has_tls=setup.tls is not None
+            run.public.reading, address, fitting, is_enrolled=is_enrolled, has_tls=setup.tls is not None
         ):
             say(line)
 
-    has_table = run.config.data.name not in datasets.known()
-    work = partial(
-        deployed_learner.lead, run, setup, say=say, out=out, invite=invite if has_table and has_owners else None
-    )
-    ended = event_loop.run(stopping.around(work, cancel=exit_status and setup.store is not None))
+    has_owners = run.config.data.name not in datasets.known() and options.source.has_owners(run)
+    work = partial(deployed_learner.lead, run, setup, say=say, out=out, invite=invite if has_owners else None)
+    ended = event_loop.run(stopping.around(work, cancel=options.is_interruptible))
     if ended is None:
         statuses.end_stopped(say)
     done, _, peers = ended
-    if as_json:
+    if options.as_json:
         typer.echo(shared_result.to_json(done.result))
     else:
         sections = updates_table.of_shared(done.result, verbose=True)  # a real run cannot be repeated for its details
         layout.show(sections if out is None else [*sections, next_commands.of_saved_run(str(out.path))])
     if setup.store is not None:
         setup.store.forget()
-    if exit_status and not peers:
+    if options.exit_status and not peers:
         raise typer.Exit(Exit.FREE.value)
 
 

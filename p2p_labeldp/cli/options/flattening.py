@@ -28,6 +28,11 @@ class Options:
     given: frozenset[str] = frozenset()
     """Names of the fields that the user has typed, even if their value is the default."""
 
+    @property
+    def is_dialogue(self) -> bool:
+        """Whether the command is to ask its user, in the module that ``Usage.dialogue`` names."""
+        return False
+
     def check(self) -> None:
         """Refuses wrong options. It runs before the command's module is imported, so it must import nothing slow."""
 
@@ -40,13 +45,15 @@ class Usage:
     options: type[Options]
     help: str
     layout: Layout = field(default_factory=Layout)
+    dialogue: str | None = None
+    """The module of the command's dialogue. Its first question need not wait for the imports of ``module``."""
 
     def start(self, values: Mapping[str, Any], given: frozenset[str]) -> Any:
         """Checks the options, and only then imports and runs the command, so that a mistake is reported at once."""
         options = _filled(self.options, {**values, "given": given})
         options.check()
         with rare_collections():  # an import creates many objects, and hardly any garbage
-            module = import_module(f"p2p_labeldp.cli.{self.module}")
+            module = import_module(f"p2p_labeldp.cli.{self.dialogue if options.is_dialogue else self.module}")
         return module.main(options)
 
     def add_to(self, program: typer.Typer, name: str, *, summary: str = "") -> None:

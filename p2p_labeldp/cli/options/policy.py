@@ -84,9 +84,6 @@ Mechanism: TypeAlias = Annotated[
     ),
 ]
 
-NUMBERS = "max_epsilon max_local_epsilon colluders max_colluder_epsilon minimum_size"
-"""The first ``Limits``. The others come last in a command, so that its older arguments keep their positions."""
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Limits:

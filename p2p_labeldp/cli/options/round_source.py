@@ -53,8 +53,6 @@ _NEEDS_TABLE = (
     "given without a table; name the file of the public questions as the first argument, such as questions.csv"
 )
 _PUBLIC = ".public.json"  # ``public_round.SUFFIX``, whose module is slow to import
-ORDER = "classes epsilon clusters leave_out keep read sheet separator decimal encoding"
-"""The ``RoundOptions`` that the commands have."""
 
 
 class RoundOptions(data_source.TableOptions):
@@ -91,6 +89,17 @@ class CommandSource:
     options: RoundOptions
     say: _Say
 
+    def check(self) -> None:
+        """Refuses wrong options before anything slow is imported. Warnings are left to ``plan``."""
+        if self.name.endswith(UPDATES_SUFFIX):
+            return
+        asked = _subject(self.name, self.overrides, self.options)
+        if asked is not None and update_source.is_asked_for(asked):
+            named = replace(self.options, label="label") if asked.own else self.options
+            update_source.for_updates(asked, named, self.overrides or ())
+        elif asked is not None:
+            asked.check_keys(Use("learner", source="features" if asked.own else "data"), lambda _warning: None)
+
     def plan(
         self, clusters: int | None = None, *, signed: Clustering | None = None, notes: _Say = lambda _note: None
     ) -> Plan:
@@ -118,6 +127,12 @@ class CommandSource:
     def gives_tolerated_loss(self) -> bool:
         file = None if self.name.lower().endswith(data_source.TABLES) else self.name
         return self.name.endswith(_PUBLIC) or gives_tolerated_loss(file, self.overrides or ())  # `deploy` writes one
+
+    def has_owners(self, plan: Plan) -> bool:
+        """Whether people can join with peers of their own. They cannot if ``deploy`` has planned a closed round."""
+        if isinstance(plan, Config) or not self.name.endswith((_PUBLIC, UPDATES_SUFFIX)):
+            return True
+        return plan.config.policy.enrolment_key is None
 
     def early_warnings(self, prepared: PreparedRun) -> list[str]:
         """Returns what the report of this round would warn of, as far as that is known before it opens."""
@@ -189,10 +204,3 @@ def learner_store(key: str, *, state: str | None, used: str | None, new_state: b
     from p2p_labeldp.network import key_state
 
     return key_state.open_beside(Path(key), peer_id=keys_of(key)[1], state=state, used=used, new_state=new_state)
-
-
-def is_planned_by_deploy(source: str, chosen: Plan) -> bool:
-    """Whether the learner's file is one that ``deploy`` writes, and the round is closed, so that no owner can join."""
-    if isinstance(chosen, Config) or not source.endswith((_PUBLIC, UPDATES_SUFFIX)):
-        return False
-    return chosen.config.policy.enrolment_key is not None

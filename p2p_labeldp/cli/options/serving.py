@@ -16,6 +16,7 @@ from p2p_labeldp.wording import printable
 if TYPE_CHECKING:
     from p2p_labeldp.runtime.sockets.tls import Tls
 
+TLS_OPTIONS = "--tls-certificate --tls-key --tls-authority"
 TlsCertificate: TypeAlias = Annotated[
     str | None,
     typer.Option("--tls-certificate", metavar="FILE", help="Use TLS. This computer's certificate, PEM."),
@@ -77,3 +78,8 @@ class Serving:
             JsonLines().say(line)
         elif not self.quiet or line.startswith("warning: "):
             typer.echo(printable(line), err=True)
+
+    @property
+    def shows_progress(self) -> bool:
+        """Whether stderr has lines of progress for a person."""
+        return not (self.quiet or self.log_json)

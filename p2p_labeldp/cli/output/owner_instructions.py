@@ -15,7 +15,8 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from p2p_labeldp.data import class_lists
+from p2p_labeldp.cli.dialogue import offer
+from p2p_labeldp.data import class_lists, user_tables
 from p2p_labeldp.data.user_tables.column_description import describe_allowed_values, quote, quote_list
 from p2p_labeldp.data.user_tables.own_row import BLANK
 from p2p_labeldp.experiment import tolerated_colluders
@@ -27,12 +28,25 @@ from p2p_labeldp.reports.epsilon_scale import STRONG_UP_TO
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import TableReading
+    from p2p_labeldp.experiment import PreparedRun
     from p2p_labeldp.protocol.round_parameters import RoundParameters
     from p2p_labeldp.runtime.address import Address
 
 _LISTEN = "--listen MY_HOST:7801"
 _SPECIAL_IN_DOUBLE_QUOTES = re.compile(r'[$`!"“”„]|%\w|%.*%|\\(?!,)')
 """What a POSIX shell, PowerShell or cmd does not take literally between double quotes."""
+
+
+def for_labels(prepared: PreparedRun, learner: Address, *, has_tls: bool) -> list[str]:
+    """Returns the lines for a round of labels on a user's table: for owners with a file, and for the dialogue."""
+    if prepared.reading is None or prepared.split.name != user_tables.NAME:
+        return []
+    parameters = prepared.deployed_terms
+    is_enrolled = parameters.enrolment_key is not None
+    return [
+        *lines(prepared.reading, learner, options_for_labels(parameters), is_enrolled=is_enrolled, has_tls=has_tls),
+        *offer.lines(parameters, prepared.reading.columns, learner, has_tls=has_tls),
+    ]
 
 
 def lines(reading: TableReading, learner: Address, options: str, *, is_enrolled: bool, has_tls: bool) -> list[str]:

@@ -1,0 +1,148 @@
+"""The help and the options of ``learner``."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass
+from typing import Annotated
+
+import typer
+
+from p2p_labeldp.cli.help_layout import Layout
+from p2p_labeldp.cli.optional import study_options
+from p2p_labeldp.cli.options import dashboard, data_source, round_source
+from p2p_labeldp.cli.options import exit_status as statuses
+from p2p_labeldp.cli.options.dashboard import DashboardPlace, Watchable
+from p2p_labeldp.cli.options.flattening import Options, Usage
+from p2p_labeldp.cli.options.serving import TLS_OPTIONS, Serving
+from p2p_labeldp.cli.output import answers
+
+HELP = """\
+The labels come from the peers. The clusters are fitted to public features: those of a configuration's data set, or a
+TABLE without labels. A table needs --classes, and --label names the label, so that `predict` can test the model. The
+learner then prints what to send to every owner: an example to fill in, the allowed values, and the command of a peer.
+If people can answer the round in the dialogue of `peer`, it also prints the address that they paste.
+
+The reports are encrypted with a key that exists only for this round. With --manifest FILE the learner runs the round of
+that manifest instead of a new one, and reads the round's key from FILE.round-key, which it then deletes. `manifest
+create` writes both files; it needs the same configuration and key.
+
+In a terminal the learner lists who has joined. With exchange.mail you can type start there, to go on without the rest.
+
+The learner prints a line when the round has moved on. If too many members of a cluster are missing, it says for whom it
+waits, saves the model of the other clusters in OUT/so-far, and waits for a day (exchange.patience). The result says
+which members fell silent, which clusters were lost and what would have saved them, and how many labels may be spent.
+
+With --key the learner saves its round in a state file. After a crash, start the same command again: the round goes on,
+and no report that has a receipt is lost. SIGTERM ends the round early; its result is marked as not complete. A system
+sends that signal before a reboot, so add --exit-status in a real round. SIGTERM and Ctrl-C then only interrupt the
+round, and the same command continues it; SIGUSR1 still ends it. A round without reports then ends with status 3, or
+with status 4 if labels are spent, which means that they count as released.
+
+If the learner finds its own finished result in --out, it opens no new round. It tells returning peers that the round is
+over, and then exits. With exchange.mail it also does so at the end of its round, if peers without a port are missing.
+
+If the configuration or --set has a key of `updates`, the learner runs private updates, for peers with --updates. Its
+TABLE then gives only columns and scales, data.peers is the number of peers, and --epsilon is the central epsilon.
+
+With an invitation (NAME.invite) it is the learner of a study among organisations: it waits for the sites, and starts a
+round when the invitation's start rule is met. If the sites vote that round void, which cancels it before any report is
+sent, the learner starts another. A study needs --key and --out. After SIGTERM the same command continues.
+
+Examples:
+
+\b
+    p2p-labeldp learner by-hand --listen 127.0.0.1:7800
+    p2p-labeldp learner features.csv --label ill --classes no,yes --epsilon 1 --key learner.key --out results/round-1
+    p2p-labeldp learner by-hand --dashboard
+    p2p-labeldp manifest create by-hand --key learner.key --out round.manifest
+    p2p-labeldp learner by-hand --key learner.key --manifest round.manifest
+    p2p-labeldp learner updates --set data.peers=3 --key learner.key --out results/run-1
+    p2p-labeldp learner heart.invite --key learner.key --out heart
+"""
+
+
+class _Serving(Serving):
+    quiet: answers.Quiet
+
+    def say_always(self, line: str) -> None:
+        """Like ``say``, but also with ``--quiet``: for the dashboard's address, and for replies to typed lines."""
+        (self.say if self.log_json else dashboard.say)(line)
+
+
+@dataclass(frozen=True, kw_only=True)
+class LearnerOptions(Options):
+    configuration: Annotated[
+        str, typer.Argument(metavar="[NAME|PATH|TABLE]", help="Configuration, table of features, or invitation.")
+    ] = round_source.DEFAULT
+    table: round_source.RoundOptions
+    overrides: data_source.Overrides = None
+    manifest: Annotated[
+        str | None, typer.Option(metavar="FILE", help="Run the round of this manifest. Needs --key.")
+    ] = None
+    key: Annotated[str | None, typer.Option(metavar="FILE", help="Key file, made by keygen. Default: a new key.")] = (
+        None
+    )
+    state: round_source.LearnerState = None
+    used: round_source.Used = None
+    new_state: round_source.NewState = False
+    listen: Annotated[
+        str,
+        typer.Option(metavar="HOST:PORT", help="Address at which peers reach the learner. An invitation has its own."),
+    ] = "127.0.0.1:7800"
+    serving: _Serving
+    out: Annotated[str | None, typer.Option(metavar="DIR", help="Save result and reports here.")] = None
+    as_json: Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")] = False
+    dashboard: DashboardPlace = None
+    exit_status: statuses.ExitStatus = False
+    end_command: statuses.EndCommand = None
+
+    @property
+    def is_study(self) -> bool:
+        """Whether the first argument is the invitation to a study among organisations."""
+        return self.configuration.endswith(study_options.SUFFIX)
+
+    @property
+    def source(self) -> round_source.CommandSource:
+        """The configuration or table, with the options that change its round."""
+        return round_source.CommandSource(self.configuration, self.overrides, self.table, self.serving.say)
+
+    @property
+    def is_interruptible(self) -> bool:
+        """Whether SIGTERM and Ctrl-C keep the round in the state file, instead of ending it."""
+        return self.exit_status and self.key is not None
+
+    @property
+    def how_to_end(self) -> str:
+        """What the operator must do to end the round early, such as "press Ctrl-C"."""
+        return statuses.how_to_end(self.end_command, interruptible=self.is_interruptible)
+
+    def check(self) -> None:
+        if not self.is_study:
+            self.source.check()
+            return
+        unused: dict[str, object] = {"manifest": self.manifest, "set": self.overrides or None}
+        unused |= {"operator": self.serving.operator, "dashboard": self.dashboard, **asdict(self.table)}
+        unused |= {"tls_authority": self.serving.tls_authority, "end_command": self.end_command}
+        answers.refuse_given(unused, "given, but a study does not use it; leave it out")
+
+
+USAGE = Usage(
+    module="learner",
+    options=LearnerOptions,
+    help=HELP,
+    layout=Layout(
+        first_example=(
+            "p2p-labeldp learner features.csv --label ill --classes no,yes \\\n"
+            "        --key learner.key --out results/round-1 --exit-status"
+        ),
+        headings={
+            "The round": "--classes --label --epsilon --cluster-size --clusters --set --manifest",
+            "Reading the table": data_source.READING_OPTIONS,
+            "Key and state": "--key --state --used --new-state",
+            "Network": f"--listen --bind {TLS_OPTIONS}",
+            "Output": "--out --dashboard --json --quiet --log-json",
+            "Running as a service": "--exit-status --end-command --operator",
+        },
+        command_class=Watchable,
+    ),
+)

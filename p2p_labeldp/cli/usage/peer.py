@@ -1,0 +1,213 @@
+"""The help and the options of ``peer``."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import Annotated, cast
+
+import typer
+
+from p2p_labeldp.cli.help_layout import Layout
+from p2p_labeldp.cli.options.exit_status import Once
+from p2p_labeldp.cli.options.flattening import Options, Usage, parameters_of
+from p2p_labeldp.cli.options.policy import EnrolmentKey, Limits
+from p2p_labeldp.cli.options.serving import TLS_OPTIONS, Serving
+from p2p_labeldp.errors import ConfigurationError
+
+HELP = """\
+In a terminal and without EXAMPLE, the command asks for the learner's address and for your answers. It keeps your key
+and ledger itself, and has its own limits: epsilon 1, among at least 8 members. It then takes no options but --learner,
+--tls-authority and --leave. Everything below is for a peer with a file, which needs --key, --classes and --learner.
+
+EXAMPLE is a JSON file: {"features": {"age": 63, "sex": "male", "pressure": null}, "label": "no"}. The values are
+written as in the learner's table, and null means unknown. A value that does not fit stops the peer before it joins.
+The features can also be a list of numbers, which are used as they are.
+
+The label leaves this process only encrypted for the learner. The learner sets the probability of a flip, or the amount
+of noise, and can set it to none.
+
+So give a limit, such as --max-epsilon 1. The peer computes the guarantee of the round itself and takes no part if a
+limit is exceeded. Without a limit it warns, and accepts even a round that reveals its true label. When it accepts a
+roster, it prints each epsilon and whom it holds against.
+
+The learner chooses the rule of each roster. Only a roster against a malicious learner has its epsilon if the learner
+breaks the protocol. For a curious roster, or a learner of version 0.2.0, the limits therefore apply to the local
+epsilon, unless you give --trust-learner. Without --enrolment, anyone may join the peer's round, also members that the
+learner makes up. Only --max-local-epsilon holds against them.
+
+The state file records that the label was released: each label is released only once, to whatever learner. The state
+file belongs to the key, and this command does not start with a key whose state file is missing. It also holds the
+peer's round: after a crash, a reboot or SIGTERM, start the same command again, and the peer continues. Ctrl-C and
+SIGUSR1 make it leave the round. If it has accepted a roster by then, it leaves for good, and its label is spent.
+
+Without --listen the peer needs no open port, if the learner allows that with exchange.mail. It then sends requests only
+to the learner, through HTTPS_PROXY if that is set. Give the learner as ID@https://HOST if the system's authorities know
+its certificate. Stopping such a peer never ends its round. With --once it need not stay online either: it does what can
+be done now, and says by when it must come back. The exit status is then 6 while the label is free, and 7 once it is
+spent. A round takes up to six such visits, or eight if members leave. To give up, add --leave.
+
+With --updates the peer takes part in private updates instead, and in nothing else: its features stay private too. It
+only calls the learner, so it needs no --listen and no open port. --max-epsilon then limits one report, and
+--max-local-epsilon the total of all its reports, in all runs. A value that does not fit then counts as unknown and only
+causes a warning, because the learner would see the peer stop.
+
+Example:
+
+\b
+    p2p-labeldp peer
+    p2p-labeldp keygen alice.key
+    p2p-labeldp peer alice.json --key alice.key --classes malignant,benign \\
+        --listen 127.0.0.1:7801 --learner ID@127.0.0.1:7800 --max-epsilon 1
+    p2p-labeldp peer bob.json --key bob.key --classes malignant,benign \\
+        --listen 127.0.0.1:7802 --learner ID@127.0.0.1:7800 --max-epsilon 1 \\
+        --contact ALICES_ID@127.0.0.1:7801
+    p2p-labeldp peer dora.json --key dora.key --classes malignant,benign \\
+        --learner ID@https://learner.example --max-epsilon 1 --once
+    p2p-labeldp peer carol.json --key carol.key --classes malignant,benign \\
+        --updates --learner ID@127.0.0.1:7800 --max-epsilon 6 --max-local-epsilon 18
+"""
+_SEE_HELP = "; see p2p-labeldp peer --help"
+_LEARNER_ID = re.compile("[0-9a-fA-F]{64}@")
+
+
+@dataclass(frozen=True, kw_only=True)
+class PeerOptions(Options):
+    example: Annotated[
+        str | None,
+        typer.Argument(metavar="[EXAMPLE]", help="JSON file with features and label. Default: ask for them."),
+    ] = None
+    key: Annotated[str | None, typer.Option(metavar="FILE", help="Key file, made by keygen.")] = None
+    classes: Annotated[str | None, typer.Option(metavar="A,B", help="Classes this peer expects, in order.")] = None
+    listen: Annotated[
+        str | None,
+        typer.Option(
+            metavar="HOST:PORT",
+            help="Address at which others reach this peer. Without it, the peer needs no open port.",
+        ),
+    ] = None
+    learner: Annotated[
+        str | None,
+        typer.Option(metavar="ID@HOST:PORT", help="The learner this peer expects. ID@https://HOST uses TLS."),
+    ] = None
+    contact: Annotated[
+        list[str] | None, typer.Option(metavar="ID@HOST:PORT", help="Peer to contact first; may be repeated.")
+    ] = None
+    limits: Limits
+    enrolment: Annotated[
+        str | None,
+        typer.Option(
+            metavar="FILE",
+            help="This peer's enrolment, made by enrol. Rounds must use the key that signed it, or --enrolment-key.",
+        ),
+    ] = None
+    enrolment_key: EnrolmentKey = None
+    state: Annotated[
+        str | None,
+        typer.Option(
+            metavar="FILE",
+            help="State file with the released labels and the round. Default: KEY.state next to the key.",
+        ),
+    ] = None
+    new_state: Annotated[
+        bool,
+        typer.Option(
+            "--new-state",
+            help="Create a new state file if the key's old one is lost. The label can then be released a second time.",
+        ),
+    ] = False
+    label_id: Annotated[
+        str,
+        typer.Option(
+            metavar="NAME",
+            help="Name of the example; must not reveal its label. Each key releases the label of one name once.",
+        ),
+    ] = "label"
+    another_roster: Annotated[
+        bool,
+        typer.Option(
+            "--another-roster",
+            help="Release the same flipped label again, in another cluster. Then only the local epsilon holds.",
+        ),
+    ] = False
+    as_json: Annotated[bool, typer.Option("--json", help="Print the outcome as one JSON object.")] = False
+    serving: Serving
+    label_budget: Annotated[
+        float | None,
+        typer.Option(
+            metavar="E",
+            help="Largest total epsilon of the label, where a flip counts with its local epsilon. Allows masked sums"
+            " in addition to other releases.",
+        ),
+    ] = None
+    exit_status: Annotated[
+        bool, typer.Option("--exit-status", help="Without a report, exit with a status as `join` does instead of 0.")
+    ] = False
+    updates: Annotated[
+        bool, typer.Option("--updates", help="Take part in private updates, and never in a round of labels.")
+    ] = False
+    once: Once = False
+    keep: Annotated[
+        list[str] | None,
+        typer.Option(metavar="COLUMN", help="Accept this column's number even if it is unusual; may be repeated."),
+    ] = None
+    leave: Annotated[
+        bool, typer.Option("--leave", help="Leave the round for good, erase its secrets, and tell the learner.")
+    ] = False
+
+    @property
+    def is_dialogue(self) -> bool:
+        return self.example is None
+
+    def check(self) -> None:
+        if self.example is None:
+            self._check_dialogue()
+            return
+        if self.key is None and _LEARNER_ID.search(self.example):
+            raise ConfigurationError(
+                "an address is given; type only `p2p-labeldp peer`, press Enter, and paste it when the dialogue asks",
+                field="EXAMPLE",
+            )
+        self.required()
+
+    def required(self) -> tuple[str, str, str, str]:
+        """Returns what a peer with a file needs: EXAMPLE, ``--key``, ``--classes`` and ``--learner``."""
+        needed = {"EXAMPLE": self.example, "--key": self.key, "--classes": self.classes, "--learner": self.learner}
+        if missing := [option for option, value in needed.items() if value is None]:
+            raise ConfigurationError(f"Missing option '{missing[0]}'{_SEE_HELP}")  # in the words of typer
+        return cast("tuple[str, str, str, str]", tuple(needed.values()))
+
+    def _check_dialogue(self) -> None:
+        from p2p_labeldp.cli.dialogue import options, terminal
+
+        is_called_by_program = "example" in self.given  # a command line cannot give None
+        if is_called_by_program or not terminal.is_available():
+            raise ConfigurationError(
+                "Missing argument 'EXAMPLE'; only in a terminal can the command ask instead (in Git Bash, type"
+                f" `winpty p2p-labeldp peer`, or use PowerShell){_SEE_HELP}"
+            )
+        options.refuse_others(option.name for option in parameters_of(PeerOptions) if option.name in self.given)
+
+
+USAGE = Usage(
+    module="peer",
+    dialogue="dialogue.conversation",
+    options=PeerOptions,
+    help=HELP,
+    layout=Layout(
+        first_example=(
+            "p2p-labeldp peer alice.json --key alice.key --classes no,yes \\\n"
+            "        --listen 127.0.0.1:7801 --learner ID@127.0.0.1:7800 --max-epsilon 1"
+        ),
+        headings={
+            "The round": "--learner --classes --keep --updates --enrolment --once --leave",
+            "Your privacy limits": (
+                "--max-epsilon --max-delta --max-local-epsilon --max-colluder-epsilon --colluders --label-budget"
+                " --minimum-size --mechanism --enrolment-key --trust-learner"
+            ),
+            "Key and state": "--key --state --new-state --label-id --another-roster",
+            "Network": f"--listen --bind --contact {TLS_OPTIONS}",
+            "Output": "--json --quiet --log-json --exit-status --operator",
+        },
+    ),
+)

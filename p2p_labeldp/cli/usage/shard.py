@@ -1,0 +1,94 @@
+"""The help and the options of ``shard``."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+from msgspec.structs import asdict, replace
+
+from p2p_labeldp.cli.options import exit_status as statuses
+from p2p_labeldp.cli.options.flattening import Options, Usage
+from p2p_labeldp.cli.options.garbage_collection import rare_collections
+from p2p_labeldp.cli.options.policy import TrustLearner
+from p2p_labeldp.cli.options.serving import Serving
+from p2p_labeldp.deployment.shard import Shard, read
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network.options import bind_of, parse_learner_address, policy_of
+
+if TYPE_CHECKING:
+    from p2p_labeldp.protocol.peer.policy import Policy
+    from p2p_labeldp.runtime.sockets.tls import Tls
+
+HELP = """\
+FILE is a JSON file written by `deploy`. It has learner (ID@HOST:PORT), classes, host, limits (the options of `peer`)
+and peers, each with key, port, example, contacts and enrolment. It contains secrets, so only its owner should be able
+to read it. Each peer has its own state file in --state. Without a limit on epsilon the learner chooses how much is
+revealed, and this command warns.
+
+With "updates": true in FILE, the peers take part in private updates and in nothing else, as with `peer --updates`.
+
+After a crash, a reboot or SIGTERM, the same command continues the round. SIGUSR1 makes the peers leave it, and so does
+Ctrl-C without --exit-status. With that option, the status is 0 only when every peer has an outcome.
+
+A peer with the port 0 and no contacts needs no open port, as with `peer` without --listen. If all are such peers,
+--once makes one visit for each. The status is then 6 or 7 if any must come back, and 7 if one of those has spent its
+label.
+
+All peers share one process. Anyone who can read its memory can read all their labels.
+
+Example:
+
+\b
+    p2p-labeldp deploy compose by-hand --peers 3 --shards 1 --out trial
+    p2p-labeldp shard trial/secrets/shard-0.json --state trial/state
+"""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ShardOptions(Options):
+    file: Annotated[str, typer.Argument(metavar="FILE", help="Settings file of the peers.")]
+    state: Annotated[str, typer.Option(metavar="DIR", help="Directory for the state files; created if missing.")]
+    as_json: Annotated[bool, typer.Option("--json", help="Print each outcome as one JSON object.")] = False
+    serving: Serving
+    exit_status: statuses.ExitStatus = False
+    trust_learner: TrustLearner = False
+    once: statuses.Once = False
+
+    @cached_property
+    def shard(self) -> Shard:
+        """The content of FILE."""
+        return read(self.file)
+
+    @cached_property
+    def policy(self) -> Policy:
+        """The limits of every peer."""
+        limits = self.shard.limits
+        return policy_of(**asdict(replace(limits, trust_learner=True) if self.trust_learner else limits))
+
+    @cached_property
+    def has_port(self) -> bool:
+        """Whether any peer listens on a port."""
+        return any(member.port for member in self.shard.peers)
+
+    @cached_property
+    def tls(self) -> Tls | None:
+        _, is_secure = parse_learner_address(self.shard.learner, "FILE")
+        return self.serving.peer_tls(has_port=self.has_port, is_secure=is_secure)
+
+    @property
+    def wants_status(self) -> bool:
+        """Whether a service or a script decides by the exit status if it starts the command again."""
+        return self.exit_status or self.once
+
+    @rare_collections()
+    def check(self) -> None:
+        _ = self.policy, self.serving.operator_place(), self.tls  # each refuses a wrong value
+        if self.once and self.has_port:
+            raise ConfigurationError("it needs peers without a port; give each the port 0 in FILE", field="--once")
+        bind_of(self.serving.bind)
+
+
+USAGE = Usage(module="shard", options=ShardOptions, help=HELP)
