@@ -17,7 +17,6 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 
 from p2p_labeldp._version import __version__
-from p2p_labeldp.cli.help_layout import FIRST_EXAMPLES, HEADINGS, Layout
 from p2p_labeldp.cli.options import paths, repeated
 from p2p_labeldp.cli.output import streams
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, printing_warnings
@@ -171,9 +170,7 @@ def _add_command(program: typer.Typer, name: str) -> None:
     elif hasattr(module, "USAGE"):
         module.USAGE.add_to(program, name, summary=summary)
     else:
-        layout = Layout(first_example=FIRST_EXAMPLES.get(name, ""), headings=HEADINGS.get(name, {}))
-        text = layout.text(summary, module.HELP)
-        program.command(name, help=text, cls=layout.for_typer(), hidden=name in _RENAMED)(module.command)
+        program.command(name, help=f"{summary}\n\n{module.HELP}", hidden=name in _RENAMED)(module.command)
 
 
 def _declaring_module(name: str) -> str:

@@ -8,12 +8,6 @@ from typing import Any, ClassVar
 
 from typer.core import TyperCommand
 
-FIRST_EXAMPLES: dict[str, str] = {}
-"""The usual use of a command, which its help shows before any explanation."""
-
-HEADINGS: dict[str, dict[str, str]] = {}
-"""The options under each heading of a command, in the order in which they are shown."""
-
 
 class CommandWithHeadings(TyperCommand):
     """Command whose help lists the options under the headings of its layout, if it has any."""

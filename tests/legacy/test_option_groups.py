@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from p2p_labeldp.cli.options.groups import grouped
+from p2p_labeldp.cli.options.groups import grouped  # the released path
 
 
 @dataclass(frozen=True)
