@@ -4,7 +4,6 @@ import inspect
 from dataclasses import dataclass
 
 import pytest
-
 from p2p_labeldp.cli.options.groups import grouped  # the released path
 
 
