@@ -1,7 +1,5 @@
 """All commands, and how an error becomes one line on stderr and an exit status."""
 
-from __future__ import annotations
-
 import atexit
 import gc
 import os

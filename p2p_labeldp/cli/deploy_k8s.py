@@ -1,7 +1,5 @@
 """``deploy k8s``: writes a round for a Kubernetes cluster. ``usage/deploy.py`` has its options."""
 
-from __future__ import annotations
-
 import math
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """``look``: shows how a table is read, before anything runs. ``usage/look.py`` has its options."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import math

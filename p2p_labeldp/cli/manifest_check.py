@@ -1,7 +1,5 @@
 """``manifest check``: says whether a peer would take part in a round. ``usage/manifest.py`` has its options."""
 
-from __future__ import annotations
-
 import json
 import time
 from dataclasses import replace

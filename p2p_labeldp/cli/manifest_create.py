@@ -1,7 +1,5 @@
 """``manifest create``: signs the parameters of a round. ``usage/manifest.py`` has its options."""
 
-from __future__ import annotations
-
 import json
 import os
 import time

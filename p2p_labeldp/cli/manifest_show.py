@@ -1,7 +1,5 @@
 """``manifest show``: verifies a manifest and prints it. ``usage/manifest.py`` has its options."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

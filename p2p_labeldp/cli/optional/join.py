@@ -1,7 +1,5 @@
 """``join``: runs one site of a study. ``usage/join.py`` has its options."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Chooses the images of a Compose file from ``--image`` and ``--shard-image``, and which of them Compose builds."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

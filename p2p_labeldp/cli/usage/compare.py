@@ -1,7 +1,5 @@
 """The help and the options of ``compare``."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Annotated

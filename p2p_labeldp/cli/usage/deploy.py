@@ -1,7 +1,5 @@
 """The help and the options of ``deploy compose`` and ``deploy k8s``."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import Annotated, Any, TypeAlias

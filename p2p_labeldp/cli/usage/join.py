@@ -1,7 +1,5 @@
 """The help and the options of ``join``."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated

@@ -1,7 +1,5 @@
 """The help and the options of ``learner``."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass
 from typing import Annotated
 

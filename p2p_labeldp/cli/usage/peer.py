@@ -1,7 +1,5 @@
 """The help and the options of ``peer``."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import Annotated, cast

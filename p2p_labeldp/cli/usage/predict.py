@@ -1,7 +1,5 @@
 """The help and the options of ``predict``."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Annotated
 
