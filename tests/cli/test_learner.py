@@ -200,3 +200,13 @@ def test_learner_without_a_key_keeps_its_result_on_a_full_disk(monkeypatch, tmp_
     (saved,) = (file.parent for file in tmp_path.glob("*/result.json"))
     assert saved.name == "out" if room_later else saved.name in capsys.readouterr().err
     assert main(["verify", str(saved)]) == 0
+
+
+@pytest.mark.skipif(not os.path.isdir("/dev/fd"), reason="needs a path for a pipe")
+def test_a_configuration_in_a_pipe_is_read_only_once(capsys):
+    reading, writing = os.pipe()
+    os.write(writing, b'[data]\nname = "iris"')
+    os.close(writing)
+    assert main(["learner", f"/dev/fd/{reading}", "--listen", "nowhere"]) == 2
+    os.close(reading)
+    assert "--listen" in capsys.readouterr().err  # which is checked after the round is planned

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import asdict, dataclass, replace
+from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, TypeAlias
 
@@ -80,7 +81,7 @@ def chosen(source: str, overrides: list[str] | None, options: RoundOptions, say:
     return _of_labels(CommandSource(source, overrides, options, say), asked, say)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class CommandSource:
     """The round that a command's first argument and its options describe, as a ``learner_start.RoundSource``."""
 
@@ -89,11 +90,16 @@ class CommandSource:
     options: RoundOptions
     say: _Say
 
+    @cached_property
+    def subject(self) -> data_source.Subject | None:
+        """The configuration or table; None for a file of ``deploy``. It is read only once, because it can be a pipe."""
+        return _subject(self.name, self.overrides, self.options)
+
     def check(self) -> None:
         """Refuses wrong options before anything slow is imported. Warnings are left to ``plan``."""
         if self.name.endswith(UPDATES_SUFFIX):
             return
-        asked = _subject(self.name, self.overrides, self.options)
+        asked = self.subject
         if asked is not None and update_source.is_asked_for(asked):
             named = replace(self.options, label="label") if asked.own else self.options
             update_source.for_updates(asked, named, self.overrides or ())
@@ -109,7 +115,7 @@ class CommandSource:
         options, overrides = self.options, self.overrides or ()
         if (run := update_source.in_file(self.name, overrides, options, notes)) is not None:
             return run
-        asked = _subject(self.name, self.overrides, self.options)
+        asked = self.subject
         if asked is None or not update_source.is_asked_for(asked):
             return _of_labels(self, asked, notes, signed)
         _warn_of_split_name(options, notes)
@@ -121,7 +127,7 @@ class CommandSource:
         return self.plan(notes=lambda line: self.say(line) if line.startswith(update_source.FEATURE_ORDER) else None)
 
     def has_fixed_count(self) -> bool:
-        asked = _subject(self.name, self.overrides, self.options)
+        asked = self.subject
         return asked is None or asked.fixed
 
     def gives_tolerated_loss(self) -> bool:

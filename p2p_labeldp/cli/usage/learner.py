@@ -1,6 +1,7 @@
 """The help and the options of ``learner``."""
 
 from dataclasses import asdict, dataclass
+from functools import cached_property
 from typing import Annotated
 
 import typer
@@ -99,7 +100,7 @@ class LearnerOptions(Options):
         """Whether the first argument is the invitation to a study among organisations."""
         return self.configuration.endswith(study_options.SUFFIX)
 
-    @property
+    @cached_property
     def source(self) -> round_source.CommandSource:
         """The configuration or table, with the options that change its round."""
         return round_source.CommandSource(self.configuration, self.overrides, self.table, self.serving.say)
