@@ -6,6 +6,7 @@ round itself, from listening for peers to saving the model, is ``deployed_learne
 
 from __future__ import annotations
 
+import asyncio
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager
@@ -76,10 +77,10 @@ def main(options: LearnerOptions) -> None:
 
 
 def _lead_labels(options: LearnerOptions, plan: _LabelPlan) -> None:
-    """Opens the state, plans or resumes the round, leads it, and answers the peers that have missed its end."""
+    """Opens the state, prepares or resumes the round, leads it, and answers the peers that have missed its end."""
     with ExitStack() as until_exit:
         with _open_state(options, plan, until_exit) as learner:
-            prepared, warnings = _plan_or_resume(options, learner)
+            prepared, warnings = _prepare_or_resume(options, learner)
             done, farewell = _lead_round(options, learner, prepared, warnings)
             _answer_missing_peers(options, learner, farewell)
         dashboards.stay_until_interrupted(learner.dashboard)  # only now, because Ctrl-C is no longer caught
@@ -99,7 +100,8 @@ def _open_state(options: LearnerOptions, plan: _Plan, until_exit: ExitStack) -> 
     keys = _keys_of(options)
     proposal = None if options.manifest is None else proposal_in(options.manifest)
     log = serving.open_log()
-    # The files are closed first, so that no signal can interrupt that.
+    # With --exit-status, a state file that another process has locked gives the status that tells a service to retry.
+    # When the block ends, ``files`` is closed while signals are still caught, so that none can interrupt that.
     with statuses.locks_are_faults(options.exit_status), Stopping() as stopping, ExitStack() as files:
         store = None if options.key is None else files.enter_context(closing(_open_store(options, options.key)))
         setup = LearnerSetup(
@@ -108,15 +110,15 @@ def _open_state(options: LearnerOptions, plan: _Plan, until_exit: ExitStack) -> 
             port=port,
             store=store,
             proposal=proposal,
-            operator=serving.operator_place(),
+            operator=serving.operator_place(),  # the address of the health check and the metrics
             sink=log.hear if log else None,
             bind=bind_of(serving.bind),
             tls=serving.tls(),
         )
         if options.out is not None:
             finished_learner.end_if_over(options.out, source, plan, setup, stopping, exit_status=options.exit_status)
-        signed = pending_manifest_envelope(setup)  # a round that is signed already keeps its columns
-        plan = files.enter_context(learner_start.with_signed_columns(source, plan, signed, keys))
+        pending = pending_manifest_envelope(setup)  # a round that is signed already keeps its columns
+        plan = files.enter_context(learner_start.with_signed_columns(source, plan, pending, keys))
         directory = files.enter_context(learner_start.claim_directory(options.out, store))
         dashboard = _open_dashboard(options, until_exit)
         yield _Learner(plan, setup, directory, stopping, dashboard, close_files=files.close)
@@ -145,14 +147,15 @@ def _open_dashboard(options: LearnerOptions, stack: ExitStack) -> Dashboard | No
     return stack.enter_context(page)
 
 
-def _plan_or_resume(options: LearnerOptions, learner: _Learner[_LabelPlan]) -> tuple[PreparedRun, list[str]]:
+def _prepare_or_resume(options: LearnerOptions, learner: _Learner[_LabelPlan]) -> tuple[PreparedRun, list[str]]:
     """Step 2: returns the round, and warnings about its settings. A round that is signed already stays as it is."""
     signed = signed_manifest(learner.setup)  # from the state file, or from --manifest
     prepared = learner_start.plan_or_resume(options.source, learner.plan, signed, options.serving.say)
     if signed is not None:
         return prepared, []
     warnings = options.source.early_warnings(prepared)
-    if warnings and options.key is not None and options.source.has_owners(learner.plan):
+    has_owners = options.source.has_owners(learner.plan)  # in a round that `deploy` wrote, nobody else can join
+    if warnings and options.key is not None and has_owners:
         # After a mere interruption, the same key would resume this round, and refuse other settings.
         advice = f"To change that, end this round before peers join ({options.how_to_end}), and use a new --out"
         warnings[-1] += f". {advice}"
@@ -166,26 +169,44 @@ def _lead_round(
 
     Returns the run, and a ``Farewell`` for the next step if some peers may not know that the round is over.
     """
-    say, dashboard = options.serving.say, learner.dashboard
-    farewells: list[Farewell] = []
-    organiser = Organiser(dashboard)  # knows who has joined
+    farewells: list[Farewell] = []  # gets at most one
     announce = partial(_announce_round, options, learner, prepared, warnings)  # called once the learner listens
-    setup = replace(learner.setup, announce=announce, on_missing=farewells.append, watcher=organiser)
-    with typed_lines() as terminal:  # the organiser can type "start" while peers join
-        can_start = bool(prepared.deployed_terms.mail)
-        console = JoiningConsole(organiser, terminal, dashboard, can_start=can_start, answer=options.serving.say_always)
-        lead = partial(deployed_learner.lead, prepared, setup, say=say, progress=dashboard, out=learner.directory)
-        lead = partial(lead, how_to_end=options.how_to_end, joined_text=console.joined_text)
-        lead_with_console = partial(console.beside, lead)
-        done = event_loop.run(learner.stopping.around(lead_with_console, cancel=options.is_interruptible))
+    setup = replace(learner.setup, announce=announce, on_missing=farewells.append)
+    done = _collect_and_train(options, replace(learner, setup=setup), prepared)
     if done is None:  # a signal has interrupted the round, and the same command continues it
-        statuses.end_stopped(say)
-    if dashboard is not None:
-        dashboard.finished(done.result)
+        statuses.end_stopped(options.serving.say)
+    if learner.dashboard is not None:
+        learner.dashboard.finished(done.result)
     _show_result(options, done.result)
     if setup.store is not None:
-        setup.store.forget()
+        setup.store.forget()  # erases the stored round, but keeps the file
     return done, farewells[0] if farewells else None
+
+
+def _collect_and_train(options: LearnerOptions, learner: _Learner[_LabelPlan], prepared: PreparedRun) -> Run | None:
+    """Runs the round, beside a console that lists who has joined. Returns None if a signal has interrupted it."""
+    joined = Organiser(learner.dashboard)  # keeps track of who has joined
+    setup = replace(learner.setup, watcher=joined)
+    can_start = bool(prepared.deployed_terms.mail)  # only a round with relaying can be started early, by typing "start"
+    with typed_lines() as terminal:
+        answer = options.serving.say_always
+        console = JoiningConsole(joined, terminal, learner.dashboard, can_start=can_start, answer=answer)
+
+        async def lead(stopped: asyncio.Event) -> Run:
+            return await deployed_learner.lead(
+                prepared,
+                setup,
+                stopped,
+                say=options.serving.say,
+                progress=learner.dashboard,
+                out=learner.directory,
+                how_to_end=options.how_to_end,
+                joined_text=console.joined_text,
+            )
+
+        lead_with_console = partial(console.beside, lead)
+        until_signal = learner.stopping.around(lead_with_console, cancel=options.is_interruptible)
+        return event_loop.run(until_signal)
 
 
 def _announce_round(

@@ -1,6 +1,10 @@
 """``shard``: runs several peers of one round in one process, for example in a container.
 
 ``usage/shard.py`` has its options. ``options.shard`` is the content of its FILE, with a ``Member`` for each peer.
+
+A peer without a port need not stay online. With ``--once`` it makes one *visit*: it does what can be done now, and must
+come back later. Its label is *spent* once it counts as released. With ``--exit-status`` a service starts the command
+again until all peers have finished. Both callers decide by the exit status, so for both ``wants_status`` is true.
 """
 
 from __future__ import annotations
@@ -46,29 +50,29 @@ _Peer: TypeAlias = "PeerSetup | UpdatePeer"  # a peer whose state file is open
 class _Outcomes:
     """Prints the outcome of each peer as it comes, and keeps what the exit status depends on."""
 
-    def __init__(self, peers: list[_Peer], returns: Returns, *, as_json: bool) -> None:
+    def __init__(self, peers: list[_Peer], visits: Returns, *, as_json: bool) -> None:
         self.unfinished = {peer.name: peer for peer in peers}
-        self.returns = returns  # hears all events, and knows which peers without a port must come back
-        self.must_return_spent = False  # whether one of those has already spent its label
+        self.visits = visits  # hears all events, and knows which peers without a port must come back
+        self.any_waits_after_spending = False  # whether one of those has already spent its label
         self._as_json = as_json
 
     def add(self, ended: Ended) -> None:
         peer = self.unfinished.pop(ended.peer)
-        returns_spent = ended.outcome is Outcome.WAITING and bool(peer.spent)
-        self.must_return_spent |= returns_spent
-        tell_outcome(ended, as_json=self._as_json, further=self.returns.fields(ended.peer, spent=returns_spent))
+        waits_after_spending = ended.outcome is Outcome.WAITING and bool(peer.spent)
+        self.any_waits_after_spending |= waits_after_spending
+        tell_outcome(ended, as_json=self._as_json, further=self.visits.fields(ended.peer, spent=waits_after_spending))
 
 
 @rare_collections()
 def main(options: ShardOptions) -> None:
-    """Opens the peers, announces them, skips the finished ones, runs the others, and says how the shard has ended."""
+    """Opens the peers, announces them, runs those that have not finished, and says how the shard has ended."""
     raise_descriptor_limit()  # each peer needs a state file and sockets
-    returns = Returns(_event_printer(options.serving))
+    visits = Returns(_event_printer(options.serving))
     with statuses.locks_are_faults(options.wants_status), Stopping() as stopping, ExitStack() as state_files:
         peers = _open_peers(options, state_files)
-        outcomes = _Outcomes(peers, returns, as_json=options.as_json)
+        outcomes = _Outcomes(peers, visits, as_json=options.as_json)
         _announce_peers(options, len(outcomes.unfinished))
-        if options.exit_status:
+        if options.exit_status:  # a service may have started this command before
             _skip_finished_peers(options, outcomes)
         _run_unfinished_peers(options, outcomes, stopping)
     _end_with_status(options, outcomes, stopping)
@@ -99,11 +103,69 @@ def _open_peers(options: ShardOptions, state_files: ExitStack) -> list[_Peer]:
         return [state_files.enter_context(peer) for peer in checked]
 
 
+def _peer_of_labels(options: ShardOptions, member: Member) -> AbstractContextManager[PeerSetup]:
+    """Makes a peer of a member of FILE. Its state file is opened only when the returned context is entered."""
+    common = _common_arguments(options.shard, member, Path(options.state))
+    place = parse_place(f"{options.shard.host}:{member.port}", field="FILE") if member.port else None
+    contacts = [address_of(text, "FILE") for text in member.contacts]
+    if contacts and not member.port:
+        raise ConfigurationError("a peer with the port 0 talks only to the learner; remove its contacts", field="FILE")
+    # --bind is for the peers with a port. If there is none, it is passed on to be refused.
+    bind = bind_of(options.serving.bind) if member.port or not options.any_peer_has_port else None
+    return deployed_peers.opened(
+        **common, place=place, contacts=contacts, bind=bind, policy=options.policy, once=options.once
+    )
+
+
+def _peers_of_updates(options: ShardOptions) -> list[AbstractContextManager[_Peer]]:
+    """Like ``_peer_of_labels``, for all members of a FILE that asks for private updates."""
+    from p2p_labeldp.cli.optional.update_peer import announcer
+    from p2p_labeldp.optional.updates import peer
+
+    shard, serving = options.shard, options.serving
+    peer.refuse_visits(options.once)
+    has_port_or_contacts = any(member.contacts or member.port for member in shard.peers)
+    with renaming_field({"--listen": "FILE: port or contacts"}):
+        limits = peer.policy_of(options.policy, bind=serving.bind, listen=has_port_or_contacts)
+    announce = announcer(serving.say, budget=limits.budget)
+    if limits.budget is None:
+        warn(peer.NO_TOTAL_LIMIT.format("limits.max_local_epsilon in FILE"), serving.log_json)
+    state = Path(options.state)
+    return [
+        peer.opened(**_common_arguments(shard, member, state), policy=limits, on_run=announce) for member in shard.peers
+    ]
+
+
+def _common_arguments(shard: Shard, member: Member, state: Path) -> dict[str, Any]:
+    """Checks a member, and returns the arguments that both kinds of peers take. Creates the directory ``state``."""
+    label_space = LabelSpace(classes=tuple(shard.classes))
+    example = example_of(member.example, label_space, label_id=member.label_id, whose="of a peer", field="FILE")
+    secret = bytes_of(member.key)
+    if secret is None:
+        raise ConfigurationError("the key of a peer is invalid; 64 hexadecimal digits are needed", field="FILE")
+    try:
+        enrolment = bytes.fromhex(member.enrolment) if member.enrolment else None
+    except ValueError:
+        raise ConfigurationError("the enrolment of a peer is not hexadecimal", field="FILE") from None
+    with refusing_path(state, "written to", field="--state"):
+        durable_files.create_directory(state)
+    learner, _is_secure = parse_learner_address(shard.learner, "FILE")
+    state_name = Keys(Secret(secret).identity()).peer_id.hex()
+    return {
+        "example": example,
+        "label_space": label_space,
+        "secret": secret,
+        "enrolment": enrolment,
+        "key": state / state_name,  # stands for the key file of `peer`, beside which the state file lies
+        "learner": learner,
+    }
+
+
 def _announce_peers(options: ShardOptions, count: int) -> None:
     """Says how many peers there are, and warns if they have no limit on epsilon."""
     shard, serving = options.shard, options.serving
     if not serving.log_json:
-        where = f"at {shard.host}" if options.has_port or shard.updates else "without an open port"
+        where = f"at {shard.host}" if options.any_peer_has_port or shard.updates else "without an open port"
         serving.say(f"{count} peers {where}")
     if not shard.updates:
         limit = "limits.max_epsilon in FILE (--max-epsilon of `peer`)"
@@ -125,16 +187,17 @@ def _run_unfinished_peers(options: ShardOptions, outcomes: _Outcomes, stopping: 
     """Lets the peers take part in their round, until each has an outcome or a signal stops them."""
     if peers := list(outcomes.unfinished.values()):
         run = partial(take_part, operator=options.serving.operator_place(), tls=options.tls, stopping=stopping)
-        run(peers, tell=outcomes.returns, ended=outcomes.add, resumable=options.exit_status)
+        run(peers, tell=outcomes.visits, ended=outcomes.add, resumable=options.exit_status)
 
 
 def _end_with_status(options: ShardOptions, outcomes: _Outcomes, stopping: Stopping) -> None:
     """Says whether the command must run again: after a fault of this computer, for another visit, or after a signal."""
-    say, returns = options.serving.say, outcomes.returns
-    if returns.explained is not None and returns.has_fault and options.wants_status:
-        raise OSError(f"{returns.explained.cause}. {statuses.AFTER_A_FAULT}")
-    if returns:  # some peers without a port must come back
-        status, line = returns.ending(spent=outcomes.must_return_spent, stopped=stopping.asked)
+    say, visits = options.serving.say, outcomes.visits
+    fault = visits.explained if visits.has_fault else None  # of this computer, such as a full disk
+    if fault is not None and options.wants_status:
+        raise OSError(f"{fault.cause}. {statuses.AFTER_A_FAULT}")
+    if visits:  # some peers without a port must come back
+        status, line = visits.ending(spent=outcomes.any_waits_after_spending, stopped=stopping.asked)
         say(line)
         raise typer.Exit(status.value if options.wants_status else 0)
     if options.exit_status and outcomes.unfinished:
@@ -143,57 +206,3 @@ def _end_with_status(options: ShardOptions, outcomes: _Outcomes, stopping: Stopp
         say(statuses.INTERRUPTED)
     elif stopping.asked and not options.shard.updates:
         say("stopped by a signal: the peers that had accepted a roster have left their round for good")
-
-
-def _peer_of_labels(options: ShardOptions, member: Member) -> AbstractContextManager[PeerSetup]:
-    """Makes a peer of a member of FILE. Its state file is opened only when the returned context is entered."""
-    own_data = _own_data(options.shard, member, Path(options.state))
-    place = parse_place(f"{options.shard.host}:{member.port}", field="FILE") if member.port else None
-    contacts = [address_of(text, "FILE") for text in member.contacts]
-    if contacts and not member.port:
-        raise ConfigurationError("a peer with the port 0 talks only to the learner; remove its contacts", field="FILE")
-    # --bind is for the peers with a port. If there is none, it is passed on to be refused.
-    bind = bind_of(options.serving.bind) if member.port or not options.has_port else None
-    return deployed_peers.opened(
-        **own_data, place=place, contacts=contacts, bind=bind, policy=options.policy, once=options.once
-    )
-
-
-def _peers_of_updates(options: ShardOptions) -> list[AbstractContextManager[_Peer]]:
-    """Like ``_peer_of_labels``, for all members of a FILE that asks for private updates."""
-    from p2p_labeldp.cli.optional.update_peer import announcer
-    from p2p_labeldp.optional.updates import peer
-
-    shard, serving = options.shard, options.serving
-    peer.refuse_visits(options.once)
-    has_port_or_contacts = any(member.contacts or member.port for member in shard.peers)
-    with renaming_field({"--listen": "FILE: port or contacts"}):
-        limits = peer.policy_of(options.policy, bind=serving.bind, listen=has_port_or_contacts)
-    announce = announcer(serving.say, budget=limits.budget)
-    if limits.budget is None:
-        warn(peer.NO_TOTAL_LIMIT.format("limits.max_local_epsilon in FILE"), serving.log_json)
-    state = Path(options.state)
-    return [peer.opened(**_own_data(shard, member, state), policy=limits, on_run=announce) for member in shard.peers]
-
-
-def _own_data(shard: Shard, member: Member, state: Path) -> dict[str, Any]:
-    """Checks a member, and returns the arguments that both kinds of peers take. Creates the directory ``state``."""
-    label_space = LabelSpace(classes=tuple(shard.classes))
-    example = example_of(member.example, label_space, label_id=member.label_id, whose="of a peer", field="FILE")
-    secret = bytes_of(member.key)
-    if secret is None:
-        raise ConfigurationError("the key of a peer is invalid; 64 hexadecimal digits are needed", field="FILE")
-    try:
-        enrolment = bytes.fromhex(member.enrolment) if member.enrolment else None
-    except ValueError:
-        raise ConfigurationError("the enrolment of a peer is not hexadecimal", field="FILE") from None
-    with refusing_path(state, "written to", field="--state"):
-        durable_files.create_directory(state)
-    return {
-        "example": example,
-        "label_space": label_space,
-        "secret": secret,
-        "enrolment": enrolment,
-        "key": state / Keys(Secret(secret).identity()).peer_id.hex(),  # the state file is named after it
-        "learner": parse_learner_address(shard.learner, "FILE")[0],
-    }

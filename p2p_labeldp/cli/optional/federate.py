@@ -63,7 +63,7 @@ def _prepare(options: FederateOptions) -> Prepared:
     except UnsettledTable as exc:
         raise table_notes.unsettled(exc) from exc
     if "engine" not in options.given and source.config.data.csv is not None:  # only now are the peers counted
-        engine, config = default_engine.announced(source, options.use, peers=len(prepared.study))
+        engine, config = default_engine.choose_and_announce(source, options.use, peers=len(prepared.study))
         if (engine, config) != (prepared.engine, source.config):
             prepared = prepare(config, engine=engine)
     prepared.check_processes()

@@ -37,7 +37,7 @@ class Choice(NamedTuple):
     note: str = ""
 
 
-def announced(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -> tuple[str, Config]:
+def choose_and_announce(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -> tuple[str, Config]:
     """Returns the engine and the configuration of ``choose``. Prints its note, and warns of keys that it drops."""
     engine, config, note = choose(source, use, peers=peers, is_watched=is_watched)
     if note:

@@ -13,7 +13,7 @@ import typer
 from p2p_labeldp.cli.optional import update_source
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.output.answers import refuse_given
-from p2p_labeldp.config import Config
+from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.public_features import UPDATES_SUFFIX, not_for_labels, refuse_updates
 from p2p_labeldp.config.reading import gives_tolerated_loss
@@ -104,7 +104,8 @@ class CommandSource:
             named = replace(self.options, label="label") if asked.own else self.options
             update_source.for_updates(asked, named, self.overrides or ())
         elif asked is not None:
-            asked.check_keys(Use("learner", source="features" if asked.own else "data"), lambda _warning: None)
+            with renaming_field(asked.options):
+                unused_keys.refuse(asked.config, Use("learner", source="features" if asked.own else "data"))
 
     def plan(
         self, clusters: int | None = None, *, signed: Clustering | None = None, notes: _Say = lambda _note: None

@@ -69,14 +69,14 @@ class ShardOptions(Options):
         return policy_of(**asdict(replace(limits, trust_learner=True) if self.trust_learner else limits))
 
     @cached_property
-    def has_port(self) -> bool:
+    def any_peer_has_port(self) -> bool:
         """Whether any peer listens on a port."""
         return any(member.port for member in self.shard.peers)
 
     @cached_property
     def tls(self) -> Tls | None:
         _, is_secure = parse_learner_address(self.shard.learner, "FILE")
-        return self.serving.peer_tls(has_port=self.has_port, is_secure=is_secure)
+        return self.serving.peer_tls(has_port=self.any_peer_has_port, is_secure=is_secure)
 
     @property
     def wants_status(self) -> bool:
@@ -86,7 +86,7 @@ class ShardOptions(Options):
     @rare_collections()
     def check(self) -> None:
         _ = self.policy, self.serving.operator_place(), self.tls  # each refuses a wrong value
-        if self.once and self.has_port:
+        if self.once and self.any_peer_has_port:
             raise ConfigurationError("it needs peers without a port; give each the port 0 in FILE", field="--once")
         bind_of(self.serving.bind)
 

@@ -74,7 +74,7 @@ def test_a_built_in_data_set_keeps_its_processes_as_long_as_they_fit(peers, engi
 
 def test_a_packing_that_leaves_too_many_processes_is_dropped_with_a_warning(capsys):
     source = table_with("network.peers_per_process=2")
-    engine, _ = default_engine.announced(source, Use("run"), peers=4000)
+    engine, _ = default_engine.choose_and_announce(source, Use("run"), peers=4000)
     assert engine == "population"
     assert "warning: network.peers_per_process has no effect" in capsys.readouterr().err
 
