@@ -1,0 +1,35 @@
+"""The settings that have a word of their own. It is the same word in every command and in every Python function.
+
+Any key can be set with ``--set`` or ``settings=``. These few are needed so often that a user expects an option, and
+guesses its name from another command. The options, the arguments, and the errors that name them all come from here.
+"""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True)
+class Setting:
+    """A setting: its ``name`` as an argument, the ``key`` that it sets, and a longer name that means the same."""
+
+    name: str
+    key: str
+    long_name: str | None = None
+
+    @property
+    def option(self) -> str:
+        """Its name on the command line."""
+        return "--" + self.name.replace("_", "-")
+
+
+PEERS = Setting("peers", "data.peers")
+QUORUM = Setting("peers", "exchange.quorum")
+"""A real learner has no rows that become peers, so there the same word is the number of peers that it waits for."""
+CLUSTERS = Setting("clusters", "clusters.count")
+CLUSTER_SIZE = Setting("cluster_size", "clusters.size")
+EPSILON = Setting("epsilon", "mechanism.target_epsilon")
+FLIP = Setting("flip", "mechanism.flip_probability", long_name="flip_probability")
+ADVERSARY = Setting("adversary", "exchange.adversary")
+MODEL = Setting("model", "learner.model")
+LOSS = Setting("loss", "conditions.message_loss", long_name="message_loss")
+
+SETTINGS = (PEERS, CLUSTERS, CLUSTER_SIZE, EPSILON, FLIP, ADVERSARY, MODEL, LOSS)
