@@ -12,6 +12,7 @@ from p2p_labeldp.cli.optional import account_federated, account_reconstruction
 from p2p_labeldp.cli.options.accounted_round import Adversary, ToleratedLoss, completed
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.cli.output.answers import EVERYONE, Json, refusing, state
+from p2p_labeldp.config.common_settings import FLIP
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition, check_integer
 
 if TYPE_CHECKING:
@@ -106,7 +107,7 @@ app.command("federated", help=account_federated.HELP)(account_federated.command)
 @app.command("resampling", help=RESAMPLING_HELP)
 def resampling(
     cluster_size: Annotated[int, typer.Option(metavar="S", help="Members that answer requests.")],
-    flip: Annotated[float, typer.Option(metavar="F", help="Flip probability, 0 to (K - 1)/K.")],
+    flip: Annotated[float, typer.Option(*FLIP.options, metavar="F", help="Flip probability, 0 to (K - 1)/K.")],
     delta: Annotated[float | None, typer.Option(metavar="D", help="0 <= D < 1. Default: 1/s^2.")] = None,
     exchange: Annotated[
         str, typer.Option(metavar="resample|permute", help="Resample as peers do, or use a trusted shuffler.")

@@ -269,8 +269,8 @@ def _misplaced_option(error: Any) -> str | None:
     from p2p_labeldp.cli.options import misplaced
 
     options = [option for parameter in error.ctx.command.params for option in parameter.opts]
-    meant = misplaced.meant_by(error.option_name, command=error.ctx.command_path.split()[1], options=options)
-    return meant and f"No such option: {error.option_name}; use {meant}"
+    advice = misplaced.advice_for(error.option_name, command=error.ctx.command_path.split()[1], options=options)
+    return advice and f"No such option: {error.option_name}; {advice}"
 
 
 def _message(error: Any) -> str:

@@ -9,13 +9,15 @@ from typing import Annotated, Any, Literal
 import typer
 
 from p2p_labeldp import config
-from p2p_labeldp.cli.options import measuring
+from p2p_labeldp.cli.options import measuring, settings
 from p2p_labeldp.cli.options.data_source import Mechanism, warn_of_keys
 from p2p_labeldp.cli.output.answers import Json, Quiet, Verbose, answer, refusing
+from p2p_labeldp.config.common_settings import FLIP
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.engines import table
+from p2p_labeldp.errors import renaming_field
 
 HELP = """\
 The audit runs many plain rounds of one cluster. In half of them no member has label 1, and in the other half one member
@@ -29,7 +31,7 @@ By default the rounds are computed with arrays, and no peer runs. The outcomes t
 occur in plain rounds, so the estimate steers the random draws towards them and corrects for that (umbrella sampling).
 
 With --engine virtual or processes, real peers run the rounds, under the malicious rule as in a real round. Clusters
-above 256 members (128 on processes) run the curious rule, to save time. You can choose with --set exchange.adversary.
+above 256 members (128 on processes) run the curious rule, to save time. You can choose with --adversary.
 Every flip and selection is checked against the peer's known random numbers, and the dummy calls are counted. Unless you
 give --trials, 48 clusters of four follow, in which rare cases are frequent. The estimate "by flip rate" is no attack:
 it is the formula at the rate at which the peers flipped. Only the lower bound rests on their reports alone.
@@ -68,7 +70,9 @@ def command(
     ] = None,
     flip: Annotated[
         float | None,
-        typer.Option(metavar="F", help="Flip probability, 0 to 1 - 1/K. Default: 0.1, or that of --mechanism."),
+        typer.Option(
+            *FLIP.options, metavar="F", help="Flip probability, 0 to 1 - 1/K. Default: 0.1, or that of --mechanism."
+        ),
     ] = None,
     delta: Annotated[float | None, typer.Option(metavar="D", help="0 <= D < 1. Default: 1/s^2.")] = None,
     confidence: Annotated[
@@ -87,7 +91,7 @@ def command(
         typer.Option(
             "--set",
             metavar="KEY=VALUE",
-            help="network.clock, exchange.adversary, or the [conditions] of message loss, delay and regions.",
+            help="network.clock, or the [conditions] of delay and regions.",
         ),
     ] = None,
     steps: measuring.Steps = 300_000,
@@ -95,9 +99,11 @@ def command(
     pool: Annotated[int | None, typer.Option(metavar="M", help="Members that stay in the pool. Default: all.")] = None,
     classes: Annotated[int, typer.Option(metavar="K", help="Number of classes, 2 to 256.")] = 2,
     verbose: Verbose = False,
+    adversary: settings.Adversary = None,
+    loss: settings.Loss = None,
 ) -> None:
     with refusing():
-        clock, conditions, adversary = _settings(overrides or [], engine)
+        clock, conditions, rule = _settings(settings.Settings(adversary=adversary, loss=loss), overrides or [], engine)
 
     from p2p_labeldp.api.arguments import check_audited_rounds
     from p2p_labeldp.engines.processes import check_engine
@@ -130,7 +136,7 @@ def command(
             honest=honest,
             clock=clock,
             conditions=conditions,
-            adversary=adversary,
+            adversary=rule,
             steps=steps,
             pool=pool,
             num_classes=classes,
@@ -145,7 +151,7 @@ def command(
             del record[name]
     about = f"For one label in a cluster of {cluster_size:,}, against a learner that sees the reports:"
     sections = answers.audited(record, failed=outcome.failed, threshold=outcome.threshold, about=about, verbose=verbose)
-    if outcome.adversary == "curious" and adversary is None:
+    if outcome.adversary == "curious" and rule is None:
         reason = peer_plan.why_curious(engine, cluster_size, outcome.pool)
         sections.append(layout.TextSection("Rule", [f"The peers ran the curious rule, {reason}."]))
     answer(record, *sections, as_json=as_json)
@@ -154,10 +160,12 @@ def command(
 
 
 def _settings(
-    overrides: list[str], engine: str
+    common: settings.Settings, overrides: list[str], engine: str
 ) -> tuple[str, dict[str, float], Literal["curious", "malicious"] | None]:
-    """Returns the clock, the conditions and the adversary that ``--set`` names. An audit reads no other key."""
+    """Returns the clock, the conditions and the adversary that the options name. An audit reads no other key."""
     table.named(engine)
-    chosen = config.load("breast-cancer", overrides)
-    warn_of_keys(chosen, Use("audit", engine=engine), Given.of(chosen, None, overrides))
+    typed = common.shortcuts(overrides)
+    with renaming_field({key: option for key, (option, _) in typed.items()}):
+        chosen = config.load("breast-cancer", [*overrides, *settings.as_overrides(typed)])
+        warn_of_keys(chosen, Use("audit", engine=engine), Given.of(chosen, None, overrides, typed))
     return chosen.network.clock, config.written(chosen.conditions), chosen.exchange.adversary

@@ -33,7 +33,8 @@ from p2p_labeldp.reports.terminal import layout
 def main(options: MeasureOptions) -> None:
     """Checks the settings, measures the sizes that are not saved yet, draws the figure and prints the result."""
     source = options.source
-    with answers.refusing("steps", **source.options):  # errors name the option, and not its key
+    sizes = "--sizes" if options.cluster_size is None else "--cluster-size"
+    with answers.refusing("steps", sizes=sizes, **source.options):  # errors name the option, and not its key
         engines.check_peers(options.engine, options.peers)
         if source.config.data.csv is not None:
             table_notes.read_aloud(source.config, say=not options.quiet, brief=not options.verbose)
@@ -81,8 +82,7 @@ def _with_mechanism(options: MeasureOptions, settings: MeasureSettings) -> data_
     if options.mechanism is None:
         return source
     kind = {"mechanism.kind": ("--mechanism", settings.config.mechanism.kind)}
-    shortcuts = {"mechanism.target_epsilon": ("--epsilon", options.table.epsilon), **kind}
-    given = Given.of(source.config, source.file, options.overrides or (), shortcuts)
+    given = Given.of(source.config, source.file, options.overrides or (), {**options.shortcuts, **kind})
     return replace(source, config=settings.config, given=given)
 
 

@@ -17,6 +17,7 @@ from p2p_labeldp.cli.output.answers import (
     delta_of,
     refusing,
 )
+from p2p_labeldp.config.common_settings import FLIP
 from p2p_labeldp.errors import ConfigurationError
 
 HELP = """\
@@ -52,7 +53,7 @@ def command(
     epsilon: Annotated[float, typer.Option(metavar="E", help="Target epsilon against the learner, above 0.")],
     cluster_size: Annotated[int | None, typer.Option(metavar="S", help="Number of members.")] = None,
     flip: Annotated[
-        float | None, typer.Option(metavar="F", help="Flip probability, to find the cluster size for.")
+        float | None, typer.Option(*FLIP.options, metavar="F", help="Flip probability, to find the cluster size for.")
     ] = None,
     local_epsilon: Annotated[
         float | None, typer.Option(metavar="L", help="Target against the learner and malicious members.")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import itertools
 import operator
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -28,14 +29,23 @@ class Given:
             serves several commands, so its keys do not count.
         typed: Values from ``--set``, other options and Python's arguments.
         contradictions: One sentence for each setting that another one has replaced.
+        names: The option or argument with which the user has given a key, by this key.
     """
 
     in_file: Mapping[str, Any] = field(default_factory=dict)
     typed: Mapping[str, Any] = field(default_factory=dict)
     contradictions: tuple[str, ...] = ()
+    names: Mapping[str, str] = field(default_factory=dict)
 
     def __contains__(self, key: str) -> bool:
         return key in self.typed or key in self.in_file
+
+    def with_typed_names(self, warning: str) -> str:
+        """Returns a warning that some keys have no effect, with the names that the user has typed for them."""
+        if warning in self.contradictions:
+            return warning
+        keys, verb, reason = warning.partition(" no effect")
+        return re.sub(r"[\w.]+", lambda key: self.names.get(key[0], key[0]), keys) + verb + reason
 
     @classmethod
     def of(
@@ -78,7 +88,8 @@ class Given:
             contradictions += [f"{old} has no effect, because {spelt} replaces it; give only one" for old in replaced]
             typed[key] = spelt, value
         values = {key: value for key, (_, value) in typed.items()}
-        return cls(in_file=in_file, typed=values, contradictions=tuple(contradictions))
+        names = {key: name for key, (name, value) in (options or {}).items() if value is not None}
+        return cls(in_file=in_file, typed=values, contradictions=tuple(contradictions), names=names)
 
     @classmethod
     def guessed(cls, config: Config) -> Given:

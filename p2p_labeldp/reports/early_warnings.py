@@ -72,7 +72,7 @@ def _about_simulation(prepared: PreparedRun) -> Iterator[str]:
     if local.seed is not None and prepared.config.data.csv is not None:  # the labels of a bundled data set are public
         yield "anyone who knows the seed can compute every flip; for private labels, leave it out"
     if local.conditions.affect_messages and local.terms.adversary == "curious":
-        option = Wording("--set exchange.adversary=malicious", python="adversary='malicious'")
+        option = Wording("--adversary malicious", python="adversary='malicious'")
         yield "calls can fail on this network, so only the local epsilon will be proved; to prove both, use " + option
     tolerated_loss = local.terms.tolerated_loss
     if local.conditions.leaving > tolerated_loss:

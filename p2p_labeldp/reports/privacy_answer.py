@@ -32,7 +32,7 @@ METHODS = {
     "unchanged": "labels are unchanged",
 }
 """Printed name of a method, by its code."""
-_MALICIOUS = Wording("exchange.adversary=malicious", plain="the rule for a malicious learner")
+_MALICIOUS = Wording("--adversary malicious", python="adversary='malicious'", plain="the rule for a malicious learner")
 _OUTSIDE_PROOF = (
     "In this run, calls between members could fail, which that proof does not cover. So only the local epsilon is"
     " proved here. With " + _MALICIOUS + ", the proof holds on any network."

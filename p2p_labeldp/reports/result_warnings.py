@@ -100,7 +100,7 @@ def _about_the_guarantee(result: Result, claims: Claims) -> Iterator[Caution]:
             text="Calls between members could fail in this run. The proof for a learner that follows the protocol does"
             " not cover that, so rely only on the local epsilon.",
             remedy="Use the rule for a malicious learner, whose proof holds on any network.",
-            option="--set exchange.adversary=malicious",
+            option="--adversary malicious",
         )
 
 

@@ -18,10 +18,14 @@ def _in_an_empty_directory(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("command", "remedy"),
     [
-        ("run --peers 60", "use --set data.peers=VALUE"),
-        ("run --loss=0.1", "use --set conditions.message_loss=VALUE"),
+        ("run --target-epsilon 2", "use --epsilon"),
+        ("run --latency=0.1", "use --set conditions.delay=VALUE"),
+        ("run --random-state 4", "use --seed"),
+        ("deploy compose --loss 0.1", "only `run` and `audit` simulate lost messages"),
+        ("plan --loss 0.1", "use --tolerated-loss"),
+        ("compare --flip 0.1", "use --epsilon"),
         ("compare --repeats 10", "use --trials"),
-        ("learner --peers 60", "use --set exchange.quorum=VALUE"),
+        ("learner --quorum 60", "use --peers"),
         ("deploy compose --minimum-size 60", "use --set clusters.minimum_size=VALUE"),
         ("run --epsilom 1", "--epsilon"),
     ],
@@ -46,7 +50,7 @@ def test_what_peers_cannot_run_is_refused_with_another_way(capsys, command, sett
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("cause", ["--set data.peers=20", "--set data.peers=40", "--clusters 1"])
+@pytest.mark.parametrize("cause", ["--peers 20", "--peers 40", "--clusters 1"])
 def test_a_single_cluster_is_named_first_and_the_advice_gives_several(capsys, cause):
     command = f"run --engine population --epsilon 8 {cause}".split()
     assert main(command) == 0

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from p2p_labeldp.cli.options.settings import Shortcuts, as_overrides, refuse_flip_with_epsilon, refuse_other_value
 from p2p_labeldp.cli.output.answers import options_of, refuse_given
 from p2p_labeldp.config import Config, from_mapping, load, unused_keys
 from p2p_labeldp.config.clusters import check_one_of
+from p2p_labeldp.config.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import class_lists
@@ -25,7 +26,7 @@ DEFAULT = "breast-cancer"
 _READING = ("classes", "leave_out", "keep", "separator", "decimal", "encoding", "read", "sheet")
 OF_A_TABLE = {f"data.{name}": option for name, option in options_of(("csv", "label", *_READING)).items()}
 OF_ROUNDS = {"seed": "--seed", "engine": "--engine"}
-OF_BOTH = {"clusters.count": "--clusters", "clusters.size": "--cluster-size", "mechanism.target_epsilon": "--epsilon"}
+OF_BOTH = {setting.key: setting.option for setting in (CLUSTERS, CLUSTER_SIZE, EPSILON)}
 """Option that sets each configuration key or parameter, for error messages."""
 
 READING_OPTIONS = "--leave-out --keep --read --sheet --separator --decimal --encoding"
@@ -131,7 +132,8 @@ class Subject:
 
 def warn_of_keys(config: Config, use: Use, given: Given, say: Callable[[str], None] | None = None) -> None:
     """Like ``Subject.check_keys``, for a configuration from another source."""
-    for warning in unused_keys.check(config, use, given):
+    for sentence in unused_keys.check(config, use, given):
+        warning = given.with_typed_names(sentence)
         if say is None:
             from p2p_labeldp.reports.terminal import layout  # only now, because a peer starts without it
 
@@ -173,7 +175,7 @@ class TableOptions:
         seed: int | None,
         overrides: list[str] | None,
         deployed: bool = False,
-        shortcuts: Mapping[str, tuple[str, Any]] | None = None,
+        shortcuts: Shortcuts | None = None,
     ) -> Subject:
         """Checks the options and returns the configuration that they select, as ``config.load``. Reads no data.
 
@@ -185,12 +187,10 @@ class TableOptions:
             csv = configuration
             configuration = None
         changes = list(overrides or [])
-        both = zip(OF_BOTH.items(), (self.clusters, self.cluster_size, self.epsilon), strict=True)
-        shortcuts = {**(shortcuts or {}), **{key: (option, value) for (key, option), value in both}}
-        typed = {key: pair for key, pair in shortcuts.items() if pair[1] is not None}
+        typed = self.typed_settings(shortcuts or {}, changes)
         of_table = OF_A_TABLE if self.csv is not None else {**OF_A_TABLE, "data.csv": "TABLE"}
         options = _options({} if csv is None else {**of_table, **OF_BOTH}, typed=typed, overrides=changes)
-        changes += [f"{key}={_literal(value)}" for key, (_, value) in typed.items()]
+        changes += as_overrides(typed)
         if csv is None:
             refuse_given(data, "given without --csv; add --csv FILE")
         elif configuration is not None:
@@ -220,6 +220,14 @@ class TableOptions:
             title=title, config=chosen, own=own, fixed=fixed, seed=seed, options=options, changes=changes, given=given
         )
 
+    def typed_settings(self, shortcuts: Shortcuts, overrides: Sequence[str]) -> Shortcuts:
+        """Returns the given options that set a key: those of this group, and those among ``shortcuts``."""
+        own = {one.key: (one.option, getattr(self, one.name)) for one in (CLUSTERS, CLUSTER_SIZE, EPSILON)}
+        typed = {key: (option, value) for key, (option, value) in {**shortcuts, **own}.items() if value is not None}
+        refuse_other_value(CLUSTER_SIZE, self.cluster_size, overrides)
+        refuse_flip_with_epsilon(typed, overrides)
+        return typed
+
     def _reading_options(self) -> dict[str, Any]:
         """Returns the given options that say how the table is read, as the section ``data`` has them."""
         values = asdict(self) | {"separator": separator_of(self.separator)}
@@ -248,14 +256,7 @@ def _columns_of(csv: str) -> str:
     return f"; the table (FILE or --csv) has {', '.join(names[:20])}{', ...' if len(names) > 20 else ''}"
 
 
-def _literal(value: object) -> str:
-    """Returns a value as ``--set`` takes it. A text is quoted, so that it is never read as a number."""
-    return json.dumps(value, ensure_ascii=False) if isinstance(value, str) else str(value)
-
-
-def _options(
-    known: Mapping[str, str], *, typed: Mapping[str, tuple[str, Any]], overrides: Sequence[str]
-) -> dict[str, str]:
+def _options(known: Mapping[str, str], *, typed: Shortcuts, overrides: Sequence[str]) -> dict[str, str]:
     """Maps configuration keys to the command-line options that set them, so that errors can name the option.
 
     A key that was given with ``--set`` keeps its own name.

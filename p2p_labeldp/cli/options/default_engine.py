@@ -12,6 +12,7 @@ from msgspec import structs
 
 from p2p_labeldp.cli.options.data_source import Subject
 from p2p_labeldp.config import Config, unused_keys
+from p2p_labeldp.config.common_settings import as_options
 from p2p_labeldp.config.fields import Default
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table
@@ -73,7 +74,7 @@ def choose(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -
         note += "population engine"
     settings = fitting.settings_that_fit(peers=peers, packed=setting)
     if settings and config.mechanism.kind in RUN_BY_PEERS:
-        note += "; for real processes, add " + " or ".join(f"--set {one}" for one in settings)
+        note += "; for real processes, add " + " or ".join(map(_as_typed, settings))
     return Choice(engine, config, note)
 
 
@@ -94,6 +95,10 @@ def run_or_fall_back(run: Callable[..., T], engine: str, source: Subject) -> tup
     return run(engine="population"), "population"
 
 
+def _as_typed(setting: str) -> str:
+    return " ".join(as_options([setting]))
+
+
 def _starts_as_processes(limits: MachineLimits, peers: int, setting: int) -> bool:
     """Whether the peers fit, or the user has asked for processes by saying how the peers share them."""
     return not isinstance(setting, Default) or fitting.shortage(limits, peers, setting) is None
@@ -103,7 +108,7 @@ def _on_shared_processes(config: Config, limits: MachineLimits, peers: int, *, n
     setting = config.network.peers_per_process
     packed = sharing.in_few_processes(peers)
     if not isinstance(setting, Default) or fitting.shortage(limits, peers, packed):
-        remedies = "".join(f", or --set {one}" for one in fitting.settings_that_fit(peers=peers, packed=setting))
+        remedies = "".join(f", or {_as_typed(one)}" for one in fitting.settings_that_fit(peers=peers, packed=setting))
         raise ConfigurationError(
             f"given, which needs real processes, but {peers:,} peers are too many for them; leave it out{remedies}",
             field=needed_by,
@@ -124,6 +129,6 @@ def _check_virtual_memory(config: Config, limits: MachineLimits, peers: int, *, 
     if peers > most:
         raise ConfigurationError(
             f"given, which needs peers that send messages, but the free memory is enough for only about {most:,} of"
-            f" {peers:,}; leave it out, or choose fewer with --set data.peers=N",
+            f" {peers:,}; leave it out, or choose fewer with --peers N",
             field=needed_by,
         )

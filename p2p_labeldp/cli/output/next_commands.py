@@ -90,6 +90,7 @@ def with_configuration(
     The measurement always has a fixed flip probability, because epsilon falls with the cluster size only then. It is
     that of the user's configuration if they wrote or changed one, and otherwise the quick one.
     """
+    from p2p_labeldp.config.common_settings import as_options
     from p2p_labeldp.config.reading import known, parsed
     from p2p_labeldp.config.scopes import SCOPES
     from p2p_labeldp.config.uses import Use
@@ -98,7 +99,7 @@ def with_configuration(
         """Returns the configuration, with those settings that the next command does not ignore."""
         scopes = {setting: SCOPES.get(parsed(setting)[0]) for setting in settings}
         used = [setting for setting, scope in scopes.items() if scope is None or use in scope.uses]
-        return [as_argument(configuration), *(word for setting in used for word in as_option(setting))]
+        return [as_argument(configuration), *as_options(used)]
 
     # A deployment gets the number of peers from --peers, and a measurement needs all rows for its large clusters.
     has_chosen_peers = any(parsed(setting)[0] == "data.peers" for setting in settings)
@@ -108,7 +109,7 @@ def with_configuration(
     if measured == [configuration] and configuration in known():
         measure = _quick_measurement_words()
     else:
-        flip = [] if has_fixed_flip else ["--set", size_sweep.FIXED_FLIP]
+        flip = [] if has_fixed_flip else as_options([size_sweep.FIXED_FLIP])
         measure = ["measure", *measured, *flip, "--sizes", "8,32,128", "--out", first_free_name("measured")]
     commands = [NextCommand("measure the privacy", measure)]
     if peers <= _MOST_PEERS:
@@ -247,12 +248,6 @@ def _near(program: str) -> str:
     if sys.platform != "win32" or not Path(program).absolute().is_relative_to(Path.cwd()):
         return program
     return os.path.join(os.curdir, os.path.relpath(program))
-
-
-def as_option(setting: str) -> list[str]:
-    """Returns the words that give a setting of the form KEY=VALUE."""
-    key, _, value = (part.strip() for part in setting.partition("="))
-    return ["--cluster-size", value] if key == "clusters.size" and value.isdecimal() else ["--set", setting]
 
 
 def as_argument(path: str) -> str:

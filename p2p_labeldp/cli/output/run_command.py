@@ -1,8 +1,9 @@
 """The beginning of the ``run`` command that has the data and the settings of another command."""
 
 from p2p_labeldp.cli.options import data_source
-from p2p_labeldp.cli.output.next_commands import as_argument, as_option
+from p2p_labeldp.cli.output.next_commands import as_argument
 from p2p_labeldp.config import Config
+from p2p_labeldp.config.common_settings import as_options
 from p2p_labeldp.config.reading import parsed
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.uses import Use
@@ -23,9 +24,9 @@ def settings(source: data_source.Subject, config: Config, *, engine: str, withou
 
     Those whose key begins with ``without`` are left out.
     """
-    words = []
+    used = []
     for setting in source.changes:
         key = parsed(setting)[0]
         if not key.startswith(without) and SCOPES[key].includes(config, Use("run", engine=engine)):
-            words += as_option(setting)
-    return words
+            used.append(setting)
+    return as_options(used)

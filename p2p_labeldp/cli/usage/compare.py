@@ -9,6 +9,7 @@ import typer
 from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.flattening import Options, Usage
+from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.config.uses import Use
 
@@ -42,10 +43,16 @@ class ComparedTable(data_source.TableOptions):
     ]
 
 
+class _Settings(Settings):
+    flip: None  # all mechanisms get the same epsilon
+    loss: None
+
+
 @dataclass(frozen=True, kw_only=True)
 class CompareOptions(Options):
     configuration: data_source.Configuration = None
     table: ComparedTable
+    settings: _Settings
     trials: Annotated[int, typer.Option(metavar="N", help="Runs of each mechanism, 2 to 1000.")] = 10
     seed: data_source.Seed = None
     overrides: data_source.Overrides = None
@@ -59,7 +66,8 @@ class CompareOptions(Options):
     @cached_property
     def source(self) -> data_source.Subject:
         """The configuration or table, with the settings of all options."""
-        return self.table.subject(self.configuration, seed=self.seed, overrides=self.overrides)
+        shortcuts = self.settings.shortcuts(self.overrides)
+        return self.table.subject(self.configuration, seed=self.seed, overrides=self.overrides, shortcuts=shortcuts)
 
     def check(self) -> None:
         self.source.check_keys(Use("compare"))

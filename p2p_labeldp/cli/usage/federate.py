@@ -8,6 +8,7 @@ import typer
 
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.flattening import Options, Usage
+from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engines
@@ -40,7 +41,7 @@ Examples:
     p2p-labeldp federate
     p2p-labeldp federate patients.csv --label diagnosis --engine population --out runs/private
     p2p-labeldp federate updates --engine population --json
-    p2p-labeldp federate digits --engine virtual --set data.peers=200 --set updates.central_epsilon=8
+    p2p-labeldp federate digits --engine virtual --peers 200 --set updates.central_epsilon=8
     p2p-labeldp federate --engine population --set updates.sigma=0.05
     p2p-labeldp federate masked-updates --engine population
 """
@@ -58,6 +59,13 @@ class _TableOptions(data_source.TableOptions):
     ]
     clusters: None
     cluster_size: None
+
+
+class _Settings(Settings):
+    flip: None
+    adversary: None
+    model: None
+    loss: None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -92,6 +100,7 @@ class FederateOptions(Options):
     as_json: Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")] = False
     quiet: answers.Quiet = False
     table: _TableOptions
+    settings: _Settings
     public_table: Annotated[
         str | None, typer.Option(metavar="FILE", help="A table that needs no protection, in place of held-out rows.")
     ] = None
@@ -110,6 +119,7 @@ class FederateOptions(Options):
             shortcuts={
                 "updates.central_epsilon": ("--epsilon", self.table.epsilon),
                 "updates.public_table": ("--public-table", self.public_table),
+                **self.settings.shortcuts(self.overrides),
             },
         )
 

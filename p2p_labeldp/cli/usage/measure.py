@@ -9,6 +9,7 @@ import typer
 from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.options import data_source, measuring, size_sweep
 from p2p_labeldp.cli.options.flattening import Options, Usage
+from p2p_labeldp.cli.options.settings import Settings, Shortcuts
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.errors import ConfigurationError
@@ -40,7 +41,7 @@ By default the rounds are computed with arrays, and no peer runs. The outcomes t
 occur in plain rounds, so the estimate steers the random draws towards them and corrects for that (umbrella sampling).
 
 With --engine virtual or processes, real peers run the rounds, under the malicious rule as in a real round. Clusters
-above 256 members (128 on processes) run the curious rule, to save time. You can choose with --set exchange.adversary.
+above 256 members (128 on processes) run the curious rule, to save time. You can choose with --adversary.
 The estimate "by flip rate" is no attack: it is the formula at the rate at which the peers flipped. The accuracy always
 comes from arrays.
 
@@ -56,7 +57,7 @@ Examples:
 
 \b
     p2p-labeldp measure cluster-sizes --sizes 8,64,512,4096 --out runs/sizes
-    p2p-labeldp measure patients.csv --label diagnosis --set mechanism.flip_probability=0.1 --sizes 10,20,40 --out mine
+    p2p-labeldp measure patients.csv --label diagnosis --flip 0.1 --sizes 10,20,40 --out mine
     p2p-labeldp measure digits --sizes 8,16,32,64 --jobs 2 --out measured
     p2p-labeldp measure cluster-sizes --engine virtual --out real
     p2p-labeldp measure --mechanism mine.py:Resampling --sizes 8,16 --trials 100000 --out own
@@ -72,6 +73,11 @@ class MeasuredTable(data_source.TableOptions):
     cluster_size: None
 
 
+class _Settings(Settings):
+    peers: None  # the option of that name gives the real peers of one round
+    loss: None
+
+
 @dataclass(frozen=True, kw_only=True)
 class MeasureOptions(Options):
     configuration: Annotated[
@@ -82,6 +88,8 @@ class MeasureOptions(Options):
     sizes: Annotated[
         str, typer.Option(metavar="S,S,...", help=f"Cluster sizes. For cluster-sizes: {size_sweep.QUICK.sizes}.")
     ] = SIZES
+    cluster_size: Annotated[int | None, typer.Option(metavar="S", help="One cluster size, as --sizes S.")] = None
+    settings: _Settings
     trials: Annotated[
         int | None,
         typer.Option(
@@ -112,11 +120,22 @@ class MeasureOptions(Options):
     def source(self) -> data_source.Subject:
         """The configuration or table, with the settings of all options but ``--mechanism``."""
         is_replaced = self.table.csv is not None and self.configuration == data_source.DEFAULT
-        return self.table.subject(None if is_replaced else self.configuration, seed=self.seed, overrides=self.overrides)
+        configuration = None if is_replaced else self.configuration
+        return self.table.subject(configuration, seed=self.seed, overrides=self.overrides, shortcuts=self.shortcuts)
+
+    @cached_property
+    def shortcuts(self) -> Shortcuts:
+        """The given options that set a key."""
+        return self.table.typed_settings(self.settings.shortcuts(self.overrides), self.overrides or ())
 
     @cached_property
     def cluster_sizes(self) -> list[int]:
-        """The sizes of ``--sizes``, or else the default sizes of the configuration."""
+        """The sizes of ``--sizes`` or ``--cluster-size``, or else the default sizes of the configuration."""
+        if self.cluster_size is not None:
+            if "sizes" in self.given and self.sizes.strip() != str(self.cluster_size):
+                problem = f"{self.cluster_size} given, but also --sizes {self.sizes}; give all sizes in --sizes"
+                raise ConfigurationError(problem, field="--cluster-size")
+            return [self.cluster_size]
         sizes = self.sizes if "sizes" in self.given else size_sweep.defaults_for(self.configuration).sizes
         try:
             return [int(size) for size in sizes.split(",")]
@@ -126,6 +145,12 @@ class MeasureOptions(Options):
 
     def check(self) -> None:
         _ = self.source, self.cluster_sizes  # each refuses wrong options when it is first read
+        if self.peers is not None and self.engine == "population":
+            raise ConfigurationError(
+                f"{self.peers} given; here it is the number of real peers in a round, so it needs --engine processes or"
+                f" --engine virtual; to train on fewer rows, use --set data.peers={self.peers}",
+                field="--peers",
+            )
 
 
 _LAYOUT = Layout(first_example="p2p-labeldp measure cluster-sizes --out sizes")

@@ -12,6 +12,7 @@ from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.dashboard import DashboardPlace, Watchable, check_watchable
 from p2p_labeldp.cli.options.flattening import Options, Usage
+from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engines
@@ -40,17 +41,17 @@ network.clock=real uses real time. The exit status is 1 if peers missed deadline
 Without --engine, a table with more than 1,500 training rows runs on the population engine, or on another one if a
 setting needs it. Peers that do not fit into the free memory share processes. A note says so in both cases.
 
-To simulate a bad network, --set the keys of `conditions`: message_loss, delay, leaving, outage_share, outage_seconds,
-regions and region_delay. `--engine virtual` does so faster. --set data.peers=N chooses the number of peers.
+--loss simulates a network that loses messages. For other faults, --set the keys of `conditions`: delay, leaving,
+outage_share, outage_seconds, regions and region_delay. `--engine virtual` simulates them faster.
 
 Examples:
 
 \b
-    p2p-labeldp run --set data.peers=60 --set conditions.message_loss=0.2
-    p2p-labeldp run --set data.peers=100 --cluster-size 20
+    p2p-labeldp run --peers 60 --loss 0.2 --adversary malicious
+    p2p-labeldp run --peers 100 --cluster-size 20
     p2p-labeldp run breast-cancer --dashboard
     p2p-labeldp run digits --engine population --seed 7 --json
-    p2p-labeldp run --set mechanism.target_epsilon=0.5 --set data.peers=200 --out runs/half
+    p2p-labeldp run --epsilon 0.5 --peers 200 --out runs/half
     p2p-labeldp run digits --engine population --mechanism cluster_rr
     p2p-labeldp run patients.csv --label diagnosis --epsilon 1 --suggest
     p2p-labeldp run patients.csv --label diagnosis --epsilon 1 --out runs/patients
@@ -61,6 +62,7 @@ Examples:
 class RunOptions(Options):
     configuration: data_source.Configuration = None
     table: data_source.TableOptions
+    settings: Settings
     suggest: Annotated[bool, typer.Option("--suggest", help="Print suggested clusters and noise, and exit.")] = False
     engine: Annotated[
         str,
@@ -91,7 +93,8 @@ class RunOptions(Options):
     @cached_property
     def source(self) -> data_source.Subject:
         """The configuration or table, with the settings of all options."""
-        shortcuts = {"mechanism.kind": ("--mechanism", self.kind and self.kind.key)}
+        mechanism = {"mechanism.kind": ("--mechanism", self.kind and self.kind.key)}
+        shortcuts = {**mechanism, **self.settings.shortcuts(self.overrides)}
         return self.table.subject(self.configuration, seed=self.seed, overrides=self.overrides, shortcuts=shortcuts)
 
     def check(self) -> None:
@@ -113,7 +116,10 @@ USAGE = Usage(
     layout=Layout(
         first_example="p2p-labeldp run breast-cancer",
         headings={
-            "The round": "--epsilon --cluster-size --clusters --mechanism --set --engine --seed --data-dir",
+            "The round": (
+                "--peers --cluster-size --clusters --epsilon --flip --adversary --model --loss --mechanism --set"
+                " --engine --seed --data-dir"
+            ),
             "Your own table": f"--label --csv --classes --suggest {data_source.READING_OPTIONS}",
             "Output": "--out --dashboard --json --quiet",
         },

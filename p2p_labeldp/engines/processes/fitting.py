@@ -9,6 +9,7 @@ import bisect
 import logging
 import math
 
+from p2p_labeldp.config.common_settings import as_options
 from p2p_labeldp.config.fields import Default
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import capacity, sharing
@@ -79,7 +80,7 @@ def check_processes(
         problem = f"{peers} rows for training would be {processes} {unit}, more than {most}"
         remedies = with_options("; use {}", "--engine virtual" if needs_peers else "--engine population")
         for setting in settings_that_fit(peers=peers, packed=packed, most=most):
-            remedies += Wording(f", or --set {setting}", python=f", or {setting}")
+            remedies += Wording(f", or {' '.join(as_options([setting]))}", python=f", or {setting}")
         raise ConfigurationError(problem + remedies, field="engine")
 
 
