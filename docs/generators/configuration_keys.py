@@ -34,7 +34,7 @@ error, so that a misspelt privacy setting cannot go unnoticed.
 The seed and the [engine](../guide/simulate.md#choose-an-engine) are not keys. You choose them with the options `--seed`
 and `--engine`.
 
-To change one key on the command line, add `--set SECTION.KEY=VALUE`, for example `--set clusters.count=10`. The value
+To change one key on the command line, add `--set SECTION.KEY=VALUE`, for example `--set data.test_share=0.3`. The value
 `none` restores the key's default. The one exception is `mechanism.kind`, where `none` is the name of a mechanism.
 Numbers and truth values can be spelt as scripts write them, such as `.50`, `050`, `1e3` or `True`. A key for a text
 keeps its text, so `data.label=007` names the column `007`.

@@ -88,7 +88,7 @@ class Mechanism(Section, frozen=True, kw_only=True):
                 )
         if self.kind != "resampling" and self.flip_probability is not None:
             raise ConfigurationError(
-                f"given with mechanism.kind {self.kind!r}, which has no flip probability; use target_epsilon",
+                f"given with mechanism.kind {self.kind!r}, which has no flip probability; give a target epsilon",
                 field="mechanism.flip_probability",
             )
         if self.flip_probability is not None and self.target_epsilon is not None:

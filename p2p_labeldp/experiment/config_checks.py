@@ -226,16 +226,17 @@ def check_peers(config: Config, peers: int) -> None:
     count = config.clusters.count
     minimum_size = config.clusters.minimum_size
     needed = max(count, minimum_size)
-    if peers < min(count, minimum_size):
+    if peers < minimum_size:
+        one_cluster = Wording(f", or --cluster-size {peers}", python=f", or a cluster size of {peers}")
         raise ConfigurationError(
-            f"{peers} is too few for the clusters; use {needed} peers or more, or lower clusters.count from {count} and"
-            f" clusters.minimum_size from {minimum_size} to at most {peers}",
+            f"{peers} is too few for clusters of at least {minimum_size}; use {needed} peers or more"
+            + (one_cluster if peers >= config.policy.minimum_size else ""),
             field="data.peers",
         )
-    if peers < needed:
+    if peers < count:
         raise ConfigurationError(
-            f"{needed} given; it must be from 1 to {peers}, the number of rows; or raise data.peers to {needed}",
-            field="clusters.count" if peers < count else "clusters.minimum_size",
+            f"{count} given; it must be from 1 to {peers}, the number of peers; or use {count} peers or more",
+            field="clusters.count",
         )
 
 
@@ -243,6 +244,8 @@ def check_rows(config: Config, peers: int, engine: str) -> None:
     """Checks that a user's table has enough rows for the clusters, and not too many for the engine."""
     minimum_size = config.clusters.minimum_size
     count = config.clusters.count
+    if peers == config.data.peers and peers < minimum_size:
+        check_peers(config, peers)
     check_one_cluster(peers, minimum_size)
     max_clusters = peers // minimum_size
     if config.clusters.size is None and count > max(1, max_clusters):

@@ -13,15 +13,16 @@ def prepare(*settings):
 @pytest.mark.parametrize(
     ("peers", "refusal"),
     [
-        (10, "data.peers: .* use 20 peers or more, or lower clusters.count from 15 and clusters.minimum_size from 20"),
-        (17, "clusters.minimum_size: .* raise data.peers to 20"),
+        (10, "data.peers: .* use 20 peers or more, or --cluster-size 10$"),
+        (17, "data.peers: .* use 20 peers or more, or --cluster-size 17$"),
+        (2, "data.peers: .* use 20 peers or more$"),  # peers refuse a cluster of 2
     ],
 )
-def test_the_refusal_names_the_needed_peers_and_every_setting_that_is_too_large(peers, refusal):
+def test_the_refusal_names_the_needed_peers_and_the_size_that_fits(peers, refusal):
     with pytest.raises(ConfigurationError, match=refusal):
         prepare(f"data.peers={peers}")
 
 
 def test_both_remedies_work():
     prepare("data.peers=20")
-    prepare("data.peers=10", "clusters.count=10", "clusters.minimum_size=10")
+    prepare("data.peers=10", "clusters.size=10")
