@@ -15,6 +15,7 @@ import msgspec
 
 from generators import docstrings
 from p2p_labeldp.config import Config, Section, uses
+from p2p_labeldp.config.common_settings import SETTINGS
 from p2p_labeldp.config.fields import OneOf, Real, Rule, Whole, fields
 from p2p_labeldp.config.scopes import SCOPES, Scope
 
@@ -49,12 +50,25 @@ own keys get no warning.
 
 A dash in the column "default" means that the key has no fixed default. The last column says what happens if you leave
 such a key unset. Some keys show a default that holds only in the usual case, and the text then names the exceptions.
+
+## Common settings
+
+These settings have one name in every command in which their key has an effect. Python's functions have an argument of
+the same name, such as `cluster_size`. An option or argument replaces the value in a file.
+
+{common}
+In `learner`, `manifest create` and `open_round`, the number of peers is the number that the learner waits for
+(`exchange.quorum`). In `measure` and `audit`, it is the number of real peers in one round. Two spellings of a setting
+with different values are an error. Only `--epsilon`, `--clusters` and the `--peers` of `deploy` replace a value of
+`--set` instead, with a warning.
 """
 
 
 def page() -> str:
     """Returns the page as Markdown."""
-    return "\n".join([INTRODUCTION, *map(_with_links, _sections(Config))])
+    rows = ((", ".join(f"`{option}`" for option in one.options), f"`{one.key}`") for one in SETTINGS)
+    introduction = INTRODUCTION.format(common=docstrings.table(["option", "key"], rows))
+    return "\n".join([introduction, *map(_with_links, _sections(Config))])
 
 
 def _with_links(text: str) -> str:

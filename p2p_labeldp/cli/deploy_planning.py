@@ -37,7 +37,7 @@ class Planned:
 
 def plan_round(options: DeployOptions, platform: Platform) -> Planned:
     """Reads the data, and plans a round of labels on a platform, or private updates if the settings ask for them."""
-    shortcuts = {"data.peers": ("--peers", options.peers)}
+    shortcuts = {"data.peers": ("--peers", options.peers), **options.settings.shortcuts(options.overrides)}
     fields = {} if options.peers is None else {"data.peers": "--peers"}
     if options.shards is None:
         fields["--shards"] = "--shards (not given)"

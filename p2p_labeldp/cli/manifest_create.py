@@ -7,7 +7,6 @@ import time
 import typer
 
 from p2p_labeldp.cli.options.manifest_file import ROUND_KEY_BYTES, ROUND_KEY_SUFFIX
-from p2p_labeldp.cli.options.round_source import CommandSource
 from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.cli.usage.manifest import CreateOptions
 from p2p_labeldp.crypto.keys import Keys
@@ -42,7 +41,6 @@ def _prepare(options: CreateOptions) -> PreparedRun:
     config_checks.check_deployable(prepared.config)
     for note in config_checks.majority_notes(prepared.config):
         layout.say(f"note: {note}")
-    source = CommandSource(options.configuration, options.overrides, options.table, layout.say)
-    for warning in source.early_warnings(prepared):
+    for warning in options.source.early_warnings(prepared):
         layout.say(f"warning: {warning}")
     return prepared

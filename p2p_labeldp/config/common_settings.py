@@ -40,7 +40,7 @@ ADVERSARY = Setting("adversary", "exchange.adversary")
 MODEL = Setting("model", "learner.model")
 LOSS = Setting("loss", "conditions.message_loss", long_name="message_loss")
 
-SETTINGS = (PEERS, CLUSTERS, CLUSTER_SIZE, EPSILON, FLIP, ADVERSARY, MODEL, LOSS)
+SETTINGS: tuple[Setting, ...] = (PEERS, CLUSTERS, CLUSTER_SIZE, EPSILON, FLIP, ADVERSARY, MODEL, LOSS)
 
 
 def as_options(overrides: Iterable[str]) -> list[str]:

@@ -21,6 +21,7 @@ from p2p_labeldp.api.measuring.one_size import Playing, _cluster_audit, _code_to
 from p2p_labeldp.api.measuring.settings import MeasureSettings
 from p2p_labeldp.auditing.audit import Audit
 from p2p_labeldp.cli.options.data_source import Subject, TableOptions
+from p2p_labeldp.cli.options.round_source import CommandSource, RoundOptions
 from p2p_labeldp.config import Config, load
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data import clustering
@@ -112,6 +113,13 @@ def measured(chosen: DPSGD, split: Split, rng: np.random.Generator) -> float:
 def asked(configuration: str | None, *, seed: int | None, overrides: list[str] | None, **options: Any) -> Subject:
     """Returns the ``subject`` of the ``TableOptions`` that the keywords give."""
     return TableOptions(**options).subject(configuration, seed=seed, overrides=overrides)
+
+
+def chosen_round(
+    source: str, overrides: list[str] | None, options: RoundOptions, say: Callable[[str], None]
+) -> Config | PublicRound:
+    """Returns the round of labels of a configuration, of a table of public features, or of a file of ``deploy``."""
+    return CommandSource(source, overrides, options, say).round_of_labels()
 
 
 def configured(configuration: str, *, peers: int, settings: Sequence[str]) -> Config:

@@ -58,7 +58,6 @@ EXCEPTIONS = {
     ],
     "it is part of the next command": [
         ("cli.measure._next", "--cluster-size", "measure"),
-        ("cli.output.next_commands.as_option", "--cluster-size", "measure"),
         ("cli.output.planned_round._planning", "--adversary", "deploy"),
         ("cli.output.next_commands.with_configuration", "--peers", "run"),
         ("cli.output.next_commands.with_kubernetes", "--for --ignore-errors --timeout", "deploy"),

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import asdict, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from p2p_labeldp.cli.options.data_source import Subject, TableOptions, warn_of_keys
+from p2p_labeldp.cli.options.settings import Shortcuts, as_overrides
 from p2p_labeldp.cli.output.answers import refuse_given
 from p2p_labeldp.config.given import Given
-from p2p_labeldp.config.public_features import UPDATES_SUFFIX, asks_for_updates, given_updates
+from p2p_labeldp.config.public_features import asks_for_updates, given_updates
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import renaming_field
 
@@ -18,7 +19,6 @@ if TYPE_CHECKING:
     from p2p_labeldp.optional.updates.public_run import PublicRun
 
 FEATURE_ORDER = "each peer's features, in order"
-_EPSILON = {"updates.central_epsilon": "--epsilon"}
 
 
 def is_asked_for(source: Subject) -> bool:
@@ -30,7 +30,7 @@ def for_updates(
     source: Subject,
     options: TableOptions,
     overrides: Sequence[str],
-    shortcuts: Mapping[str, tuple[str, Any]] | None = None,
+    shortcuts: Shortcuts | None = None,
 ) -> Subject:
     """Reads the options again as `federate` does: ``--epsilon`` is the central epsilon, and there are no clusters."""
     of_clusters = {"clusters": options.clusters, "cluster_size": options.cluster_size}
@@ -42,7 +42,7 @@ def for_updates(
     return plain.subject(source.file, seed=None, overrides=list(overrides), deployed=True, shortcuts=shortcuts)
 
 
-def _epsilon(options: TableOptions) -> dict[str, tuple[str, Any]]:
+def _epsilon(options: TableOptions) -> Shortcuts:
     return {"updates.central_epsilon": ("--epsilon", options.epsilon)}
 
 
@@ -99,16 +99,16 @@ def of_learner(source: Subject, say: Callable[[str], None], *, label: str | None
     return run
 
 
-def in_file(file: str, overrides: Sequence[str], options: TableOptions, say: Callable[[str], None]) -> PublicRun | None:
-    """Returns the run in a file that `deploy` wrote for private updates; None if ``file`` has another suffix."""
-    if not file.endswith(UPDATES_SUFFIX):
-        return None
+def in_file(
+    file: str, overrides: Sequence[str], options: TableOptions, shortcuts: Shortcuts, say: Callable[[str], None]
+) -> PublicRun:
+    """Returns the run in a file that `deploy` wrote for private updates."""
     from p2p_labeldp.optional.updates import public_run
 
     refuse_given(asdict(replace(options, epsilon=None)), f"given, but {file!r} is not a table; leave it out")
-    target = [] if options.epsilon is None else [f"updates.central_epsilon={options.epsilon}"]
-    with renaming_field(_EPSILON if target else {}):
-        run = public_run.read(file, [*overrides, *target])
-    given = Given.of(run.config, None, overrides, _epsilon(options))
+    typed = shortcuts if options.epsilon is None else {**shortcuts, **_epsilon(options)}
+    with renaming_field({key: option for key, (option, _) in typed.items()}):
+        run = public_run.read(file, [*overrides, *as_overrides(typed)])
+    given = Given.of(run.config, None, overrides, typed)
     warn_of_keys(run.config, Use("learner", "updates", source="plan"), given, say)
     return run

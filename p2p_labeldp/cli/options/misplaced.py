@@ -32,7 +32,6 @@ _MEANINGS = {
 _ELSEWHERE = {
     "--loss": "only `run` and `audit` simulate lost messages",
     "--message-loss": "only `run` and `audit` simulate lost messages",
-    "--epsilons": "`compare --epsilons` tries several values",
 }
 """Options that only other commands have."""
 

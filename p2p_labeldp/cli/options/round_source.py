@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, TypeAlias
@@ -12,8 +12,10 @@ import typer
 
 from p2p_labeldp.cli.optional import update_source
 from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.options.settings import Settings, Shortcuts, as_overrides
 from p2p_labeldp.cli.output.answers import refuse_given
 from p2p_labeldp.config import Config, unused_keys
+from p2p_labeldp.config.common_settings import PEERS, QUORUM
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.public_features import UPDATES_SUFFIX, not_for_labels, refuse_updates
 from p2p_labeldp.config.reading import gives_tolerated_loss
@@ -54,6 +56,8 @@ _NEEDS_TABLE = (
     "given without a table; name the file of the public questions as the first argument, such as questions.csv"
 )
 _PUBLIC = ".public.json"  # ``public_round.SUFFIX``, whose module is slow to import
+_JOIN = "exchange.deadlines.join"
+_SECONDS_BY_HAND = 600  # in which people can start their peers
 
 
 class RoundOptions(data_source.TableOptions):
@@ -71,14 +75,16 @@ class RoundOptions(data_source.TableOptions):
     ]
 
 
-def chosen(source: str, overrides: list[str] | None, options: RoundOptions, say: _Say) -> Config | PublicRound:
-    """Returns the round of labels of a configuration, of a table of public features, or of a file of ``deploy``."""
-    if source.endswith(UPDATES_SUFFIX):
-        raise not_for_labels()
-    asked = _subject(source, overrides, options)
-    if asked is not None and update_source.is_asked_for(asked):
-        raise not_for_labels()
-    return _of_labels(CommandSource(source, overrides, options, say), asked, say)
+class RoundSettings(Settings):
+    """Group of the common settings of a real round."""
+
+    peers: Annotated[
+        int | None,
+        typer.Option(
+            metavar="N", help="Peers to wait for. The round begins when they have joined, which may take ten minutes."
+        ),
+    ]
+    loss: None
 
 
 @dataclass(frozen=True)
@@ -89,11 +95,34 @@ class CommandSource:
     overrides: list[str] | None
     options: RoundOptions
     say: _Say
+    settings: Settings = field(default_factory=Settings)
 
     @cached_property
     def subject(self) -> data_source.Subject | None:
-        """The configuration or table; None for a file of ``deploy``. It is read only once, because it can be a pipe."""
-        return _subject(self.name, self.overrides, self.options)
+        """The configuration or table; None for a file of ``deploy``. It is kept, since a pipe is read only once."""
+        of_labels = self._shortcuts(updates=False)
+        asked = _subject(self.name, self.overrides, self.options, of_labels)
+        if asked is None or self.settings.peers is None:
+            return asked
+        if update_source.is_asked_for(asked):
+            return _subject(self.name, self.overrides, self.options, self._shortcuts(updates=True))
+        if _hurries_people(asked):
+            waiting = {_JOIN: (QUORUM.option, _SECONDS_BY_HAND)}
+            return _subject(self.name, self.overrides, self.options, {**of_labels, **waiting})
+        return asked
+
+    def _shortcuts(self, *, updates: bool) -> Shortcuts:
+        return self.settings.shortcuts(self.overrides, peers=PEERS if updates else QUORUM)
+
+    def _for_updates(self, asked: data_source.Subject) -> data_source.Subject:
+        named = replace(self.options, label="label") if asked.own else self.options
+        return update_source.for_updates(asked, named, self.overrides or (), self._shortcuts(updates=True))
+
+    def round_of_labels(self) -> Config | PublicRound:
+        """Like ``plan``, but refuses private updates."""
+        if self.name.endswith(UPDATES_SUFFIX) or (self.subject and update_source.is_asked_for(self.subject)):
+            raise not_for_labels()
+        return _of_labels(self, self.subject, self.say)
 
     def check(self) -> None:
         """Refuses wrong options before anything slow is imported. Warnings are left to ``plan``."""
@@ -101,8 +130,7 @@ class CommandSource:
             return
         asked = self.subject
         if asked is not None and update_source.is_asked_for(asked):
-            named = replace(self.options, label="label") if asked.own else self.options
-            update_source.for_updates(asked, named, self.overrides or ())
+            self._for_updates(asked)
         elif asked is not None:
             with renaming_field(asked.options):
                 unused_keys.refuse(asked.config, Use("learner", source="features" if asked.own else "data"))
@@ -110,18 +138,17 @@ class CommandSource:
     def plan(
         self, clusters: int | None = None, *, signed: Clustering | None = None, notes: _Say = lambda _note: None
     ) -> Plan:
-        """Like ``chosen``, but returns a run of private updates if the settings ask for one."""
+        """Returns the round of labels, or a run of private updates if the settings ask for one."""
         if clusters is not None:
             return replace(self, options=replace(self.options, clusters=clusters)).plan(signed=signed, notes=notes)
         options, overrides = self.options, self.overrides or ()
-        if (run := update_source.in_file(self.name, overrides, options, notes)) is not None:
-            return run
+        if self.name.endswith(UPDATES_SUFFIX):
+            return update_source.in_file(self.name, overrides, options, self._shortcuts(updates=True), notes)
         asked = self.subject
         if asked is None or not update_source.is_asked_for(asked):
             return _of_labels(self, asked, notes, signed)
         _warn_of_split_name(options, notes)
-        named = replace(options, label="label") if asked.own else options
-        return update_source.of_learner(update_source.for_updates(asked, named, overrides), notes, label=options.label)
+        return update_source.of_learner(self._for_updates(asked), notes, label=options.label)
 
     def plan_with_warning(self, warning: str) -> Plan:
         self.say(f"warning: {warning}")
@@ -151,7 +178,9 @@ class CommandSource:
         return warnings
 
 
-def _subject(source: str, overrides: list[str] | None, options: RoundOptions) -> data_source.Subject | None:
+def _subject(
+    source: str, overrides: list[str] | None, options: RoundOptions, shortcuts: Shortcuts
+) -> data_source.Subject | None:
     """Checks the options, and returns the configuration or table that they select; None for a file of ``deploy``."""
     is_table = source.lower().endswith(data_source.TABLES)
     is_public_round = source.endswith(_PUBLIC)
@@ -165,7 +194,17 @@ def _subject(source: str, overrides: list[str] | None, options: RoundOptions) ->
             unused = replace(unused, clusters=None, cluster_size=None)
         not_a_table = f"given, but {source!r} is not a table; leave it out"
         refuse_given(asdict(unused), _NEEDS_TABLE if source == DEFAULT else not_a_table)
-    return None if is_public_round else options.subject(source, seed=None, overrides=overrides, deployed=True)
+    if is_public_round:
+        return None
+    return options.subject(source, seed=None, overrides=overrides, deployed=True, shortcuts=shortcuts)
+
+
+def _hurries_people(asked: data_source.Subject) -> bool:
+    """Whether joining would be too short to start peers by hand, although the user has not chosen its length."""
+    exchange = asked.config.exchange
+    if exchange.deadlines.join is None:  # a grace period then extends it
+        return not exchange.patience_seconds(usual=_SECONDS_BY_HAND)
+    return _JOIN not in asked.given and exchange.deadlines.join < _SECONDS_BY_HAND
 
 
 def _of_labels(
@@ -183,12 +222,11 @@ def _of_labels(
         public_round.warn_of_configured_table(asked.config, say)
         return asked.config
     if asked is None:
-        target = [] if options.epsilon is None else [f"mechanism.target_epsilon={options.epsilon}"]
-        with renaming_field(data_source.OF_BOTH if target else {}):
-            public = public_round.read(source.name, [*(overrides or []), *target])
+        typed = options.typed_settings(source.settings.shortcuts(overrides, peers=QUORUM), overrides or ())
+        with renaming_field({key: option for key, (option, _) in typed.items()}):
+            public = public_round.read(source.name, [*(overrides or []), *as_overrides(typed)])
         refuse_updates(public.config, overrides or ())
-        epsilon = {"mechanism.target_epsilon": ("--epsilon", options.epsilon)}
-        given = Given.of(public.config, None, overrides or (), epsilon)
+        given = Given.of(public.config, None, overrides or (), typed)
         data_source.warn_of_keys(public.config, Use("learner", source="plan"), given, say)
         return public
     _warn_of_split_name(options, say)

@@ -10,6 +10,7 @@ from typer.core import TyperGroup
 from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.options.data_source import Configuration, Overrides, TableOptions
 from p2p_labeldp.cli.options.flattening import Options, Usage
+from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output.answers import Verbose
 from p2p_labeldp.deployment import image_names, needs
 from p2p_labeldp.errors import ConfigurationError
@@ -91,6 +92,11 @@ ShardImage: TypeAlias = Annotated[
 ]
 
 
+class _Settings(Settings):
+    peers: None  # it also decides the number of shards, so the command has its own
+    loss: None
+
+
 @dataclass(frozen=True, kw_only=True)
 class DeployOptions(Options):
     """The options of both platforms."""
@@ -103,6 +109,7 @@ class DeployOptions(Options):
     image: Image = "p2p-labeldp"
     overrides: Overrides = None
     table: TableOptions
+    settings: _Settings
     shard_image: ShardImage = None
     verbose: Verbose = False
 

@@ -41,7 +41,7 @@ If the learner finds its own finished result in --out, it opens no new round. It
 over, and then exits. With exchange.mail it also does so at the end of its round, if peers without a port are missing.
 
 If the configuration or --set has a key of `updates`, the learner runs private updates, for peers with --updates. Its
-TABLE then gives only columns and scales, data.peers is the number of peers, and --epsilon is the central epsilon.
+TABLE then gives only columns and scales, --peers is the number of peers, and --epsilon is the central epsilon.
 
 With an invitation (NAME.invite) it is the learner of a study among organisations: it waits for the sites, and starts a
 round when the invitation's start rule is met. If the sites vote that round void, which cancels it before any report is
@@ -50,12 +50,12 @@ sent, the learner starts another. A study needs --key and --out. After SIGTERM t
 Examples:
 
 \b
-    p2p-labeldp learner by-hand --listen 127.0.0.1:7800
+    p2p-labeldp learner by-hand --peers 5 --listen 127.0.0.1:7800
     p2p-labeldp learner features.csv --label ill --classes no,yes --epsilon 1 --key learner.key --out results/round-1
     p2p-labeldp learner by-hand --dashboard
     p2p-labeldp manifest create by-hand --key learner.key --out round.manifest
     p2p-labeldp learner by-hand --key learner.key --manifest round.manifest
-    p2p-labeldp learner updates --set data.peers=3 --key learner.key --out results/run-1
+    p2p-labeldp learner updates --peers 3 --key learner.key --out results/run-1
     p2p-labeldp learner heart.invite --key learner.key --out heart
 """
 
@@ -74,6 +74,7 @@ class LearnerOptions(Options):
         str, typer.Argument(metavar="[NAME|PATH|TABLE]", help="Configuration, table of features, or invitation.")
     ] = round_source.DEFAULT
     table: round_source.RoundOptions
+    settings: round_source.RoundSettings
     overrides: data_source.Overrides = None
     manifest: Annotated[
         str | None, typer.Option(metavar="FILE", help="Run the round of this manifest. Needs --key.")
@@ -103,7 +104,9 @@ class LearnerOptions(Options):
     @cached_property
     def source(self) -> round_source.CommandSource:
         """The configuration or table, with the options that change its round."""
-        return round_source.CommandSource(self.configuration, self.overrides, self.table, self.serving.say)
+        return round_source.CommandSource(
+            self.configuration, self.overrides, self.table, self.serving.say, self.settings
+        )
 
     @property
     def is_interruptible(self) -> bool:
@@ -121,6 +124,7 @@ class LearnerOptions(Options):
             return
         unused: dict[str, object] = {"manifest": self.manifest, "set": self.overrides or None}
         unused |= {"operator": self.serving.operator, "dashboard": self.dashboard, **asdict(self.table)}
+        unused |= asdict(self.settings)
         unused |= {"tls_authority": self.serving.tls_authority, "end_command": self.end_command}
         answers.refuse_given(unused, "given, but a study does not use it; leave it out")
 
@@ -135,7 +139,8 @@ USAGE = Usage(
             "        --key learner.key --out results/round-1 --exit-status"
         ),
         headings={
-            "The round": "--classes --label --epsilon --cluster-size --clusters --set --manifest",
+            "The round": "--peers --classes --label --cluster-size --clusters --epsilon --flip --adversary --model"
+            " --set --manifest",
             "Reading the table": data_source.READING_OPTIONS,
             "Key and state": "--key --state --used --new-state",
             "Network": f"--listen --bind {TLS_OPTIONS}",

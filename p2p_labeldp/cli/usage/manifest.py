@@ -81,11 +81,17 @@ class CreateOptions(Options):
     overrides: Overrides = None
     as_json: Annotated[bool, typer.Option("--json", help="Print the round's id as a JSON object.")] = False
     table: round_source.RoundOptions
+    settings: round_source.RoundSettings
+
+    @cached_property
+    def source(self) -> round_source.CommandSource:
+        """The configuration or table, with the options that change its round."""
+        return round_source.CommandSource(self.configuration, self.overrides, self.table, layout.say, self.settings)
 
     @cached_property
     def round(self) -> Config | PublicRound:
         """The round to sign. Its slow imports and its table are reached only if the options are right."""
-        return round_source.chosen(self.configuration, self.overrides, self.table, layout.say)
+        return self.source.round_of_labels()
 
     def check(self) -> None:
         _ = self.round

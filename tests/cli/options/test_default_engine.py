@@ -58,7 +58,9 @@ def test_the_engine_is_the_fastest_on_which_the_setting_has_an_effect(setting, e
 @pytest.mark.parametrize("peers", [3000, 100_000])
 def test_each_advised_setting_gives_real_processes_that_fit(monkeypatch, scarce, peers):
     limits = pretend(monkeypatch, **scarce)
-    advised = choice(peers).note.partition("add --set ")[2].split(" or --set ")
+    advised = (
+        choice(peers).note.partition("add ")[2].replace("--set ", "").replace("--peers ", "data.peers=").split(" or ")
+    )
     for setting in advised:
         chosen_peers = choice(peers, setting).config.data.peers or peers
         engine, config, note = choice(chosen_peers, setting)
@@ -85,7 +87,7 @@ def test_a_watched_round_shares_processes():
 
 
 def test_a_setting_whose_engine_does_not_fit_is_refused():
-    with pytest.raises(ConfigurationError, match=r"^--dashboard: .*leave it out, or --set data.peers=1500$"):
+    with pytest.raises(ConfigurationError, match=r"^--dashboard: .*leave it out, or --peers 1500$"):
         choice(50_000, is_watched=True)
     with pytest.raises(ConfigurationError, match=r"^conditions.delay: .*free memory"):
         choice(1_000_000, "conditions.delay=1")
@@ -106,7 +108,7 @@ def test_a_large_table_gives_the_result_of_the_population_engine_with_one_note(c
 def test_a_named_engine_is_refused_with_advice_that_fits(monkeypatch, capsys, large):
     pretend(monkeypatch, descriptors=1064)
     assert main(["run", *large, "--engine=processes", "--set=topology.kind=star"]) == 2
-    assert capsys.readouterr().err.endswith("more than 1500; use --engine virtual, or --set data.peers=900\n")
+    assert capsys.readouterr().err.endswith("more than 1500; use --engine virtual, or --peers 900\n")
 
 
 @pytest.mark.slow
