@@ -57,13 +57,11 @@ EXCEPTIONS = {
         ("optional.nodes.node_checks.build_codec", "tag=", ANYONE),
     ],
     "it is part of the next command": [
-        ("cli.measure._next", "--cluster-size", "measure"),
-        ("cli.output.planned_round._planning", "--adversary", "deploy"),
-        ("cli.output.next_commands.with_configuration", "--peers", "run"),
         ("cli.output.next_commands.with_kubernetes", "--for --ignore-errors --timeout", "deploy"),
         ("cli.output.next_commands._publishing", "--build-arg", "deploy"),
         ("data.user_tables.ready_command.ready_command", "--epsilon", "look"),
-        ("reports.result_warnings.", "--cluster-size --epsilon --set", "report"),
+        ("reports.result_warnings.", "--adversary --cluster-size --epsilon --set", "report"),
+        ("reports.privacy_answer._MALICIOUS", "--adversary", "report"),
         ("optional.updates.advice._worse_than_expected", "--public-table", ANYONE),
         ("optional.updates.table_split.TableSplit", "--public-table", ANYONE),
     ],
@@ -90,6 +88,7 @@ EXCEPTIONS = {
     ],
     "the caller uses this code, but not this text": [
         ("cli.options.data_source.", "--csv", "join learner look manifest predict"),
+        ("cli.options.settings.refuse_", "--set", "join predict"),
         ("data.user_tables.decimal_signs._by_separator", "--decimal", ANYONE),
         ("data.user_tables.decimal_signs.", "--decimal", "peer shard"),
         ("data.user_tables.number_columns._units", "--leave-out", "peer predict shard"),
