@@ -15,8 +15,9 @@ PAGE = """\
 <!-- `make generated` writes this page. Edit docs/generators/commands.py or the help texts instead. -->
 # Commands
 
-This page lists the commands of `p2p-labeldp` and their exit statuses. `p2p-labeldp COMMAND --help` prints all options
-of a command, with examples. In the site that `make docs` builds, this page continues with these texts.
+This page lists the commands of `p2p-labeldp` and their exit statuses. `p2p-labeldp COMMAND -h` shows the common
+options of a command on one screen, and `--help` explains it with all options. In the site that `make docs` builds, this
+page continues with these texts. Every `--out` can be shortened to `-o`, and every `--verbose` to `-v`.
 
 {commands}
 ## Output
@@ -84,7 +85,9 @@ def _help(command: Any, name: str) -> Iterator[str]:
             yield _escaped(text) + "\n"
         if verbatim:
             yield f"```text\n{textwrap.dedent(verbatim).rstrip()}\n```\n"
-    records = filter(None, (parameter.get_help_record(context) for parameter in command.params))
+    records = filter(
+        None, (parameter.get_help_record(context) for parameter in command.params if parameter.opts != ["-h"])
+    )
     for option, meaning in records:
         yield f"`{option}`\n:   {' '.join(_escaped(meaning).split())}\n"
     for inner, subcommand in getattr(command, "commands", {}).items():

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from p2p_labeldp.cli import account_central
+from p2p_labeldp.cli.help_layout import Group, Layout
 from p2p_labeldp.cli.optional import account_federated, account_reconstruction
 from p2p_labeldp.cli.options.accounted_round import Adversary, ToleratedLoss, completed
 from p2p_labeldp.cli.output import answers
@@ -19,10 +20,13 @@ if TYPE_CHECKING:
     from p2p_labeldp.accounting.guarantee import Guarantee
 
 HELP = """\
-Example:
+Options without a command are those of `account resampling`.
+
+Examples:
 
 \b
-    p2p-labeldp account resampling --cluster-size 100 --flip 0.1
+    p2p-labeldp account --cluster-size 100 --flip 0.1
+    p2p-labeldp account masked-counts --cluster-size 50 --classes 2 --epsilon 1
 """
 
 RESAMPLING_HELP = """Guarantee of one cluster whose members report each other's flipped labels.
@@ -95,16 +99,40 @@ Radius = Annotated[
 ]
 MaxRadius = Annotated[float, typer.Option("--max-radius", metavar="R", help="Larger norms are clipped to this.")]
 
-app = typer.Typer(name="account", help=HELP, rich_markup_mode=None, add_completion=False)
+
+class _Mechanisms(Group):
+    """The command ``account``, whose subcommand is ``resampling`` unless another one is named."""
+
+    layout = Layout(common="resampling masked-counts federated")
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        if not args:
+            ctx.fail("Missing command; name a mechanism, or use `account --cluster-size S --flip F` for resampling")
+        has_only_options = args[0].startswith("-") and args[0] not in ("-h", "--help", "--")
+        return super().parse_args(ctx, ["resampling", *args] if has_only_options else args)
+
+
+_RESAMPLING_LAYOUT = Layout(common="--adversary --tolerated-loss --classes --delta --json --verbose")
+
+app = typer.Typer(
+    name="account",
+    cls=_Mechanisms,
+    subcommand_metavar="[COMMAND] [ARGS]...",
+    help=HELP,
+    rich_markup_mode=None,
+    add_completion=False,
+)
 app.command("uniform-rr", help=account_central.UNIFORM_RR_HELP)(account_central.uniform_rr)
 app.command("cluster-rr", help=account_central.CLUSTER_RR_HELP)(account_central.cluster_rr)
 app.command("masked-counts", help=account_central.MASKED_COUNTS_HELP)(account_central.masked_counts)
 app.command("masked-feature-sums", help=account_central.FEATURE_SUMS_HELP)(account_central.masked_feature_sums)
 app.command("dp-sgd", help=account_central.DP_SGD_HELP)(account_central.dp_sgd)
-app.command("federated", help=account_federated.HELP)(account_federated.command)
+app.command("federated", help=account_federated.HELP, cls=account_federated.LAYOUT.for_typer())(
+    account_federated.command
+)
 
 
-@app.command("resampling", help=RESAMPLING_HELP)
+@app.command("resampling", help=RESAMPLING_HELP, cls=_RESAMPLING_LAYOUT.for_typer())
 def resampling(
     cluster_size: Annotated[int, typer.Option(metavar="S", help="Members that answer requests.")],
     flip: Annotated[float, typer.Option(*FLIP.options, metavar="F", help="Flip probability, 0 to (K - 1)/K.")],
@@ -319,4 +347,6 @@ def scalar_rel(epsilon: Level, max_radius: MaxRadius = 1.0, radius: Radius = Non
         state(ScalarRelDP.calibrated(epsilon=epsilon, max_radius=max_radius).summary(radius), as_json, _LOCAL)
 
 
-app.command("reconstruction", help=account_reconstruction.HELP)(account_reconstruction.command)
+app.command("reconstruction", help=account_reconstruction.HELP, cls=account_reconstruction.LAYOUT.for_typer())(
+    account_reconstruction.command
+)

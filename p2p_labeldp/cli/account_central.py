@@ -56,9 +56,10 @@ FEATURE_SUMS_HELP = """Masked feature sums: members add up their features by cla
 Epsilon holds at delta against the learner and malicious members, whose share is at most --colluding. With more of them,
 only a member's own share of the noise is left, which protects little.
 
-Example:
+Examples:
 
 \b
+    p2p-labeldp account masked-feature-sums --members 1000 --features 10 --classes 2 --epsilon 1
     p2p-labeldp account masked-feature-sums --members 30000 --features 100 --classes 10 --epsilon 1 --delta 3e-5
 """
 

@@ -12,10 +12,12 @@ from importlib.util import find_spec
 from typing import Annotated, Any
 
 import typer
-from typer.core import TyperCommand, TyperGroup
+from typer.core import TyperCommand
 
 from p2p_labeldp._version import __version__
-from p2p_labeldp.cli.options import paths, repeated
+from p2p_labeldp.cli import short_help
+from p2p_labeldp.cli.help_layout import Group, Layout
+from p2p_labeldp.cli.options import one_letter, paths, repeated
 from p2p_labeldp.cli.output import streams
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, printing_warnings
 from p2p_labeldp.plain_values import plain
@@ -86,7 +88,8 @@ _GROUPS = {
 """The commands under each heading of ``--help``, each with the first line of its help.
 
 A larger command has a module in ``usage/`` with its ``USAGE``. A small one is a single module, with the rest of its
-help in ``HELP`` and with a function ``command``. A command with subcommands has ``HELP`` and an ``app``.
+help in ``HELP``, a function ``command``, and a ``LAYOUT`` if its help needs one. A command with subcommands has
+``HELP`` and an ``app``.
 """
 _SUMMARIES = {name: summary for summaries in _GROUPS.values() for name, summary in summaries.items()}
 _OF_OPTIONAL_PARTS = ("faults", "federate", *_GROUPS["Study among sites"])
@@ -109,15 +112,19 @@ _STORAGE_HINT = (
 )
 
 
-class _Grouped(TyperGroup):
+class _Grouped(Group):
     """The program, whose help lists the commands under headings."""
+
+    layout = Layout(common="run measure deploy compare plan report learner peer")
 
     def __init__(self, **settings: Any) -> None:
         super().__init__(**settings)
         paths.resolve_for(self)
         repeated.warn_for(self)
-        for name in COMMANDS:  # commands that are not set up, so that typer suggests them for a misspelt name
-            self.commands.setdefault(name, TyperCommand(name))
+        one_letter.add_to(self)
+        short_help.offer_in(self)
+        for name in COMMANDS:  # commands that are not set up, for `-h` and the suggestions for a misspelt name
+            self.commands.setdefault(name, TyperCommand(name, help=_SUMMARIES.get(name), hidden=name in _RENAMED))
 
     def format_commands(self, ctx: Any, formatter: Any) -> None:
         """Lists each command with the first line of its help. A narrow terminal wraps the line, and cuts nothing."""
@@ -149,7 +156,6 @@ def _application(usable: Container[str]) -> typer.Typer:
         cls=_Grouped,
         callback=_options,
         add_completion=False,
-        context_settings={"help_option_names": _HELP_OPTIONS},
         rich_markup_mode=None,  # plain help: it imports nothing and reads the same everywhere
         pretty_exceptions_enable=False,
     )
@@ -168,7 +174,9 @@ def _add_command(program: typer.Typer, name: str) -> None:
     elif hasattr(module, "USAGE"):
         module.USAGE.add_to(program, name, summary=summary)
     else:
-        program.command(name, help=f"{summary}\n\n{module.HELP}", hidden=name in _RENAMED)(module.command)
+        layout = getattr(module, "LAYOUT", Layout())
+        text = layout.text(summary, module.HELP)
+        program.command(name, help=text, cls=layout.for_typer(), hidden=name in _RENAMED)(module.command)
 
 
 def _declaring_module(name: str) -> str:

@@ -9,6 +9,7 @@ from typing import Annotated, Any, Literal
 import typer
 
 from p2p_labeldp import config
+from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.options import measuring, settings
 from p2p_labeldp.cli.options.data_source import Mechanism, warn_of_keys
 from p2p_labeldp.cli.output.answers import Json, Quiet, Verbose, answer, refusing
@@ -60,6 +61,7 @@ Examples:
     p2p-labeldp audit --cluster-size 16 --flip 0.1 --trials 16 --engine processes --peers 128
     p2p-labeldp audit --cluster-size 16 --epsilon 0.5 --mechanism mine.py:Mine
 """
+LAYOUT = Layout(common="--cluster-size --flip --adversary --loss --trials --engine --peers --seed")
 
 
 def command(

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
-from typer.core import TyperCommand
+from typer.core import TyperCommand, TyperGroup
 
 
 class CommandWithHeadings(TyperCommand):
@@ -39,6 +39,17 @@ class CommandWithHeadings(TyperCommand):
                     formatter.write_dl(records)
 
 
+class Group(TyperGroup):
+    """Command with subcommands, which its help lists with their whole first lines. Typer would cut these."""
+
+    layout: ClassVar[Layout | None] = None
+
+    def format_commands(self, ctx: Any, formatter: Any) -> None:
+        summaries = [(name, (command.help or "").partition("\n\n")[0]) for name, command in self.commands.items()]
+        with formatter.section("Commands"):
+            formatter.write_dl(summaries)
+
+
 @dataclass(frozen=True, kw_only=True)
 class Layout:
     """How the help of one command is arranged.
@@ -47,11 +58,14 @@ class Layout:
         first_example: The usual use of the command, which is shown before any explanation.
         headings: The options under each heading, in the order in which they are shown. The remaining ones follow
             under "Other options", or under "Options" if that is a heading.
+        common: The options that ``-h`` shows after the required ones, or the subcommands that it describes. If none
+            are named, it shows all.
         command_class: The class of Typer's command.
     """
 
     first_example: str = ""
     headings: Mapping[str, str] = field(default_factory=dict)
+    common: str = ""
     command_class: type[CommandWithHeadings] = CommandWithHeadings
 
     def text(self, summary: str, explanation: str) -> str:

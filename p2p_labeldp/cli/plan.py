@@ -6,6 +6,7 @@ from typing import Annotated, Any
 
 import typer
 
+from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.options.accounted_round import Adversary, ToleratedLoss, completed
 from p2p_labeldp.cli.output.answers import (
     Json,
@@ -47,6 +48,7 @@ Examples:
     p2p-labeldp plan --cluster-size 100 --epsilon 1 --leaving 0.05
     p2p-labeldp plan --flip 0.1 --epsilon 0.5
 """
+LAYOUT = Layout(common="--cluster-size --flip --adversary --tolerated-loss --classes --json --verbose")
 
 
 def command(

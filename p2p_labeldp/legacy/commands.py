@@ -13,6 +13,7 @@ import typer
 from p2p_labeldp.cli.options.flattening import Usage, parameters_of, typed_in, with_parameters
 from p2p_labeldp.cli.usage import compare as compare_usage
 from p2p_labeldp.cli.usage import deploy as deploy_usage
+from p2p_labeldp.cli.usage import examples as examples_usage
 from p2p_labeldp.cli.usage import federate as federate_usage
 from p2p_labeldp.cli.usage import join as join_usage
 from p2p_labeldp.cli.usage import learner as learner_usage
@@ -63,6 +64,7 @@ deploy_compose = _in_order(
 deploy_k8s = _in_order(
     deploy_usage.K8S, f"configuration peers out shards examples image overrides storage_class {_TABLE_OF_DEPLOY}"
 )
+examples = _in_order(examples_usage.USAGE, "name csv label count out")
 federate = _in_order(
     federate_usage.USAGE,
     "configuration engine seed overrides data_dir as_json quiet csv label classes leave_out keep separator decimal"

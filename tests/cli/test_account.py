@@ -270,3 +270,23 @@ def test_a_line_with_an_epsilon_names_its_adversary(capsys, command, line, adver
     assert main(command.split()) == 0
     first = next(text for text in capsys.readouterr().out.splitlines() if text.startswith(f"{line}  "))
     assert first.partition(", against ")[2].endswith(adversary)
+
+
+def test_options_without_a_command_are_those_of_resampling(capsys):
+    answers = []
+    for command in ([], ["resampling"]):
+        assert main(["account", *command, "--json", "--cluster-size", "20", "--flip", "0.1"]) == 0
+        answers.append(capsys.readouterr().out)
+    assert answers[0] == answers[1]
+
+
+@pytest.mark.parametrize(
+    ("words", "line"),
+    [
+        ("--flip 0.1", "Missing option '--cluster-size'; see p2p-labeldp account resampling --help"),
+        ("dpsgd --noise 1", "No such command 'dpsgd'. Did you mean 'dp-sgd'?"),
+    ],
+)
+def test_the_default_command_hides_no_mistake(capsys, words, line):
+    assert main(["account", *words.split()]) == 2
+    assert line in capsys.readouterr().err

@@ -1,4 +1,4 @@
-"""The terminal helps a newcomer's guesses: ``-h``, ``simulate``, and long help texts with an example and headings."""
+"""The terminal helps a newcomer's guesses: ``simulate``, and long help texts with an example and headings."""
 
 import re
 
@@ -14,23 +14,23 @@ def help_of(capsys, *words):
     return capsys.readouterr().out
 
 
+def command_of(name):
+    command = typer.main.get_command(app)
+    for word in name.split():
+        command = command.commands[word]
+    return command
+
+
 def options_of(name):
-    command = typer.main.get_command(app).commands[name]
     return [
         parameter.opts[0]
-        for parameter in command.params
+        for parameter in command_of(name).params
         if parameter.param_type_name == "option" and not parameter.hidden
     ]
 
 
 def listed_options(text):
-    return re.findall(r"^  (--[a-z-]+)", text.partition("\nArguments:\n")[2], flags=re.MULTILINE)
-
-
-@pytest.mark.medium
-@pytest.mark.parametrize("words", ["", "run", "peer", "measure", "deploy", "deploy compose", "account dp-sgd"])
-def test_h_prints_the_help(capsys, words):
-    assert help_of(capsys, *words.split(), "-h") == help_of(capsys, *words.split(), "--help")
+    return re.findall(r"^  (?:-[a-z], )?(--?[a-z-]+)", text.partition("\nArguments:\n")[2], flags=re.MULTILINE)
 
 
 @pytest.mark.medium
@@ -42,12 +42,12 @@ def test_an_example_follows_the_first_line(capsys, name):
 
 
 @pytest.mark.medium
-@pytest.mark.parametrize("name", ["run", "learner", "peer"])
+@pytest.mark.parametrize("name", ["run", "compare", "measure", "deploy compose", "deploy k8s", "learner", "peer"])
 def test_every_option_is_listed_once_and_the_headings_name_no_other(capsys, name):
-    text = help_of(capsys, name, "--help")
-    assert sorted(listed_options(text)) == sorted(options_of(name))
-    for heading, options in typer.main.get_command(app).commands[name].layout.headings.items():
-        assert f"\n{heading}:\n  {options.split()[0]}" in text
+    text = help_of(capsys, *name.split(), "--help")
+    assert sorted(listed_options(text)) == sorted([*options_of(name), "--help"])
+    for heading, options in command_of(name).layout.headings.items():
+        assert re.search(f"\n{heading}:\n  (-[a-z], )?{options.split()[0]}", text)
         assert set(options.split()) <= set(options_of(name))
 
 

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.output.answers import EVERYONE, Json, refusing, state
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.reports.terminal import layout
@@ -37,6 +38,7 @@ Examples:
     p2p-labeldp account federated --population 1000 --sampling 0.1 --rounds 200 --dimension 500 \\
         --epsilon-direction 50 --epsilon-magnitude 10 --epsilon 1.76 --delta 1e-9 --sigma 0.01 --json
 """
+LAYOUT = Layout(common="--epsilon --delta --json")
 _ADVERSARIES = {
     "central epsilon": "anyone who sees the models, but not the learner; for a missing row",
     "local epsilon": EVERYONE,

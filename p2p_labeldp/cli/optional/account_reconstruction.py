@@ -6,6 +6,7 @@ from typing import Annotated, Any
 
 import typer
 
+from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.output.answers import Json, answer, refusing
 from p2p_labeldp.errors import ConfigurationError
 
@@ -30,6 +31,7 @@ Examples:
     p2p-labeldp account reconstruction --dimension 10 --alpha 0.8 --epsilon 8 --attack privunit2 --json
     p2p-labeldp account reconstruction --size 8 --members 3 --wrong 1 --epsilon 2 --attack privunit-inf
 """
+LAYOUT = Layout(common="--epsilon --success --dimension --alpha --size --members --wrong --attack --json")
 
 MECHANISMS = "privunit2|privunit-g|privunit-inf"
 

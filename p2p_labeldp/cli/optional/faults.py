@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated, TypedDict
 
 import typer
 
+from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.errors import ConfigurationError, check_integer, renaming_field
 from p2p_labeldp.reports.terminal import layout
@@ -65,6 +66,7 @@ Examples:
     p2p-labeldp faults --mechanism masked_counts --scenarios 20
     p2p-labeldp faults --sites 6 --scenarios 100
 """
+LAYOUT = Layout(common="--seed --faults --scenarios --only --mechanism --adversary --json")
 
 MAX_SCENARIOS = 10**6
 BROKEN = 1

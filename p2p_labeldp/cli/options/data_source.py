@@ -41,7 +41,7 @@ Configuration = Annotated[
     str | None,
     typer.Argument(
         metavar="[NAME|PATH|TABLE]",
-        help=f"What to run: a configuration, or a table such as patients.xlsx. Default: {DEFAULT}.",
+        help=f"A configuration, or a table such as patients.xlsx. Default: {DEFAULT}.",
         show_default=False,
     ),
 ]
@@ -70,7 +70,7 @@ Clusters = Annotated[
     int | None, typer.Option(metavar="N", help="Clusters before merging. Default: as configured, or suggested.")
 ]
 ClusterSize = Annotated[
-    int | None, typer.Option(metavar="S", help="Clusters of S members or a few more, in place of --clusters.")
+    int | None, typer.Option(metavar="S", help="Clusters of S members or a few more. Replaces --clusters.")
 ]
 Epsilon = Annotated[
     float | None, typer.Option(metavar="E", help="Target epsilon against the learner. Default: as configured, or 1.")
@@ -196,9 +196,7 @@ class TableOptions:
         elif configuration is not None:
             raise ConfigurationError(f"given together with {configuration!r}; leave one of them out", field="--csv")
         elif self.label is None:
-            raise ConfigurationError(
-                f"missing; name the column whose values are to be protected{_columns_of(csv)}", field="--label"
-            )
+            raise missing_label(csv)
         own = csv is not None
         title = csv or configuration or DEFAULT
         with renaming_field(options):
@@ -243,6 +241,13 @@ def kind_of(mechanism: str | None) -> Kind | None:
     from p2p_labeldp.api import own_mechanism  # only now, because it is slow to import
 
     return own_mechanism.kind_of(mechanism)
+
+
+def missing_label(csv: str) -> ConfigurationError:
+    """Returns the error for a table without ``--label``."""
+    return ConfigurationError(
+        f"missing; name the column whose values are to be protected{_columns_of(csv)}", field="--label"
+    )
 
 
 def _columns_of(csv: str) -> str:

@@ -73,8 +73,17 @@ class CompareOptions(Options):
         self.source.check_keys(Use("compare"))
 
 
-_ORDER = (
-    "--csv --label --classes --leave-out --keep --separator --decimal --encoding --clusters --epsilon --trials --seed"
-    " --set --data-dir --json --quiet --read --sheet --mechanism --dask --verbose"
+USAGE = Usage(
+    module="compare",
+    options=CompareOptions,
+    help=HELP,
+    layout=Layout(
+        headings={
+            "The comparison": "--epsilon --trials --mechanism --seed --dask",
+            "The round": "--peers --cluster-size --clusters --adversary --model --set --data-dir",
+            "Your own table": f"--label --csv --classes {data_source.READING_OPTIONS}",
+            "Output": "--json --quiet --verbose",
+        },
+        common="--label --epsilon --peers --cluster-size --adversary --model --trials",
+    ),
 )
-USAGE = Usage(module="compare", options=CompareOptions, help=HELP, layout=Layout(headings={"Options": _ORDER}))

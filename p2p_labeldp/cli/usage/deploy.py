@@ -5,10 +5,9 @@ from dataclasses import dataclass
 from typing import Annotated, Any, TypeAlias
 
 import typer
-from typer.core import TyperGroup
 
-from p2p_labeldp.cli.help_layout import Layout
-from p2p_labeldp.cli.options.data_source import Configuration, Overrides, TableOptions
+from p2p_labeldp.cli.help_layout import Group, Layout
+from p2p_labeldp.cli.options.data_source import READING_OPTIONS, Configuration, Overrides, TableOptions
 from p2p_labeldp.cli.options.flattening import Options, Usage
 from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output.answers import Verbose
@@ -25,11 +24,12 @@ A fifth of the rows gets no peer. They are written to held-out.csv, on which `pr
 If the configuration or --set has a key of `updates`, the containers run private updates, which keep the features
 private too. A table and --epsilon are then read as by `federate`, and the learner gets the held-out rows only.
 
-Example:
+Examples:
 
 \b
     p2p-labeldp deploy compose patients.csv --label diagnosis --epsilon 1 --out round
     docker compose -f round/compose.yaml up
+    p2p-labeldp deploy k8s breast-cancer --peers 100 --cluster-size 20 --out k8s
 """
 
 COMPOSE_HELP = """Write a Docker Compose file for one machine.
@@ -143,7 +143,7 @@ class KubernetesOptions(DeployOptions):
             )
 
 
-class _Platforms(TyperGroup):
+class _Platforms(Group):
     """The command ``deploy``. Typer suggests only similar names, and ``k8s`` is not similar to what it stands for."""
 
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
@@ -152,18 +152,27 @@ class _Platforms(TyperGroup):
         return super().resolve_command(ctx, args)
 
 
-_FIRST = "--peers --out --shards --examples --image"
+def _layout(containers: str, *, common: str) -> Layout:
+    """Returns the layout of a platform, which has further options for its ``containers``."""
+    return Layout(
+        headings={
+            "The round": "--peers --cluster-size --clusters --epsilon --flip --adversary --model --set --examples",
+            "The containers": f"--shards --image --shard-image {containers}",
+            "Your own table": f"--label --csv --classes {READING_OPTIONS}",
+            "Output": "--out --verbose",
+        },
+        common=f"--label --peers --cluster-size --epsilon --flip --adversary --model {common}",
+    )
+
+
 COMPOSE = Usage(
     module="deploy_compose",
     options=ComposeOptions,
     help=COMPOSE_HELP,
-    layout=Layout(headings={"Options": f"{_FIRST} --subnet --memory"}),
+    layout=_layout("--subnet --memory", common="--shards"),
 )
 K8S = Usage(
-    module="deploy_k8s",
-    options=KubernetesOptions,
-    help=K8S_HELP,
-    layout=Layout(headings={"Options": f"{_FIRST} --set --storage-class"}),
+    module="deploy_k8s", options=KubernetesOptions, help=K8S_HELP, layout=_layout("--storage-class", common="--image")
 )
 app = typer.Typer(cls=_Platforms, help=HELP, rich_markup_mode=None, add_completion=False)
 COMPOSE.add_to(app, "compose")

@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.flattening import Options, Usage
 from p2p_labeldp.cli.options.settings import Settings
@@ -74,7 +75,7 @@ class FederateOptions(Options):
         str | None,
         typer.Argument(
             metavar="[NAME|PATH|TABLE]",
-            help=f"What to run: a configuration, or a table such as patients.xlsx. Default: {DEFAULT}.",
+            help=f"A configuration, or a table such as patients.xlsx. Default: {DEFAULT}.",
             show_default=False,
         ),
     ] = None
@@ -133,4 +134,9 @@ class FederateOptions(Options):
         self.source.check_keys(self.use)
 
 
-USAGE = Usage(module="optional.federate", options=FederateOptions, help=HELP)
+USAGE = Usage(
+    module="optional.federate",
+    options=FederateOptions,
+    help=HELP,
+    layout=Layout(common="--label --peers --epsilon --engine --seed --out --json"),
+)

@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.optional.study_options import InvitationFile
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.flattening import Options, Usage
@@ -30,10 +31,11 @@ Exit status:
     5    refused by this site's limits, ledger or checks
     143  stopped by a signal; the same command continues
 
-Example:
+Examples:
 
 \b
     p2p-labeldp join heart.invite patients.csv --site Graz
+    p2p-labeldp join heart.invite patients.csv --site Graz --max-epsilon 1
 """
 HIDDEN = "'hidden rows'"
 UNLABELLED = "'rows without a label'"
@@ -75,4 +77,9 @@ class JoinOptions(Options):
         return Path(self.state or f"{self.table}.site")
 
 
-USAGE = Usage(module="optional.join", options=JoinOptions, help=HELP)
+USAGE = Usage(
+    module="optional.join",
+    options=JoinOptions,
+    help=HELP,
+    layout=Layout(common="--code --listen --max-epsilon --max-local-epsilon --max-delta"),
+)

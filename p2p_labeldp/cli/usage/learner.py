@@ -147,6 +147,7 @@ USAGE = Usage(
             "Output": "--out --dashboard --json --quiet --log-json",
             "Running as a service": "--exit-status --end-command --operator",
         },
+        common="--peers --classes --cluster-size --epsilon --flip --adversary --model --key --out",
         command_class=Watchable,
     ),
 )

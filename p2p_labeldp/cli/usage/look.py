@@ -66,5 +66,8 @@ USAGE = Usage(
     module="look",
     options=LookOptions,
     help=HELP,
-    layout=Layout(headings={"Options": f"--label --classes {data_source.READING_OPTIONS}"}),
+    layout=Layout(
+        headings={"Options": f"--label --classes {data_source.READING_OPTIONS}"},
+        common="--label --page --json --verbose",
+    ),
 )

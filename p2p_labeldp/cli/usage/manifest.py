@@ -62,9 +62,10 @@ if this machine's clock says that it is too late to join.
 Nor does the manifest name the rule; each roster does. The answer is for a roster against a malicious learner, which is
 the default. A note says if the peer would decide otherwise on a curious roster, or on one of version 0.2.0.
 
-Example:
+Examples:
 
 \b
+    p2p-labeldp manifest check round.manifest --learner ID --max-epsilon 1
     p2p-labeldp manifest check round.manifest --learner ID --classes malignant,benign --max-epsilon 1 --size 20
 """
 
@@ -124,11 +125,18 @@ CREATE = Usage(
     module="manifest_create",
     options=CreateOptions,
     help=CREATE_HELP,
-    layout=Layout(headings={"Options": _ORDER_OF_CREATE}),
+    layout=Layout(
+        headings={"Options": _ORDER_OF_CREATE}, common="--peers --classes --cluster-size --epsilon --flip --adversary"
+    ),
 )
 SHOW = Usage(module="manifest_show", options=ShowOptions, help=SHOW_HELP)
 CHECK = Usage(
-    module="manifest_check", options=CheckOptions, help=CHECK_HELP, layout=Layout(headings={"Options": _ORDER_OF_CHECK})
+    module="manifest_check",
+    options=CheckOptions,
+    help=CHECK_HELP,
+    layout=Layout(
+        headings={"Options": _ORDER_OF_CHECK}, common="--classes --max-epsilon --max-delta --minimum-size --size --json"
+    ),
 )
 app = typer.Typer(help=HELP, rich_markup_mode=None, add_completion=False)
 CREATE.add_to(app, "create")

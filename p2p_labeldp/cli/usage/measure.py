@@ -153,5 +153,18 @@ class MeasureOptions(Options):
             )
 
 
-_LAYOUT = Layout(first_example="p2p-labeldp measure cluster-sizes --out sizes")
-USAGE = Usage(module="measure", options=MeasureOptions, help=HELP, layout=_LAYOUT)
+USAGE = Usage(
+    module="measure",
+    options=MeasureOptions,
+    help=HELP,
+    layout=Layout(
+        first_example="p2p-labeldp measure cluster-sizes --out sizes",
+        headings={
+            "What is measured": "--sizes --cluster-size --epsilon --flip --adversary --model --mechanism --set",
+            "How it is measured": "--trials --steps --confidence --engine --peers --seed --jobs --dask",
+            "Your own table": f"--label --csv --classes {data_source.READING_OPTIONS}",
+            "Output": "--out --json --quiet --verbose --exit-status",
+        },
+        common="--sizes --cluster-size --epsilon --flip --adversary --model --peers --label",
+    ),
+)

@@ -207,5 +207,6 @@ USAGE = Usage(
             "Network": f"--listen --bind --contact {TLS_OPTIONS}",
             "Output": "--json --quiet --log-json --exit-status --operator",
         },
+        common="--key --classes --learner --listen --max-epsilon --max-local-epsilon --max-delta",
     ),
 )

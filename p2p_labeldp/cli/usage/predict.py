@@ -5,6 +5,7 @@ from typing import Annotated
 
 import typer
 
+from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.flattening import Options, Usage
 
@@ -51,4 +52,4 @@ class PredictOptions(Options):
         )
 
 
-USAGE = Usage(module="predict", options=PredictOptions, help=HELP)
+USAGE = Usage(module="predict", options=PredictOptions, help=HELP, layout=Layout(common="--out"))

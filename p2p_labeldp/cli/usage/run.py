@@ -78,7 +78,7 @@ class RunOptions(Options):
     overrides: data_source.Overrides = None
     data_dir: data_source.DataDir = None
     out: Annotated[
-        str | None, typer.Option(metavar="DIR", help="Save result, events and reports in a new or empty directory.")
+        str | None, typer.Option(metavar="DIR", help="New or empty directory for result, events and reports.")
     ] = None
     dashboard: DashboardPlace = None
     as_json: Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")] = False
@@ -123,6 +123,7 @@ USAGE = Usage(
             "Your own table": f"--label --csv --classes --suggest {data_source.READING_OPTIONS}",
             "Output": "--out --dashboard --json --quiet",
         },
+        common="--label --peers --cluster-size --epsilon --flip --adversary --model --loss --engine --out",
         command_class=Watchable,
     ),
 )

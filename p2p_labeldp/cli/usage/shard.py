@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 from msgspec.structs import asdict, replace
 
+from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options.flattening import Options, Usage
 from p2p_labeldp.cli.options.garbage_collection import rare_collections
@@ -39,11 +40,12 @@ label.
 
 All peers share one process. Anyone who can read its memory can read all their labels.
 
-Example:
+Examples:
 
 \b
     p2p-labeldp deploy compose by-hand --peers 3 --shards 1 --out trial
     p2p-labeldp shard trial/secrets/shard-0.json --state trial/state
+    p2p-labeldp shard trial/secrets/shard-0.json --state trial/state --json
 """
 
 
@@ -91,4 +93,4 @@ class ShardOptions(Options):
         bind_of(self.serving.bind)
 
 
-USAGE = Usage(module="shard", options=ShardOptions, help=HELP)
+USAGE = Usage(module="shard", options=ShardOptions, help=HELP, layout=Layout(common="--json --quiet"))

@@ -215,7 +215,7 @@ def test_attack_table_says_what_is_measured_and_what_is_unknown(capsys):
         (["scalar", "--epsilon", "4", "--radius", "-1"], "--radius: a length is negative, NaN or infinite"),
         (["scalar-rel", "--epsilon", "4", "--radius", "nan"], "--radius: a length is negative, NaN or infinite"),
         (["nosuch"], "No such command 'nosuch'"),
-        ([], "Missing command; see p2p-labeldp account --help"),
+        ([], "Missing command; name a mechanism, or use `account --cluster-size S --flip F` for resampling"),
     ],
 )
 def test_bad_input_is_one_line_and_status_2(capsys, arguments, line):
