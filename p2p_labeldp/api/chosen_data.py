@@ -117,8 +117,11 @@ def with_settings(
     """
     if hasattr(model, "fit"):
         raise ConfigurationError(
-            f"an estimator given; it must be one of {', '.join(get_args(ModelName))}; to train your own model, call"
-            " run = simulate(...) and then estimator.fit(run.noisy.features, run.noisy.labels)",
+            f"an estimator given; it must be one of {', '.join(get_args(ModelName))}; to train your own model,"
+            " first encode any text columns, with X = pandas.get_dummies(X).to_numpy(float); call"
+            " run = simulate(X=X, y=y, labels='as given'), and then"
+            " estimator.fit(run.noisy.features, run.classes_[run.noisy.labels]), or with three or more classes"
+            " estimator.fit(X, run.predict(X))",
             field="model",
         )
     size = base.clusters.size if cluster_size is None and clusters is None else cluster_size

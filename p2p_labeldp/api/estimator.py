@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Sequence
+import re
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import Any
 
 import numpy as np
@@ -31,6 +33,11 @@ _SEEDED = (
     "random_state is set, so this fit has no privacy, whatever epsilon_ says: the seed gives every flip, and a saved"
     " classifier contains it; use random_state=None for labels that need protection"
 )
+_REFUSED_TEXT = re.compile(r"could not convert string to float: .*|dtype='numeric' is not compatible with [^.]*")
+_ENCODE_TEXTS = (
+    "text columns need encoding, for example with pandas.get_dummies(X), or with OneHotEncoder(sparse_output=False)"
+    " before this classifier in a pipeline"
+)
 
 
 def _inner_has(method: str) -> Callable[[LabelDPClassifier], bool]:
@@ -43,6 +50,19 @@ def _inner_has(method: str) -> Callable[[LabelDPClassifier], bool]:
         return inner is None or hasattr(inner, method)
 
     return has
+
+
+@contextmanager
+def _advising_on(X: Any) -> Iterator[None]:
+    """Adds a remedy to scikit-learn's refusal of features that are not plain numbers, and keeps the error's class."""
+    try:
+        yield
+    except (TypeError, ValueError) as exc:
+        if problem := vector_advice.about_form(X):  # scikit-learn advises toarray, also for a matrix of words
+            exc.args = (f"X: {problem}",)
+        elif refusal := _REFUSED_TEXT.match(str(exc)):
+            exc.args = (f"X: {refusal[0]}; {_ENCODE_TEXTS}",)
+        raise
 
 
 class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  # scikit-learn has no types
@@ -143,7 +163,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         """Releases the labels and trains on them. No row is held out.
 
         Args:
-            X: Public features, shape (n, d), finite numbers.
+            X: Public features, shape (n, d), finite numbers. Encode text columns first.
             y: Private labels, shape (n,).
             groups: Public cluster of each row, shape (n,). Default: clusters of the features.
             peers: Ids of the labels' owners, shape (n,). With ids, each label is charged only for the fits that use it.
@@ -155,12 +175,8 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         """
         frame = X if hasattr(X, "columns") else None  # warnings name its columns
         nullable = getattr(getattr(y, "dtype", None), "numpy_dtype", None)  # pandas' Int64 would become float
-        try:
+        with _advising_on(X):
             X, y = validate_data(self, X, y, ensure_min_samples=2)
-        except (TypeError, ValueError) as exc:
-            if problem := vector_advice.about_form(X):  # scikit-learn advises toarray, also for a matrix of words
-                exc.args = (f"X: {problem}",)
-            raise
         y = y if nullable is None else y.astype(nullable)
         check_classification_targets(y)
         if self.classes is None and np.unique(y).size == 1:
@@ -299,7 +315,8 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         return columns
 
     def _validate_features(self, X: Any) -> Any:
-        array = validate_data(self, X, reset=False)
+        with _advising_on(X):
+            array = validate_data(self, X, reset=False)
         return X if getattr(self, "_takes_frames", False) else array
 
     def _make_inner(self, labels: npt.NDArray[Any]) -> Any:
