@@ -117,7 +117,8 @@ def _about_delta(result: Result, claims: Claims) -> Iterator[Caution]:
             remedy=f"Choose a smaller delta.{_AGAIN}",
         )
     if small := [cluster.size for cluster in flipping if cluster.size < SMALL_CLUSTER]:
-        can_be_larger = sum(cluster.size for cluster in flipping) >= SMALL_CLUSTER
+        # With fewer members, that size would leave a single cluster, from which no model can be learned.
+        can_be_larger = sum(cluster.size for cluster in flipping) >= 2 * SMALL_CLUSTER
         subject = "1 cluster has" if len(small) == 1 else f"{len(small):,} clusters have"
         yield Caution(
             code="small-clusters",

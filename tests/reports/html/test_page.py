@@ -220,11 +220,11 @@ def test_each_warning_appears_exactly_under_its_condition(code):
     assert f'data-code="{code}"' not in rendered(kept(changed(**not_due)))
 
 
-@pytest.mark.parametrize("count", [1, 2])
-def test_only_several_clusters_get_a_chart_of_sizes_and_the_advice_to_use_larger_ones(count):
+@pytest.mark.parametrize("count", [1, 2, 3])
+def test_several_clusters_get_a_chart_of_sizes_and_larger_ones_are_advised_if_several_remain(count):
     text = rendered(kept(changed(clusters=[cluster(size=SMALL - 1)] * count), happened=[]))
     assert ("Sizes of the clusters" in text) == (count > 1)
-    assert ("Use larger clusters" in text) == (count > 1)
+    assert ("Use larger clusters" in text) == (count > 2)
 
 
 def test_the_page_of_a_deployment_does_not_depend_on_labels_or_label_requests():
