@@ -95,10 +95,12 @@ def of_event(accepted: Guaranteed, epsilon: float) -> PeerGuarantee:
 
 def proof_of_sum(colluders: int, *, origin: str = "the learner has signed") -> str:
     """Returns the sentence on what is proved for masked counts. The proof means nothing without its ``colluders``."""
+    helpers = f"with up to {counted(colluders, 'malicious member')} in a group, the number that {origin}"
+    if not colluders:
+        helpers = "only if the number of malicious members in a group is 0"
     return (
-        f"Epsilon is proved against the learner with up to {counted(colluders, 'malicious member')} in a group, the"
-        f" number that {origin}, assuming that timing shows nothing about the noise. A member that loses"
-        " or restores its state counts as malicious."
+        f"Epsilon is proved against the learner {helpers}, assuming that timing shows nothing about the noise. A member"
+        " that loses or restores its state counts as malicious."
     )
 
 

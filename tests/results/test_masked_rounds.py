@@ -76,7 +76,11 @@ def test_feature_sums_state_their_delta_and_verify(tmp_path):
 @pytest.mark.parametrize(
     ("setting", "engine", "said"),
     [
-        ("mechanism.colluding_share=0", "virtual", "is proved against the learner with up to 0 malicious members"),
+        (
+            "mechanism.colluding_share=0",
+            "virtual",
+            "only if the number of malicious members in a group is 0",
+        ),
         ("mechanism.colluders=5", "virtual", "is proved against the learner with up to 5 malicious members"),
         ("mechanism.kind=masked_feature_sums", "population", "It is not proved that the masks hide"),
     ],
