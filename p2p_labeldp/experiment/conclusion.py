@@ -72,6 +72,7 @@ def conclude(
         outcomes=played.outcomes,
         messages=played.messages,
         bytes=played.bytes,
+        peer_processes=played.peer_processes,
         conditions=played.conditions,
         reports=noisy.reports() if config.output.reports and not is_deployed else None,
         accuracy=accuracy,

@@ -21,6 +21,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import population, table, virtual
 from p2p_labeldp.engines.interface import EngineResult
 from p2p_labeldp.engines.phase_lengths import Pace
+from p2p_labeldp.engines.processes import fitting
 from p2p_labeldp.events import Committed, Counted, Ended, Event, Outcome, Reason
 from p2p_labeldp.experiment import central_release, conditions, training
 from p2p_labeldp.experiment.guarantees import guarantees_of
@@ -71,6 +72,7 @@ class RoundResult:
     """The learner's keys; None on engines without secret keys."""
     counted: Sequence[Counted] = ()
     conditions: ConditionsResult | None = None
+    peer_processes: int | None = None
 
 
 def starting(engine: str) -> AbstractContextManager[None]:
@@ -81,6 +83,14 @@ def starting(engine: str) -> AbstractContextManager[None]:
     from p2p_labeldp.runtime.processes import supervisor
 
     return supervisor.started_early(launcher.LEARNER, launcher.ZYGOTE)
+
+
+def expected_pace(prepared: PreparedRun) -> Pace:
+    """Returns the pace of a round that starts now. Its peers share processes if the computer is too small for them."""
+    if not table.named(prepared.engine).has_processes:
+        return prepared.pace
+    processes = fitting.expected_processes(len(prepared.study), prepared.study.peers_per_process)
+    return replace(prepared.pace, processes=processes)
 
 
 def play(prepared: PreparedRun, progress: Progress) -> RoundResult:
@@ -108,6 +118,7 @@ def play(prepared: PreparedRun, progress: Progress) -> RoundResult:
         keys=Keys(played.collected.identity) if played.collected.identity else None,
         counted=played.collected.counted,
         conditions=conditions.effects(prepared, played),
+        peer_processes=played.peer_processes,
     )
 
 

@@ -235,7 +235,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     turnout: Turnout | None = None
     """Who fell silent, which clusters were lost and how many labels may be spent; only from a real learner."""
     gossip: GossipResult | None = None
-    """How many peers knew their whole cluster when the rosters were signed; left out if no peers gossiped."""
+    """How many peers knew their whole cluster when the rosters were signed. Left out if no peers gossiped, and by a
+    real learner that was restarted after it had signed the rosters, because it does not store this figure."""
     learner: LearnerResult | None = None
     """How the model was trained; left out if none was trained."""
     open_to_all: bool | None = None
@@ -249,6 +250,9 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The share of each class; only after resampling with a single roster."""
     question: str = ""
     """The private question, which is the name of the label; only from a real learner that was given one."""
+    peer_processes: int | None = None
+    """Number of processes in which the peers ran, on the engine ``processes``; otherwise left out. The learner has a
+    process of its own."""
 
     @property
     def study(self) -> bool:

@@ -23,7 +23,9 @@ if TYPE_CHECKING:
 
 HELP = """\
 Each row of the data becomes a peer. The peers flip and exchange their labels, and a learner trains a model on their
-reports. The result says whether the model is of use, and how private the labels are.
+reports. The result says whether the model is of use, and how private the labels are. The default round is Algorithm 2
+of the paper "Label differential privacy via clustering", with the agreed pool added: before its members report, a
+cluster agrees on who still takes part.
 
 To run your own table, give its file and name the column to protect with --label; `look` first shows how the table is
 read. The number of clusters is then suggested from the features alone. Otherwise give a configuration: one of the names

@@ -56,6 +56,11 @@ def peers_per_process(peers: int, setting: int) -> int:
     return packed
 
 
+def expected_processes(peers: int, setting: int) -> int:
+    """Returns in how many processes the peers would run now, for a display before ``peers_per_process`` decides it."""
+    return math.ceil(peers / _packed(machine_limits.read(), peers, setting))
+
+
 def shortage(limits: MachineLimits, peers: int, setting: int) -> str | None:
     """Names the resource that is too scarce for so many peers, as part of a sentence. None if they fit."""
     scarce = _scarce(limits, peers, _packed(limits, peers, setting))

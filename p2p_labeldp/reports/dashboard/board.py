@@ -156,6 +156,11 @@ class Board:
         self._set("round", {**self._cells["round"], **sizes, "graph": graph, "simulated": simulated})
         self._plan(ends)
 
+    def count_processes(self, count: int | None) -> None:
+        """Sets in how many processes the peers run. The peers of a deployed learner run elsewhere."""
+        if count and self._kind is not Kind.LEARNER:
+            self._set("round", {**self._cells["round"], "processes": count})
+
     def hear(self, fact: Event, now: float) -> None:
         """Updates the displayed values with an event of the round."""
         event = fact  # the name of the argument is that of a release

@@ -107,9 +107,10 @@ function drawRound() {
   say("title", round.title);
   document.title = `${round.title}: p2p-labeldp`;
   const clusters = `${whole(round.clusters)} cluster${round.clusters === 1 ? "" : "s"}`;
+  const processes = round.processes ? ` in ${whole(round.processes)} process${round.processes === 1 ? "" : "es"}` : "";
   let about = "";
   if (round.kind === "learner") about = `This is the learner of a round with remote peers.${joinedSentence()}`;
-  else if (round.peers) about = `${whole(round.peers)} peers in ${clusters}, on this computer.`;
+  else if (round.peers) about = `${whole(round.peers)} peers in ${clusters},${processes} on this computer.`;
   if (round.kind === "study") about += " This run has a known seed, so its labels have no privacy.";
   say("about", about);
   byId("asks").hidden = !round.graph;
@@ -178,7 +179,7 @@ function drawResources() {
   if (usage && usage.cpu_seconds === undefined) {
     rows.push(["CPU time and memory", "unknown on this system"]);
   } else if (usage) {
-    if (!learner && !over) rows.push(["Processes", whole(usage.processes)]);
+    if (!learner && !over) rows.push(["All processes of the command", whole(usage.processes)]);
     if (usage.busy !== undefined && !over) rows.push(["Busy cores", `${usage.busy.toFixed(2)} of ${usage.cores}`]);
     rows.push(["CPU time", seconds(usage.cpu_seconds)]);
     if (usage.memory_most && !over) rows.push(["Memory now", bytes(usage.memory_bytes || 0)]);

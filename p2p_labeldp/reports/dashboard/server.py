@@ -29,6 +29,7 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 from aiohttp import web
 
+from p2p_labeldp.engines import table
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event
 from p2p_labeldp.reports.dashboard.board import Board, Kind
@@ -109,6 +110,7 @@ class Dashboard:
         with self._lock:
             ends = d.join, d.exchange, d.closing, d.report
             self._board.playing(peers=peers, clusters=clusters, ends=ends, simulated=pace.clock == "simulated")
+            self._board.count_processes(pace.processes if table.named(engine).has_processes else None)
 
     def happened(self, fact: Event) -> None:
         """Updates the dashboard with an event of the round."""
@@ -137,6 +139,7 @@ class Dashboard:
         self._over = True
         self._look()  # also without viewers, because one can come while the page stays
         with self._lock:
+            self._board.count_processes(result.peer_processes)
             self._board.finish(closing_of(result))
 
     # -- the thread ------------------------------------------------------------------------------------------------

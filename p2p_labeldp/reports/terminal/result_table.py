@@ -85,7 +85,11 @@ def _turnout(result: Result) -> str:
         return f"{sentence}."
     if result.messages is None:
         return f"{sentence}, in a simulation with arrays."
-    return f"{sentence}, in a simulation {'on a virtual network' if result.bytes is None else 'with real processes'}."
+    if result.bytes is None:
+        return f"{sentence}, in a simulation on a virtual network."
+    if (count := result.peer_processes) is None:  # earlier versions did not save it
+        return f"{sentence}, in a simulation with real processes."
+    return f"{sentence}, in a simulation with {count:,} {'process' if count == 1 else 'processes'}."
 
 
 def _all_peers(result: Result) -> int:

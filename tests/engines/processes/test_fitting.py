@@ -6,9 +6,11 @@ import pytest
 from support.computer import memory_for_forks, pretend
 from support.features import needs
 
+from p2p_labeldp import load
 from p2p_labeldp.cli import main
 from p2p_labeldp.config.fields import Default
 from p2p_labeldp.engines.processes import fitting, launcher
+from p2p_labeldp.experiment import prepare, run_round
 
 pytestmark = needs("forked peers")
 
@@ -62,5 +64,13 @@ def test_all_peers_report_from_the_processes_that_they_had_to_share(monkeypatch,
     pretend(monkeypatch, memory=memory_for_forks(10))
     monkeypatch.setattr(launcher, "conduct", conduct)
     assert main(["run", "--json", "--set=data.peers=30", "--clusters=1"]) == 0
-    assert json.loads(capsys.readouterr().out)["outcomes"] == {"reported": 30}
+    result = json.loads(capsys.readouterr().out)
+    assert (result["outcomes"], result["peer_processes"]) == ({"reported": 30}, 2)
     assert packings == [15]
+
+
+@pytest.mark.medium
+def test_a_round_is_announced_with_the_processes_that_fit(monkeypatch):
+    prepared = prepare(load("breast-cancer"), engine="processes", seed=0)
+    pretend(monkeypatch, memory=memory_for_forks(454))
+    assert run_round.expected_pace(prepared).processes == 2

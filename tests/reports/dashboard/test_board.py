@@ -309,3 +309,10 @@ def test_the_chart_of_gossip_starts_at_nothing_and_does_not_fall_when_peers_join
     for peer in range(2, 6):
         board.hear(Joined(peer=peer, at=3.0, cluster=0), 103.0)
     assert [cell["met"] for name, cell in sorted(cells(board).items()) if name.startswith("time/")] == [0, 1, 1]
+
+
+@pytest.mark.parametrize(("kind", "shown"), [(Kind.STUDY, 2), (Kind.PRIVATE, 2), (Kind.LEARNER, None)])
+def test_only_the_processes_of_a_local_run_are_counted(kind, shown):
+    board = begun(kind)
+    board.count_processes(2)
+    assert board.since(0, 0.0).cells["round"].get("processes") == shown

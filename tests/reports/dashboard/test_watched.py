@@ -4,6 +4,7 @@ No test expects the page to catch a phase that passes by itself, because a busy 
 """
 
 import asyncio
+import re
 from contextlib import ExitStack
 from dataclasses import replace
 
@@ -140,6 +141,10 @@ async def test_a_seeded_run_is_shown_with_its_phases_gossip_and_label_requests(t
         answer = await tab.run("document.getElementById('answer').textContent")
         assert answer.startswith("Round12 of 12 peers reported")
         assert answer.count("seed (0)") == 1
+        processes = re.search(r"with (\d+ processes)", answer)[1]
+        assert f"1 cluster, in {processes} on" in await tab.run("document.getElementById('about').textContent")
+        cards = await tab.run("[...document.querySelectorAll('section h2')].map((title) => title.textContent)")
+        assert cards[:3] == ["Phases", "Result", "Label requests"]
         assert await tab.run("document.querySelectorAll('#answer tbody tr').length") == 2
         assert "members without the learner" in await tab.run("document.getElementById('details').textContent")
         assert await tab.run("document.getElementById('link').textContent") == "finished"

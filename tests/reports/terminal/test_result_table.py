@@ -103,3 +103,9 @@ def test_many_clusters_are_cut_so_that_the_verdict_stays_on_the_screen():
 )
 def test_the_short_form_says_what_is_missing(changes, said):
     assert said in layout.as_text(result_table.sections(msgspec.structs.replace(RESULT, **changes)))
+
+
+@pytest.mark.parametrize(("count", "said"), [(1, "1 process"), (1200, "1,200 processes"), (None, "real processes")])
+def test_the_answer_counts_the_processes_unless_the_saved_result_lacks_their_number(count, said):
+    result = msgspec.structs.replace(RESULT, messages=9, bytes=900, clock="simulated", peer_processes=count)
+    assert f"in a simulation with {said}." in result_table.sections(result)[0].parts[0]

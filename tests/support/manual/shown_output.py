@@ -8,6 +8,7 @@ ESTIMATES = re.compile(r"accuracy|non-private|measured|99 % interval|at least|gu
 TOLERANCE = 0.05
 _ELLIPSIS = "…"
 _SECONDS = re.compile(r"in \d+ s")
+_PROCESSES = re.compile(r"with \d+ processes")
 _DECIMAL = re.compile(r"\(?(\d+\.\d+)")
 
 
@@ -17,13 +18,18 @@ def is_in_output(shown_lines: Sequence[str], output: str) -> bool:
     A page shows what a terminal shows, so several of its lines can belong to one line of the output.
     """
     header = shown_lines[0]
-    printed_lines = [_SECONDS.sub("in N s", line) for line in output.splitlines()]
+    printed_lines = [_on_any_computer(line) for line in output.splitlines()]
     paragraph = ""
     for shown in filter(str.strip, shown_lines):
-        paragraph = _SECONDS.sub("in N s", f"{paragraph} {shown.lstrip()}" if paragraph else shown)
+        paragraph = _on_any_computer(f"{paragraph} {shown.lstrip()}" if paragraph else shown)
         if any(lines_match(paragraph, printed, header) for printed in printed_lines):
             paragraph = ""
     return not paragraph
+
+
+def _on_any_computer(line: str) -> str:
+    """Replaces the time and the number of processes, which depend on the computer's speed and memory."""
+    return _PROCESSES.sub("with N processes", _SECONDS.sub("in N s", line))
 
 
 def lines_match(shown: str, printed: str, header: str = "") -> bool:
