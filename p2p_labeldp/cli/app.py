@@ -51,7 +51,7 @@ _GROUPS = {
         "compare": "Compare mechanisms on your table or a data set.",
         "federate": "Train a model in rounds of private updates.",
         "faults": "Inject faults into simulated rounds and check the protocol.",
-        "configs": "List the bundled configurations.",
+        "configs": "List the bundled configurations, or print one.",
         "data": "List, download and check image data sets.",
     },
     "Measure privacy": {

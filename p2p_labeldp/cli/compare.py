@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from p2p_labeldp import experiment
 from p2p_labeldp.api import comparing
-from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.options import data_source, default_clusters
 from p2p_labeldp.cli.output import answers, next_commands, progress, run_command, table_notes
 from p2p_labeldp.cli.usage.compare import CompareOptions
 from p2p_labeldp.config import Config
@@ -35,23 +35,18 @@ def main(options: CompareOptions) -> None:
 def _describe_data_and_choose_clusters(options: CompareOptions) -> Config:
     """Says how a table is read. Returns the configuration, with the suggested clusters if the user has chosen none."""
     source = options.source
-    if not source.own:
-        table_notes.warn_of_revealing_columns(source.config, say=not options.quiet)
-        return source.config
-    if source.fixed:
-        table_notes.read_aloud(source.config, say=not options.quiet, brief=not options.verbose)
-        return source.config
-    config, suggestion = table_notes.chosen_clusters(
-        source.config,
-        seed=source.seed,
-        fixed=False,
-        say=not options.quiet,
-        brief=not options.verbose,
-        engine="population",
-    )
+    config = source.config
+    if source.has_table:
+        table_notes.read_aloud(config, say=not options.quiet, brief=not options.verbose)
+    if not default_clusters.are_suggested(
+        source, config, engine="population", say=None if options.quiet else layout.say
+    ):
+        return config
+    split = experiment.split_of(config, seed=source.seed)
+    suggestion = table_notes.suggestion_for(config, split, seed=source.seed, say=not options.quiet, engine="population")
     if not options.quiet:
         table_notes.say_suggestion(suggestion, noise=True, verbose=options.verbose)
-    return config
+    return table_notes.with_suggested_clusters(suggestion, config)
 
 
 def _run_trials(options: CompareOptions, config: Config, kind: Kind | None) -> comparing.Comparison:
@@ -103,7 +98,9 @@ def _training_words(options: CompareOptions, config: Config, *, mechanism: str, 
     source = options.source
     trained = replace(config, mechanism=replace(config.mechanism, kind=mechanism))
     words = run_command.of_data(source, options.table)
-    words += [] if source.fixed else ["--clusters", str(config.clusters.count)]
+    words += (
+        [] if source.fixed and config.clusters == source.config.clusters else ["--clusters", str(config.clusters.count)]
+    )
     words += run_command.settings(source, trained, engine="population", without="learner.method")
     words += [] if options.data_dir is None else ["--data-dir", options.data_dir]
     words += ["--mechanism", mechanism, "--set", f"learner.method={method}", "--engine", "population"]

@@ -1,22 +1,48 @@
-"""``configs``: lists the bundled configurations."""
+"""``configs``: lists the bundled configurations, or prints the file of one."""
+
+import reprlib
+import sys
+from typing import Annotated
+
+import typer
 
 from p2p_labeldp import config
+from p2p_labeldp.config.reading import as_toml
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.wording import counted
 
 HELP = """\
-`run`, `measure`, `deploy` and `federate` accept these names.
+`run`, `measure`, `deploy` and `federate` accept these names. With a name, the command prints that configuration as a
+TOML file, from which you can start your own.
 
-Example:
+Examples:
 
 \b
     p2p-labeldp configs
+    p2p-labeldp configs iris > mine.toml
 """
 
+_Name = Annotated[str | None, typer.Argument(metavar="[NAME]", help="The configuration to print.", show_default=False)]
 
-def command() -> None:
+
+def command(name: _Name = None) -> None:
+    if name is None:
+        _list_all()
+    elif name in config.known():
+        typer.echo(as_toml(name), nl=False)
+    else:
+        raise ConfigurationError(
+            f"{reprlib.repr(name)} given; the known names are {', '.join(config.known())}", field="NAME"
+        )
+
+
+def _list_all() -> None:
+    """Prints one row for each configuration. The advice goes to stderr, because scripts read the names."""
     rows = [(name, _describe_config(config.load(name))) for name in config.known()]
     layout.show([layout.TextSection("", [layout.listing(rows)])])
+    commands = layout.Commands(["p2p-labeldp configs iris > mine.toml", "p2p-labeldp run mine.toml"])
+    layout.show([layout.TextSection("", ["To start from one, save it, edit it, and run it:", commands])], sys.stderr)
 
 
 def _describe_config(configuration: config.Config) -> str:

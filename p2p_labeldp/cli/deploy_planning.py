@@ -9,19 +9,21 @@ from msgspec import structs
 
 from p2p_labeldp import experiment
 from p2p_labeldp.cli.optional import update_source
+from p2p_labeldp.cli.options import default_clusters
 from p2p_labeldp.cli.options.data_source import Subject
 from p2p_labeldp.cli.options.shard_count import Platform, ShardCount
 from p2p_labeldp.cli.output import new_file, progress, table_notes
 from p2p_labeldp.cli.usage.deploy import DeployOptions
-from p2p_labeldp.config import Config, locate, text_files
+from p2p_labeldp.config import Config
 from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
+from p2p_labeldp.config.reading import as_toml
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.deployment import files
 from p2p_labeldp.deployment import plan as planning
 from p2p_labeldp.deployment.plan import Plan
 from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.errors import renaming_field
-from p2p_labeldp.experiment import config_checks, preparation, public_round
+from p2p_labeldp.experiment import config_checks, default_count, preparation, public_round
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.runtime.processes import machine_limits
 
@@ -57,7 +59,7 @@ def plan_round(options: DeployOptions, platform: Platform) -> Planned:
         config = _choose_contacts_and_clusters(source, platform, brief=not options.verbose)
         plan = _plan_labels(options, source, config, shard_count)
     _note_shards(shard_count, plan)
-    return Planned(plan, config, plan.public_round or text_files.read(locate(source.title), field="configuration"))
+    return Planned(plan, config, plan.public_round or as_toml(source.title))
 
 
 def _choose_contacts_and_clusters(source: Subject, platform: Platform, *, brief: bool) -> Config:
@@ -67,14 +69,10 @@ def _choose_contacts_and_clusters(source: Subject, platform: Platform, *, brief:
         note(f"topology.kind {config.topology.kind!r} chooses the contacts in the files of the shards")
     else:  # on a random graph, thousands of peers would not find their clusters in time
         config = structs.replace(config, topology=structs.replace(config.topology, kind="seeds"))
-    if source.own and source.fixed:
+    if source.has_table:
         table_notes.read_aloud(config, say=True, brief=brief)
-    elif source.own:
-        config, _ = table_notes.chosen_clusters(
-            config, seed=None, fixed=False, say=True, brief=brief, file_bytes=platform.file_bytes
-        )
-    else:
-        table_notes.warn_of_revealing_columns(config)
+    if default_clusters.are_suggested(source, config, engine=None, say=layout.say, file_bytes=platform.file_bytes):
+        config = default_count.with_suggested(config, engine=None, seed=None, file_bytes=platform.file_bytes)
     public_round.warn_of_configured_table(config, layout.say)
     return config
 
@@ -91,7 +89,7 @@ def _plan_labels(options: DeployOptions, source: Subject, config: Config, shard_
             examples=_read_examples(options.examples, peers),
             settings=source.changes,
             cores=machine_limits.read().cores,
-            has_fixed_count=source.fixed,
+            has_fixed_count=source.fixed and config.clusters == source.config.clusters,
             shards_return=shard_count.platform.shards_return,
             count_is_given="clusters.count" in source.given,
         )

@@ -1,14 +1,16 @@
 """Configuration files: TOML read into checked, typed values.
 
 A configuration consists of sections. Each error message is one line with the dotted name of the field, the given value
-and the allowed values. Unknown keys are refused, and the message suggests the most similar key: otherwise a misspelt
-privacy parameter would be ignored.
+and the allowed values. Unknown keys are refused, and the message says what can be meant: otherwise a misspelt privacy
+parameter would be ignored.
 
 - ``fields``: allowed values of a field, and the base class of sections
 - ``sections``: the whole configuration and its shorter sections, with every field documented
 - ``data``, ``mechanism``, ``conditions``, ``updates``: the long sections of these names
 - ``reading``: files, overrides, names of configurations, and the hash
-- ``spellings``: how the value of an override is read
+- ``saved_runs``: the ``config.json`` of a saved run as a configuration, and that run's seed and engine
+- ``hints``: what a user can have meant by an unknown key
+- ``overrides``, ``spellings``: the form of an override, and how its value is read
 - ``uses``, ``scopes``: the commands, pipelines and engines, and in which of them each key has an effect
 - ``given``, ``unused_keys``: which keys the user gave, and the check that names those without an effect
 - ``tolerated_loss``: the default that depends on whether peers can leave

@@ -20,7 +20,8 @@ class Clusters(Section, frozen=True, kw_only=True):
     """Number of clusters that KMeans forms, before small ones are merged. With more clusters, the members of each are
     more alike, so they more often have the same label. With fewer clusters, each is larger and needs less noise. On the
     breast cancer data, the default gives about 30 members per cluster. If you name a table on the command line and
-    leave this key unset, the program chooses a number that suits the table.
+    leave this key unset, the program chooses a number that suits the table. For a table in a configuration, it does so
+    only if the default is impossible.
     docs/reference/operations.md#a-learner-without-labels has the limit for a round with peers."""
 
     minimum_size: Annotated[int, Whole(at_least=2)] = USUAL_MINIMUM_SIZE

@@ -7,7 +7,7 @@ guesses its name from another command. The options, the arguments, and the error
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from p2p_labeldp.config.reading import EXCLUSIVE, parsed
+from p2p_labeldp.config.overrides import EXCLUSIVE, key_and_value
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +49,7 @@ def as_options(overrides: Iterable[str]) -> list[str]:
     excluded = {**EXCLUSIVE, CLUSTERS.key: CLUSTER_SIZE.key, CLUSTER_SIZE.key: CLUSTERS.key}
     words: dict[str, list[str]] = {}
     for override in overrides:
-        key, value = parsed(override)
+        key, value = key_and_value(override)
         words.pop(key, None)  # a later value replaces an earlier one, and as options the two would be refused
         if value is not None:
             words.pop(excluded.get(key, ""), None)

@@ -12,7 +12,8 @@ from pathlib import Path
 from typing import Any
 
 from p2p_labeldp.config import reading, text_files, tolerated_loss
-from p2p_labeldp.config.fields import dotted, walk
+from p2p_labeldp.config.fields import walk
+from p2p_labeldp.config.saved_runs import SavedSettings
 from p2p_labeldp.config.sections import Config, Data
 
 KEYS = tuple(key for key, entry in walk(Config) if entry.section is None)
@@ -30,12 +31,14 @@ class Given:
         typed: Values from ``--set``, other options and Python's arguments.
         contradictions: One sentence for each setting that another one has replaced.
         names: The option or argument with which the user has given a key, by this key.
+        is_saved: Whether the configuration is that of a saved run.
     """
 
     in_file: Mapping[str, Any] = field(default_factory=dict)
     typed: Mapping[str, Any] = field(default_factory=dict)
     contradictions: tuple[str, ...] = ()
     names: Mapping[str, str] = field(default_factory=dict)
+    is_saved: bool = False
 
     def __contains__(self, key: str) -> bool:
         return key in self.typed or key in self.in_file
@@ -72,7 +75,8 @@ class Given:
             *((text.strip(), *reading.parsed(text)) for text in overrides),
             *_spell_options(options),
         ]
-        in_file = _in_file(config, source)
+        saved = reading.saved_settings(source)
+        in_file = _in_file(config, source) if saved is None else _in_saved_run(saved)
         contradictions = []
         typed: dict[str, tuple[str, Any]] = {}
         for spelt, key, value in changes:
@@ -83,13 +87,14 @@ class Given:
             other = reading.EXCLUSIVE.get(key, "")
             if other in typed:
                 replaced.append(typed.pop(other)[0])
-            elif in_file.pop(other, None) is not None:
+            elif in_file.pop(other, None) is not None and saved is None:  # nobody edits a saved run
                 replaced.append(f"{other} of the file")
             contradictions += [f"{old} has no effect, because {spelt} replaces it; give only one" for old in replaced]
             typed[key] = spelt, value
         values = {key: value for key, (_, value) in typed.items()}
         names = {key: name for key, (name, value) in (options or {}).items() if value is not None}
-        return cls(in_file=in_file, typed=values, contradictions=tuple(contradictions), names=names)
+        is_saved = saved is not None
+        return cls(in_file=in_file, typed=values, contradictions=tuple(contradictions), names=names, is_saved=is_saved)
 
     @classmethod
     def guessed(cls, config: Config) -> Given:
@@ -109,6 +114,11 @@ class Given:
 def value_of(config: Config, key: str) -> Any:
     """Returns the value of a key, by its dotted name."""
     return operator.attrgetter(key)(config)
+
+
+def default_of(key: str) -> Any:
+    """Returns the value that a key has if nobody gives it."""
+    return value_of(_DEFAULTS, key)
 
 
 def changed(config: Config) -> dict[str, Any]:
@@ -135,19 +145,18 @@ def _in_file(config: Config, source: str | Path | None) -> dict[str, Any]:
         return changed(config)
     text = text_files.read(file, field="configuration")
     # The text decides and not the name, because ``deploy`` copies a built-in configuration for its learner.
-    return {} if text in _built_in() else dict(_flat(text_files.toml(text)))
+    return {} if text in _built_in() else dict(reading.flat(text_files.toml(text)))
+
+
+def _in_saved_run(saved: SavedSettings) -> dict[str, Any]:
+    """Returns the keys that the user must have given. The number of clusters can have been suggested."""
+    values = dict(Given.guessed(reading.from_mapping(saved.values)).in_file)
+    in_file = dict(reading.flat(saved.values))
+    return {key: value for key, value in values.items() if key in in_file and key != "clusters.count"}
 
 
 @functools.cache
 def _built_in() -> dict[str, dict[str, Any]]:
     """Returns the values of each built-in configuration, by the text of its file."""
     texts = (text_files.read(reading.locate(name), field="configuration") for name in reading.known())
-    return {text: dict(_flat(text_files.toml(text))) for text in texts}
-
-
-def _flat(tree: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, Any]]:
-    for name, value in tree.items():
-        if isinstance(value, Mapping):
-            yield from _flat(value, dotted(path, name))
-        else:
-            yield dotted(path, name), value
+    return {text: dict(reading.flat(text_files.toml(text))) for text in texts}

@@ -7,8 +7,8 @@ therefore expects a protection that such a round does not give, so its section `
 from collections.abc import Sequence
 from pathlib import Path
 
-from p2p_labeldp.config import spellings, text_files
-from p2p_labeldp.config.reading import given_keys, locate
+from p2p_labeldp.config import spellings
+from p2p_labeldp.config.reading import given_keys, values_in
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.updates import Updates
 from p2p_labeldp.errors import ConfigurationError
@@ -27,7 +27,7 @@ def asks_for_updates(config: Config, overrides: Sequence[str] = (), *, source: s
     return (
         config.updates != Updates()
         or any(key.startswith("updates.") and value not in spellings.NO_VALUE for key, _, value in changes)
-        or (source is not None and _has_section(locate(source)))
+        or "updates" in (values_in(source) or {})
     )
 
 
@@ -35,11 +35,6 @@ def given_updates(overrides: Sequence[str] = (), *, source: str | Path | None = 
     """Returns the keys of ``updates`` that the user gave. A key that ``--set`` removes is given too: as its default."""
     names = (override.partition("=")[0].strip().partition(".") for override in overrides)
     return given_keys("updates", source) | {key for section, _, key in names if section == "updates"}
-
-
-def _has_section(file: Path) -> bool:
-    readable_again = file.is_file()  # a pipe is not
-    return readable_again and "updates" in text_files.toml(text_files.read(file, field="configuration"))
 
 
 def refuse_updates(config: Config, overrides: Sequence[str] = (), *, source: str | None = None) -> None:

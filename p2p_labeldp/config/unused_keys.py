@@ -8,12 +8,12 @@ import reprlib
 from dataclasses import replace
 
 from p2p_labeldp.config import uses
-from p2p_labeldp.config.given import KEYS, Given, changed, value_of
+from p2p_labeldp.config.given import KEYS, Given, changed, default_of, value_of
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import joined, with_options
+from p2p_labeldp.remedies import Wording, joined, with_options
 
 _SHARED_SECTIONS = ("data.", "network.", "updates.")
 
@@ -27,6 +27,8 @@ def check(config: Config, use: Use, given: Given | None = None) -> list[str]:
         ConfigurationError: A key without an effect is an error in this use.
     """
     given = Given.guessed(config) if given is None else given
+    if given.is_saved:
+        _refuse_saved(config, use, given)
     refuse(config, use)
     by_reason: dict[str, list[str]] = {}
     for key in KEYS:
@@ -70,6 +72,17 @@ def needing_peers(config: Config, use: Use, given: Given | None = None) -> list[
     return lost_on("population", config, replace(use, engine="virtual"), given)
 
 
+def _refuse_saved(config: Config, use: Use, given: Given) -> None:
+    """Like ``refuse``, for the keys of a saved run, which the user cannot simply leave out."""
+    keys = [key for key in refused_keys(config, use) if key not in given.typed]
+    if not keys:
+        return
+    settings = [f"{key}={'none' if default_of(key) is None else default_of(key)}" for key in keys]
+    options = joined(" ", (Wording(f"--set {setting}", python=setting) for setting in settings))
+    advice = ". It comes from the saved run, and " + options + " takes it back"
+    raise ConfigurationError(_error(keys[0], config, use).wording + advice, field=keys[0])
+
+
 def _must_not_be_typed(key: str, config: Config, use: Use) -> bool:
     """Returns whether a key without an effect is an error if it was typed for this very command.
 
@@ -100,16 +113,16 @@ def _reason(key: str, config: Config, use: Use, *, several: bool = False) -> str
     needs, applies, it = ("they need", "they apply", "them") if several else ("it needs", "it applies", "it")
     if use in scope.uses and need is not None:
         where = f"here, because {needs} {needed}"
-        remedy = f"leave {it} out"
+        advice = f"leave {it} out"
     elif engines:
         other = joined(" or ", (with_options("{}", f"--engine {engine}") for engine in engines))
         return f"on the {use.engine} engine; use " + other + (needed and f" with {needed}") + f", or leave {it} out"
     elif all(other.pipeline != use.pipeline for other in scope.uses):
         where = "on private updates" if use.pipeline == "updates" else "on a round of labels"
-        remedy = f"leave {it} out"
+        advice = f"leave {it} out"
     else:
         where = f"on `{use.command}`"
-        remedy = f"leave {it} out ({applies} to {uses.described(scope.uses)})"
+        advice = f"leave {it} out ({applies} to {uses.described(scope.uses)})"
     if similar := [other for other in scope.instead if SCOPES[other].includes(config, use)]:
         return f"{where}; set {similar[0]} instead"
-    return f"{where}; " + scope.advice.get(use.command, remedy)
+    return f"{where}; " + scope.advice.get(use.command, advice)

@@ -16,12 +16,12 @@ sizes only.
 Every round ends in ``conclusion``, which builds the ``Result``, so a new figure of the result goes there. A local run
 gets there from ``run_experiment``, and a real round or a study from ``deployed_result``.
 
-``suggested_clusters`` chooses the default number of clusters, ``fitted_clusters`` forms them, and ``cluster_remarks``
-says if they are much larger than the user asked for. ``config_checks`` refuses impossible settings, and
-``training`` chooses how the model is trained. ``learner_start`` prepares a real round, or resumes it with its
-``signed_times``. ``deployed_learner`` runs it, and ``low_turnout`` tells what absent peers would cost. ``organiser``
-shows who has joined such a round, and starts it early. ``single_cluster`` gives the class proportions where a model
-cannot use the features.
+``suggested_clusters`` chooses the number of clusters for a table, and ``default_count`` says when a configuration gets
+that number. ``fitted_clusters`` forms them, and ``cluster_remarks`` says if they are much larger than the user asked
+for. ``config_checks`` refuses impossible settings, and ``training`` chooses how the model is trained. ``learner_start``
+prepares a real round, or resumes it with its ``signed_times``. ``deployed_learner`` runs it, and ``low_turnout`` tells
+what absent peers would cost. ``organiser`` shows who has joined such a round, and starts it early. ``single_cluster``
+gives the class proportions where a model cannot use the features.
 """
 
 from p2p_labeldp.experiment.config_checks import ENGINES, MAX_PROCESSES, check_engine, with_kind

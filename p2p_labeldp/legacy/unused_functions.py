@@ -22,6 +22,7 @@ from p2p_labeldp.api.measuring.settings import MeasureSettings
 from p2p_labeldp.auditing.audit import Audit
 from p2p_labeldp.cli.options.data_source import Subject, TableOptions
 from p2p_labeldp.cli.options.round_source import CommandSource, RoundOptions
+from p2p_labeldp.cli.output import table_notes
 from p2p_labeldp.config import Config, load
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data import clustering
@@ -32,10 +33,11 @@ from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.engines.peer_source import unwatched
 from p2p_labeldp.events import Event
-from p2p_labeldp.experiment import PreparedRun, Progress, Run
+from p2p_labeldp.experiment import PreparedRun, Progress, Run, config_checks, preparation
 from p2p_labeldp.experiment.deployed_learner import lead
 from p2p_labeldp.experiment.learner_start import with_signed_defaults
 from p2p_labeldp.experiment.public_round import PublicRound
+from p2p_labeldp.experiment.suggested_clusters import Suggestion
 from p2p_labeldp.learning.dp_sgd import DPSGD
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.interface import LabelMechanism
@@ -120,6 +122,20 @@ def chosen_round(
 ) -> Config | PublicRound:
     """Returns the round of labels of a configuration, of a table of public features, or of a file of ``deploy``."""
     return CommandSource(source, overrides, options, say).round_of_labels()
+
+
+def chosen_clusters(config: Config, *, seed: int | None, fixed: bool, say: bool) -> tuple[Config, Suggestion]:
+    """Prints notes about a table. Returns the configuration to deploy, and the suggested clustering.
+
+    The configuration gets the suggested number of clusters, unless the user gave one (``fixed``).
+    """
+    table_notes.read_aloud(config, say=say)
+    split = preparation.split_of(config, seed=seed)
+    if fixed:
+        config_checks.check_manifest(config.clusters.count, split, "processes")
+    deployed = preparation.with_deployed_adversary(config)
+    suggestion = table_notes.suggestion_for(deployed, split, seed=seed, say=say, engine="processes")
+    return config if fixed else table_notes.with_suggested_clusters(suggestion, config), suggestion
 
 
 def configured(configuration: str, *, peers: int, settings: Sequence[str]) -> Config:

@@ -18,6 +18,8 @@ from p2p_labeldp.reports.result_warnings import SMALL_CLUSTER
 from p2p_labeldp.reports.rounding import places_up
 from p2p_labeldp.results import round_guarantees
 
+KNOWN_SEED = "anyone who knows the seed can compute every flip; for private labels, leave it out"
+
 
 def of_simulation(prepared: PreparedRun) -> list[str]:
     """Returns the warnings for a local run."""
@@ -70,7 +72,7 @@ def _smallest_roster(config: Config, sizes: Sequence[int]) -> int:
 def _about_simulation(prepared: PreparedRun) -> Iterator[str]:
     local = prepared.study
     if local.seed is not None and prepared.config.data.csv is not None:  # the labels of a bundled data set are public
-        yield "anyone who knows the seed can compute every flip; for private labels, leave it out"
+        yield KNOWN_SEED
     if local.conditions.affect_messages and local.terms.adversary == "curious":
         option = Wording("--adversary malicious", python="adversary='malicious'")
         yield "calls can fail on this network, so only the local epsilon will be proved; to prove both, use " + option

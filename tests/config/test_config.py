@@ -77,7 +77,7 @@ def test_every_bundled_configuration_loads():
     ],
 )
 def test_a_guessed_fault_of_the_network_leads_to_the_conditions(guess, meant):
-    assert complaint(BASE, [f"{guess}=0.2"]) == f"{guess}: no such key; did you mean {meant}?"
+    assert complaint(BASE, [f"{guess}=0.2"]).startswith(f"{guess}: no such key; did you mean {meant}?")
 
 
 def test_unknown_name_lists_the_known_ones():
@@ -140,7 +140,7 @@ def test_path_is_read_and_its_faults_are_named(tmp_path):
 )
 def test_unknown_key_is_refused_and_the_nearest_one_suggested(key, meant):
     bad = key if key.split(".")[0] in Config.__struct_fields__ else key.split(".")[0]
-    assert complaint(BASE, [f"{key}=0.1"]) == f"{bad}: no such key; did you mean {meant}?"
+    assert complaint(BASE, [f"{key}=0.1"]).startswith(f"{bad}: no such key; did you mean {meant}?")
 
 
 @pytest.mark.parametrize(
@@ -244,7 +244,7 @@ def test_overrides_are_read_as_toml_or_plain_text():
 
 
 def test_wrong_types_of_sections_are_refused():
-    assert complaint({"clusters": 5}).endswith("clusters: 5 given; it must be a table of count, minimum_size, size")
+    assert complaint({"clusters": 5}).startswith("clusters: 5 given; it must be a table of count, minimum_size, size;")
     assert complaint({}) == "data: missing; it has no default"
     assert complaint({"data": {"peers": 5}}) == "data.name: neither given; one of data.name and data.csv is needed"
 
@@ -287,4 +287,4 @@ def test_users_table_replaces_a_name_and_needs_a_label():
         == "data.label: data.csv needs data.label, and data.label needs data.csv; give both or neither"
     )
     assert complaint({"data": {"name": "digits", "label": "ill"}}).startswith("data.label: ")
-    assert complaint({"data": {**own, "classes": "no"}}).endswith("a list of texts that are not empty, or none")
+    assert complaint({"data": {**own, "classes": True}}).endswith("a list of texts that are not empty, or none")

@@ -91,6 +91,8 @@ EXCEPTIONS = {
     "the caller uses this code, but not this text": [
         ("cli.options.data_source.", "--csv", "join learner look manifest predict"),
         ("cli.options.settings.refuse_", "--set", "join predict"),
+        ("cli.options.saved_source.", "--csv --seed --set", "join predict"),
+        ("config.unused_keys._refuse_saved", "--set", "join predict"),
         ("data.user_tables.decimal_signs._by_separator", "--decimal", ANYONE),
         ("data.user_tables.decimal_signs.", "--decimal", "peer shard"),
         ("data.user_tables.number_columns._units", "--leave-out", "peer predict shard"),

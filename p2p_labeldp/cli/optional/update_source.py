@@ -37,7 +37,7 @@ def for_updates(
     refuse_given(of_clusters, "given, but private updates have no clusters; leave it out")
     if options.epsilon is None:
         return source
-    plain = replace(options, epsilon=None, csv=source.title if source.own else None)
+    plain = replace(options, epsilon=None, csv=source.title if source.own else options.csv)
     shortcuts = {**(shortcuts or {}), **_epsilon(options)}
     return plain.subject(source.file, seed=None, overrides=list(overrides), deployed=True, shortcuts=shortcuts)
 

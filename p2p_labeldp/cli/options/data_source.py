@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from p2p_labeldp.cli.options import configured_table, saved_source
 from p2p_labeldp.cli.options.settings import Shortcuts, as_overrides, refuse_flip_with_epsilon, refuse_other_value
 from p2p_labeldp.cli.output.answers import options_of, refuse_given
 from p2p_labeldp.config import Config, from_mapping, load, unused_keys
 from p2p_labeldp.config.clusters import check_one_of
 from p2p_labeldp.config.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON
 from p2p_labeldp.config.given import Given
+from p2p_labeldp.config.reading import saved_settings
+from p2p_labeldp.config.saved_runs import SavedSettings
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import class_lists
 from p2p_labeldp.errors import ConfigurationError, renaming_field
@@ -41,7 +44,7 @@ Configuration = Annotated[
     str | None,
     typer.Argument(
         metavar="[NAME|PATH|TABLE]",
-        help=f"A configuration, or a table such as patients.xlsx. Default: {DEFAULT}.",
+        help=f"A configuration, a saved run, or a table such as patients.xlsx. Default: {DEFAULT}.",
         show_default=False,
     ),
 ]
@@ -102,12 +105,13 @@ class Subject:
     Args:
         title: Name or path that the user gave.
         config: The configuration. For a table without ``--clusters``, the number of clusters is not chosen yet.
-        own: Whether the input is a user's table.
+        own: Whether the command line names a table in place of a configuration.
         fixed: Whether the number of clusters or their size was given.
         seed: Seed of all random choices. None takes them from the operating system.
         options: Option that sets each configuration key, for error messages.
         changes: The values of ``--set``, followed by the options of ``OF_BOTH`` in the same form.
         given: The keys that the user gave, in the file or on the command line.
+        saved: The saved run that is repeated, if any.
     """
 
     title: str
@@ -118,6 +122,12 @@ class Subject:
     options: Mapping[str, str]
     changes: Sequence[str] = ()
     given: Given = field(default_factory=Given)
+    saved: SavedSettings | None = None
+
+    @property
+    def has_table(self) -> bool:
+        """Whether the rows are those of a user's table, wherever it was named."""
+        return self.config.data.csv is not None
 
     @property
     def file(self) -> str | None:
@@ -126,6 +136,8 @@ class Subject:
 
     def check_keys(self, use: Use, say: Callable[[str], None] | None = None) -> None:
         """Refuses the given keys that have no effect, or warns of them through ``say``, by default on stderr."""
+        if self.saved is not None:
+            saved_source.check_pipeline(self.saved, use)
         with renaming_field(self.options):
             warn_of_keys(self.config, use, self.given, say)
 
@@ -186,6 +198,13 @@ class TableOptions:
         if csv is None and configuration is not None and configuration.lower().endswith(TABLES):
             csv = configuration
             configuration = None
+        elif (csv or any(data.values())) and configured_table.exists(configuration, csv, overrides or ()):
+            overrides = [*configured_table.as_overrides(configuration, {"csv": csv, **data}), *(overrides or ())]
+            rest = replace(self, **dict.fromkeys(("csv", "label", *_READING)))
+            return rest.subject(configuration, seed=seed, overrides=overrides, deployed=deployed, shortcuts=shortcuts)
+        saved = saved_settings(configuration if csv is None else None)
+        if not deployed:
+            overrides = [*saved_source.simulating_overrides(saved), *(overrides or ())]
         changes = list(overrides or [])
         typed = self.typed_settings(shortcuts or {}, changes)
         of_table = OF_A_TABLE if self.csv is not None else {**OF_A_TABLE, "data.csv": "TABLE"}
@@ -206,16 +225,27 @@ class TableOptions:
                 chosen = from_mapping(sections, changes, deployed=deployed)
             else:
                 chosen = load(title, changes, deployed=deployed)
-        if seed is None and not own and chosen.data.csv is None:
-            seed = 0
         has_count = any(change.partition("=")[0].strip() == "clusters.count" for change in changes)
         fixed = not own or has_count or chosen.clusters.size is not None
         # The label of a deployed learner's table can be a placeholder, which the user has not typed.
         reading = {"csv": csv, **(self._reading_options() if deployed else data)}
         earlier = {f"data.{name}": (of_table[f"data.{name}"], value) for name, value in reading.items()}
         given = Given.of(chosen, None if own else title, overrides or (), typed, earlier=earlier)
+        if saved is not None:
+            saved_source.check_data(saved, chosen, given, deployed=deployed)
+            seed = saved_source.seed_of(saved, chosen, given, deployed=deployed) if seed is None else seed
+        elif seed is None and chosen.data.csv is None:
+            seed = 0
         return Subject(
-            title=title, config=chosen, own=own, fixed=fixed, seed=seed, options=options, changes=changes, given=given
+            title=title,
+            config=chosen,
+            own=own,
+            fixed=fixed,
+            seed=seed,
+            options=options,
+            changes=changes,
+            given=given,
+            saved=saved,
         )
 
     def typed_settings(self, shortcuts: Shortcuts, overrides: Sequence[str]) -> Shortcuts:

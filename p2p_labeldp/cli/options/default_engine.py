@@ -84,11 +84,10 @@ def run_or_fall_back(run: Callable[..., T], engine: str, source: Subject) -> tup
     Some limits of real peers, such as the size of a masked sum, show only when the clusters are known. That is still
     before any label is used.
     """
-    use = Use("run", engine=engine)
     try:
         return run(engine=engine), engine
     except ConfigurationError as exc:
-        if exc.code != TOO_LARGE_FOR_PEERS or unused_keys.lost_on("population", source.config, use, source.given):
+        if exc.code != TOO_LARGE_FOR_PEERS or not can_fall_back(engine, source):
             raise
         reason = f"{source.options.get(exc.field or '', exc.field)}: {exc.message}"
     layout.say(f"note: the round runs on the population engine, because real peers refuse it ({reason})")
@@ -97,6 +96,11 @@ def run_or_fall_back(run: Callable[..., T], engine: str, source: Subject) -> tup
 
 def _as_typed(setting: str) -> str:
     return " ".join(as_options([setting]))
+
+
+def can_fall_back(engine: str, source: Subject) -> bool:
+    """Returns whether all given settings that have an effect on this engine would keep it on ``population``."""
+    return not unused_keys.lost_on("population", source.config, Use("run", engine=engine), source.given)
 
 
 def _starts_as_processes(limits: MachineLimits, peers: int, setting: int) -> bool:

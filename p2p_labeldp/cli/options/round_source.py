@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 import typer
 
 from p2p_labeldp.cli.optional import update_source
-from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.options import configured_table, data_source
 from p2p_labeldp.cli.options.settings import Settings, Shortcuts, as_overrides
 from p2p_labeldp.cli.output.answers import refuse_given
 from p2p_labeldp.config import Config, unused_keys
@@ -188,6 +188,8 @@ def _subject(
         raise ConfigurationError("missing; name the classes of the peers' labels, such as no,yes", field="--classes")
     if is_table:  # a configuration with a table must name a label, but no column is read as such
         options = replace(options, label="label")
+    elif not is_public_round and configured_table.exists(source, None, overrides or ()):
+        refuse_given({"label": options.label}, "given, but data.label names the label of this table; leave it out")
     else:
         unused = replace(options, epsilon=None)
         if not is_public_round:
@@ -219,8 +221,7 @@ def _of_labels(
     if asked is not None:
         config_checks.check_run_by_peers(asked.config)  # before a table is read and clustered
     if asked is not None and not asked.own:
-        public_round.warn_of_configured_table(asked.config, say)
-        return asked.config
+        return _of_configuration(asked, say)
     if asked is None:
         typed = options.typed_settings(source.settings.shortcuts(overrides, peers=QUORUM), overrides or ())
         with renaming_field({key: option for key, (option, _) in typed.items()}):
@@ -236,6 +237,23 @@ def _of_labels(
         )
     say(f"{update_source.FEATURE_ORDER}: {', '.join(public.reading.features)}")
     return public
+
+
+def _of_configuration(asked: data_source.Subject, say: _Say) -> Config:
+    """Says how the labelled table of a configuration is read, if it has one, and chooses the number of clusters."""
+    from p2p_labeldp.cli.options import default_clusters
+    from p2p_labeldp.data.user_tables.merged_notes import merged
+    from p2p_labeldp.experiment import default_count, preparation, public_round
+
+    config = asked.config
+    table = preparation.own_table(config)
+    for finding in merged(table.findings) if table else ():
+        if not finding.reads_labels:  # the log of a learner is often kept
+            say(f"note: {finding.text}")
+    public_round.warn_of_configured_table(config, say)
+    if default_clusters.are_suggested(asked, config, engine=None, say=say):
+        return default_count.with_suggested(config, engine=None, seed=None)
+    return config
 
 
 def _warn_of_split_name(options: RoundOptions, say: _Say) -> None:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from p2p_labeldp.cli.help_layout import Layout
-from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.options import data_source, saved_source
 from p2p_labeldp.cli.options.dashboard import DashboardPlace, Watchable, check_watchable
 from p2p_labeldp.cli.options.flattening import Options, Usage
 from p2p_labeldp.cli.options.settings import Settings
@@ -29,8 +29,8 @@ cluster agrees on who still takes part.
 
 To run your own table, give its file and name the column to protect with --label; `look` first shows how the table is
 read. The number of clusters is then suggested from the features alone. Otherwise give a configuration: one of the names
-that `p2p-labeldp configs` lists, or the path of a TOML file. Larger clusters have a smaller delta and need less noise,
-and --cluster-size chooses their size.
+that `p2p-labeldp configs` lists, or the path of a TOML file. The directory of a saved run repeats it, with its seed and
+engine. Larger clusters have a smaller delta and need less noise, and --cluster-size chooses their size.
 
 A run on your own table takes its random choices from the operating system, and a bundled data set uses seed 0. A seed
 is for tests: anyone who knows it can compute every flip, so it protects no label.
@@ -99,16 +99,24 @@ class RunOptions(Options):
         shortcuts = {**mechanism, **self.settings.shortcuts(self.overrides)}
         return self.table.subject(self.configuration, seed=self.seed, overrides=self.overrides, shortcuts=shortcuts)
 
+    @cached_property
+    def fixed_engine(self) -> str | None:
+        """The engine of ``--engine``, or else that of a saved run; None if it is left to the command."""
+        if "engine" in self.given:
+            return self.engine
+        source = self.source
+        return None if self.dashboard else saved_source.engine_of(source.saved, source.config, source.given)
+
     def check(self) -> None:
         source = self.source
-        if self.suggest and not source.own:
+        if self.suggest and not source.has_table:
             raise ConfigurationError("given without --csv; add --csv FILE", field="--suggest")
         if self.suggest and source.config.clusters.size is not None:
             raise ConfigurationError("given, but --cluster-size decides the clusters; leave one out", field="--suggest")
         with renaming_field(source.options):
             engines.named(self.engine)
             check_watchable(self.dashboard, self.engine)
-        source.check_keys(Use("run", engine=self.engine))
+        source.check_keys(Use("run", engine=self.fixed_engine or self.engine))
 
 
 USAGE = Usage(

@@ -162,7 +162,8 @@ def label_space_of(name: str) -> LabelSpace:
     """Returns the classes of a data set without reading its rows. An unknown name raises ``ConfigurationError``."""
     known_sets = SOURCES | IMAGE_SETS
     if name not in known_sets:
-        raise ConfigurationError(f"{name!r} given; the known names are {', '.join(known())}", field="data.name")
+        table = "; for a table in a file, set data.csv and data.label instead" if "." in name else ""
+        raise ConfigurationError(f"{name!r} given; the known names are {', '.join(known())}{table}", field="data.name")
     return known_sets[name].classes
 
 

@@ -1,0 +1,218 @@
+"""Reads the ``config.json`` of a saved run as a configuration.
+
+That file differs from one that a user writes in two ways. It has a value for every key, although the user gave few, so
+its defaults are removed here. They then cause no warnings, and a default that depends on other keys follows them as it
+does in a command. And it lacks the seed and the engine, which are read from the files beside it.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, TypeVar
+
+import msgspec
+
+from p2p_labeldp import user_paths
+from p2p_labeldp.config import tolerated_loss
+from p2p_labeldp.config.sections import Clusters, Config, Data
+from p2p_labeldp.errors import ConfigurationError
+
+T = TypeVar("T")
+
+FILE = "config.json"
+_ALWAYS_SAVED = ("data", "clusters", "mechanism", "topology")  # sections, by every release
+_PATHS = (("data", "csv"), ("topology", "path"), ("updates", "public_table"))
+_MAX_BYTES = 1 << 28  # of a result, which can list every report
+_DEPLOYMENT = "deployment"
+
+
+class _Cluster(msgspec.Struct):
+    size: int
+
+
+class _Accuracy(msgspec.Struct):
+    private: float | None = None
+
+
+class SavedResult(msgspec.Struct):
+    """The keys of ``result.json`` that a repeat needs, for rounds of labels and for private updates."""
+
+    config_hash: str
+    peers: int
+    seed: int | None = None
+    pipeline: str = "labels"
+    clusters: list[_Cluster] = []
+    accuracy: _Accuracy | float | None = None
+    versions: dict[str, str] = {}
+
+    @property
+    def private_accuracy(self) -> float | None:
+        return self.accuracy.private if isinstance(self.accuracy, _Accuracy) else self.accuracy
+
+
+class _Statement(msgspec.Struct):
+    engine: str
+
+
+class _Guarantee(msgspec.Struct):
+    statement: _Statement
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SavedSettings:
+    """What a saved run says about how it was made.
+
+    Args:
+        file: Path of its configuration.
+        values: Its keys by section, as a TOML file would have them.
+        result: None if no result of this very configuration lies beside it. The seed is then unknown.
+        engine: None if it is unknown, or if the peers were real.
+        had_real_peers: Whether a learner saved it, and not a simulation.
+    """
+
+    file: Path
+    values: dict[str, Any]
+    result: SavedResult | None = None
+    engine: str | None = None
+    had_real_peers: bool = False
+
+    @property
+    def name(self) -> str:
+        """The directory of the run in quotes, or the file if it has been copied from there."""
+        return repr(str(self.file if self.result is None else self.file.parent))
+
+    @property
+    def seed(self) -> int | None:
+        """The seed of the run; None if it had none, or if that is unknown."""
+        return None if self.result is None else self.result.seed
+
+    @property
+    def is_of_updates(self) -> bool:
+        return self.result is not None and self.result.pipeline == "updates"
+
+    @property
+    def has_built_in_data(self) -> bool:
+        """Whether its labels were those of a public data set."""
+        from p2p_labeldp.data import datasets  # imports NumPy
+
+        return self.values["data"].get("name") in datasets.known()
+
+    def privacy_warnings(self, config: Config) -> list[str]:
+        """Returns the warning that is due if ``config``, which was made from these settings, has a user's table."""
+        table = config.data.csv
+        if table is None or not exists(table):
+            return []
+        if self.seed is not None or self.has_built_in_data:  # such a run had no privacy to lose
+            return []
+        released = f"has already released the labels of {table!r}, so"
+        if table != self.values["data"].get("csv") or self.result is None:
+            released = f"may have released the labels of {table!r} already; if so,"
+        return [f"the saved run {self.name} {released} epsilon adds up with each further run, and so does delta"]
+
+
+def is_json(text: str) -> bool:
+    """Returns whether a text begins like a JSON object, which no TOML file does."""
+    return text.lstrip().startswith("{")
+
+
+def parse(text: str, file: Path) -> SavedSettings:
+    """Returns the settings in the text of a ``file``. Raises ``ConfigurationError`` for any other JSON file."""
+    try:
+        tree = msgspec.json.decode(text, type=dict[str, Any])
+    except (msgspec.DecodeError, RecursionError) as exc:
+        problem = f"{str(file)!r} is not valid JSON: {exc}"
+        raise other_file(file) or ConfigurationError(problem, field="configuration") from exc
+    if not all(isinstance(tree.get(section), dict) for section in _ALWAYS_SAVED):
+        problem = f"{str(file)!r} is no configuration; give a TOML file, or the {FILE} of a saved run"
+        raise other_file(file) or ConfigurationError(problem, field="configuration")
+
+    result = _decoded(file.with_name("result.json"), SavedResult)
+    if result is not None and result.config_hash != _hash(tree):  # edited, so its seed may be that of another run
+        result = None
+    engine = None if result is None else _engine(file)
+    values = _without_defaults(tree, result, had_real_peers=engine == _DEPLOYMENT)
+    _find_files(values, file)
+    if engine == _DEPLOYMENT:
+        return SavedSettings(file=file, values=values, result=result, had_real_peers=True)
+    return SavedSettings(file=file, values=values, result=result, engine=engine)
+
+
+def other_file(file: Path) -> ConfigurationError | None:
+    """Returns the error for a file that cannot be read as a configuration, if it is another file of a saved run."""
+    right_file = file.parent / FILE
+    if file.name == FILE or file.suffix == ".toml" or not (os.path.isfile(file) and os.path.isfile(right_file)):
+        return None
+    problem = f"{str(file)!r} is no configuration; to repeat the saved run, give {str(right_file)!r}"
+    return ConfigurationError(problem, field="configuration")
+
+
+def _hash(tree: Mapping[str, Any]) -> str:
+    """Returns the hash that a result states for these values, however they are indented."""
+    return hashlib.sha256(msgspec.json.encode(tree, order="sorted")).hexdigest()
+
+
+def _decoded(file: Path, kind: type[T]) -> T | None:
+    with suppress(OSError, ValueError, RecursionError, msgspec.DecodeError):
+        if file.is_file() and file.stat().st_size <= _MAX_BYTES:
+            return msgspec.json.decode(file.read_bytes(), type=kind)
+    return None
+
+
+def _engine(file: Path) -> str:
+    """Returns the stated engine. A user's own mechanism has no statement, and runs only on arrays."""
+    guarantee = _decoded(file.with_name("guarantee.json"), _Guarantee)
+    return "population" if guarantee is None else guarantee.statement.engine
+
+
+def _without_defaults(tree: dict[str, Any], result: SavedResult | None, *, had_real_peers: bool) -> dict[str, Any]:
+    """Removes the keys that a reader of the rest would fill in with the same values."""
+    try:
+        config = msgspec.convert(tree, Config)
+    except (msgspec.ValidationError, ConfigurationError):
+        return tree  # the usual checks then name the key
+    usual = Config(data=Data(name="any"), clusters=Clusters(size=config.clusters.size))
+    defaults = msgspec.json.decode(msgspec.json.encode(usual))
+    defaults["data"]["name"] = defaults["clusters"]["size"] = None  # the size was needed only for its minimum
+    # The tolerated loss of a real round always stays, because a simulation has another default.
+    defaults["mechanism"]["tolerated_loss"] = None if had_real_peers else tolerated_loss.default_for(config)
+    if result is not None and result.pipeline == "updates":  # missing keys would be chosen from the table again
+        defaults["updates"] = {}
+    return _differences(tree, defaults)
+
+
+def _differences(tree: Mapping[str, Any], defaults: Mapping[str, Any]) -> dict[str, Any]:
+    different = {}
+    for key, value in tree.items():
+        if isinstance(value, dict):
+            if section := _differences(value, defaults[key]):
+                different[key] = section
+        elif key not in defaults or value != defaults[key]:
+            different[key] = value
+    return different
+
+
+def _find_files(values: dict[str, Any], file: Path) -> None:
+    """Corrects the relative paths that lead nowhere from the working directory.
+
+    A run does not save its working directory, because its files may be shared. But that directory is usually one of
+    those that contain the run.
+    """
+    for section, key in _PATHS:
+        path = values[section].get(key) if isinstance(values.get(section), dict) else None
+        if not isinstance(path, str) or exists(path):
+            continue
+        places = (folder / path for folder in file.resolve().parents)
+        if found := next(filter(os.path.isfile, places), None):
+            with suppress(ValueError):  # on another drive of Windows
+                found = Path(os.path.relpath(found))
+            values[section][key] = str(found)
+
+
+def exists(path: str) -> bool:
+    """Returns whether a path in a configuration leads to a file."""
+    return os.path.exists(user_paths.resolved(path, field="configuration"))

@@ -1,0 +1,80 @@
+"""The hint for an unknown key goes by its meaning, in a file and in an override."""
+
+import tomllib
+
+import pytest
+
+from p2p_labeldp.cli import main
+from p2p_labeldp.config import from_mapping, hints
+from p2p_labeldp.config.common_settings import SETTINGS
+from p2p_labeldp.config.given import KEYS
+from p2p_labeldp.errors import ConfigurationError
+
+DATA = {"data": {"name": "iris"}}
+
+
+def complaints(name):
+    """Returns the errors for a dotted name in a file and in an override."""
+    in_file = tomllib.loads(f"{name} = 1")
+    texts = []
+    for values, overrides in ((DATA | in_file, []), (DATA, [f"{name}=1"])):
+        with pytest.raises(ConfigurationError) as raised:
+            from_mapping(values, overrides)
+        texts.append(str(raised.value))
+    return texts
+
+
+@pytest.mark.parametrize(
+    ("guess", "meant"),
+    [
+        ("epsilon", "mechanism.target_epsilon?"),
+        ("data.epsilon", "mechanism.target_epsilon?"),
+        ("privacy.epsilon", "mechanism.target_epsilon?"),
+        ("learner.Epsilom", "mechanism.target_epsilon?"),
+        ("updates.epsilon", "updates.central_epsilon?"),
+        ("data.path", "data.csv?"),
+        ("file", "data.csv?"),
+        ("topology.file", "topology.path?"),
+        ("output.path", "option --out"),
+        ("seed", "option --seed"),
+        ("data.seed", "option --seed"),
+        ("run.engine", "option --engine"),
+        ("out", "option --out"),
+        ("data.size", "data.peers?"),
+        ("mechanism", "mechanism.kind?"),
+        ("clusters.xyz", "the keys are count, minimum_size, size"),
+        ("clusters.method", "the keys are count, minimum_size, size"),
+        ("xyz", "the sections are data, clusters, "),
+    ],
+)
+def test_guess_leads_to_its_meaning(guess, meant):
+    for text in complaints(guess):
+        assert meant in text
+        assert "policy.epsilon" not in text
+
+
+@pytest.mark.parametrize("setting", SETTINGS, ids=lambda setting: setting.name)
+def test_each_common_word_leads_to_its_key_and_its_option(setting):
+    for word in filter(None, (setting.name, setting.long_name, setting.option[2:])):
+        for text in (*complaints(word), *complaints(f"output.{word}")):
+            assert f"did you mean {setting.key}?" in text
+            assert text.endswith(f"option {setting.option}")
+
+
+def test_only_a_file_is_told_in_which_section_to_write_a_key():
+    in_file, overridden = complaints("clusters.degree")
+    assert in_file.endswith("did you mean topology.degree? Write degree under [topology]")
+    assert overridden.endswith("did you mean topology.degree?")
+
+
+def test_every_meaning_exists(capsys):
+    main(["run", "--help"])
+    options = capsys.readouterr().out.replace(",", " ").split()
+    for meanings in (hints._MEANINGS, hints._OPTIONS, *hints._MEANINGS_IN_SECTION.values()):
+        assert set(meanings.values()) <= {*KEYS, *options}
+
+
+def test_seed_in_a_file_is_not_reported_as_a_fault_of_the_option(tmp_path, capsys):
+    (tmp_path / "mine.toml").write_text('seed = 3\n[data]\nname = "iris"\n')
+    assert main(["run", str(tmp_path / "mine.toml")]) == 2
+    assert capsys.readouterr().err.endswith(": configuration: seed is no key; `run` takes it as the option --seed\n")
