@@ -37,7 +37,8 @@ import pandas as pd
 from sklearn import datasets
 
 from p2p_labeldp import experiment
-from p2p_labeldp.api.chosen_data import chosen_data, with_settings
+from p2p_labeldp.api.chosen_data import chosen_data
+from p2p_labeldp.api.python_defaults import with_suggested_clusters
 from p2p_labeldp.data.datasets.split import Split
 from p2p_labeldp.errors import PrivacyWarning
 from p2p_labeldp.experiment import PreparedRun, preparation, run_round, training
@@ -80,20 +81,11 @@ def rows_of(data: str) -> tuple[Any, Any]:
 
 def prepare(features: Any, labels: Any, mechanism: str, epsilon: float, seed: int) -> PreparedRun:
     """Prepares the run as ``simulate`` does, which does not return its held-out rows."""
-    base, table = chosen_data(features, labels, None, np.unique(labels).tolist(), [])
     kind = kinds.named(mechanism)
-    resamples = mechanism == kinds.RESAMPLING
-    config = with_settings(
-        experiment.with_kind(base, kind),
-        table,
-        epsilon=epsilon,
-        clusters=None,
-        minimum_size=20,
-        tolerated_loss=0.25 if resamples else 0.0,
-        test_size=0.2,
-        model="logistic_regression",
-        seed=seed,
-    )
+    loss = 0.25 if mechanism == kinds.RESAMPLING else 0.0
+    overrides = [f"mechanism.target_epsilon={epsilon}", f"mechanism.tolerated_loss={loss}"]
+    base, table = chosen_data(features, labels, None, np.unique(labels).tolist(), overrides)
+    config = with_suggested_clusters(experiment.with_kind(base, kind), table, seed=seed)
     config = preparation.with_deployed_adversary(config)  # only now, so that it changes the flips but not the clusters
     return experiment.prepare(config, engine="population", seed=seed, table=table, kind=kind)
 

@@ -23,7 +23,8 @@ from many_classes import rows_of
 from sklearn.metrics import roc_auc_score
 
 from p2p_labeldp import experiment
-from p2p_labeldp.api.chosen_data import chosen_data, with_settings
+from p2p_labeldp.api.chosen_data import chosen_data
+from p2p_labeldp.api.python_defaults import with_suggested_clusters
 from p2p_labeldp.config import Config
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines.phase_lengths import calls_among
@@ -55,17 +56,8 @@ def read(data: str) -> tuple[Config, UserTable]:
 
 def suggested(base: Config, table: UserTable, epsilon: float, seed: int) -> Config:
     """Returns the configuration that ``simulate`` would choose, with the tolerated loss of a deployment."""
-    return with_settings(
-        base,
-        table,
-        epsilon=epsilon,
-        clusters=None,
-        minimum_size=20,
-        tolerated_loss=0.25,
-        test_size=0.2,
-        model="logistic_regression",
-        seed=seed,
-    )
+    mechanism = msgspec.structs.replace(base.mechanism, target_epsilon=epsilon, tolerated_loss=0.25)
+    return with_suggested_clusters(msgspec.structs.replace(base, mechanism=mechanism), table, seed=seed)
 
 
 def play(config: Config, table: UserTable, seed: int) -> Figures:

@@ -10,12 +10,13 @@ import inspect
 import os
 import re
 import reprlib
-from collections.abc import Callable, Iterable, Mapping, Sized
+from collections.abc import Callable, Iterable, Mapping, Sequence, Sized
 from pathlib import Path
 from typing import Any, TypeVar, cast
 
 from p2p_labeldp import user_paths
 from p2p_labeldp.errors import ConfigurationError, warn_caller
+from p2p_labeldp.unknown_arguments import check_call
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -53,13 +54,16 @@ def plain(value: Any, depth: int = _DEPTH) -> Any:
     return [plain(item, depth - 1) for item in numbers]
 
 
-def plain_arguments(function: F) -> F:
+def plain_arguments(function: F, keys: Sequence[str] = ()) -> F:
     """Decorator that applies ``plain`` to the arguments of a function or coroutine function.
 
     It follows the annotations. Data are passed on unchanged, and an argument that takes a ``Path`` gets every path as
     a ``Path``, because a text could be mistaken for the name of a bundled configuration. Paths are resolved as
     ``user_paths`` says. An argument that takes a list gets one, or is refused by its name.
+
+    An unknown argument gets the error of ``unknown_arguments``, which can name one of the configuration's ``keys``.
     """
+    check = check_call(function, keys)
     parameters = inspect.signature(function).parameters.values()
     converters = {
         parameter.name: _choose_converter(parameter.name, str(parameter.annotation)) for parameter in parameters
@@ -69,6 +73,7 @@ def plain_arguments(function: F) -> F:
     ]
 
     def convert_and_call(args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
+        check(args, kwargs)
         positional = [convert(value) for convert, value in zip(positional_converters, args, strict=False)]
         named = {name: converters.get(name, _keep_as_is)(value) for name, value in kwargs.items()}
         return function(*positional, *args[len(positional) :], **named)
@@ -95,7 +100,7 @@ def _choose_converter(name: str, annotation: str) -> Callable[[Any], Any]:
     if "Mapping" not in annotation and any(word in annotation for word in _DATA):
         return _text_if_path if annotation.startswith("str") else _keep_as_is  # a mechanism can be FILE.py:NAME
     if is_path(name, annotation):
-        return functools.partial(_resolve_path, name=name)
+        return functools.partial(resolve_path, name=name)
     return plain
 
 
@@ -137,7 +142,8 @@ def _text_if_path(value: Any) -> Any:
     return plain(value) if isinstance(value, os.PathLike) else value
 
 
-def _resolve_path(value: Any, *, name: str) -> Any:
+def resolve_path(value: Any, *, name: str) -> Any:
+    """Returns the value of an argument that can be a path, as ``plain_arguments`` passes it on."""
     text = plain(value)
     if not isinstance(text, str):
         return text

@@ -1,6 +1,8 @@
 """The Python interface (``simulate``, ``Accountant``, the classifier), and comparisons and measurements.
 
-- ``simulation``: the function ``simulate``, with ``groups`` for a user's own clusters
+- ``simulation``: the function ``simulate``, with ``groups`` for a user's own clusters; ``simulated``: its result
+- ``arguments``: checks of arguments, and errors that name them; ``chosen_data`` reads those that give the data,
+  ``common_arguments`` those that stand for keys, and ``python_defaults`` fills in what the caller has left open
 - ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``
 - ``saved_classifier``: ``load_model``; ``fitted_classifier`` and ``class_values`` adapt models to scikit-learn's tools
 - ``new_rows`` and ``encoded_arrays``: how every model reads the rows that it is to score

@@ -31,6 +31,7 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warns_without_rule
 from p2p_labeldp.accounting.views import RESAMPLE
 from p2p_labeldp.api.arguments import own_errors
+from p2p_labeldp.api.common_arguments import one_value
 from p2p_labeldp.api.frames import frame_of
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, LabelDPError, PrivacyError
 from p2p_labeldp.events import Adversary
@@ -116,6 +117,7 @@ class Accountant:
         *,
         cluster_size: int | Sequence[int],
         epsilon: float | None = None,
+        flip: float | None = None,
         flip_probability: float | None = None,
         num_classes: int = 2,
         tolerated_loss: float | None = None,
@@ -130,7 +132,8 @@ class Accountant:
         Args:
             cluster_size: Size of the cluster, or of each of several disjoint clusters.
             epsilon: Target against the learner at delta = 1/s^2 for cluster size s. It sets the flip probability.
-            flip_probability: The flip probability, in place of ``epsilon``.
+            flip: The flip probability, in place of ``epsilon``.
+            flip_probability: Another name of ``flip``.
             num_classes: Number of classes.
             tolerated_loss: Fraction of members that may fail to answer. Default: 0.25 (``malicious``) or 0.05.
             rounds: Number of rounds that report the same flipped labels.
@@ -143,6 +146,7 @@ class Accountant:
         Raises:
             UnsupportedComposition: Flips are reused, but not those of the last release of labels.
         """
+        flip_probability = one_value(flip=flip, flip_probability=flip_probability)
         if (epsilon is None) == (flip_probability is None):
             raise ConfigurationError("exactly one of the two is needed", field="epsilon, flip_probability")
         rule, tolerated_loss = resolve_rule_and_loss(rule, adversary, tolerated_loss)

@@ -13,10 +13,12 @@ from numbers import Integral, Real
 from typing import Any, ParamSpec, TypeVar
 
 from p2p_labeldp import config
-from p2p_labeldp.config import unused_keys
+from p2p_labeldp.config import unused_keys, uses
 from p2p_labeldp.config.clusters import check_minimum, check_one_of
+from p2p_labeldp.config.common_settings import LOSS, PEERS, SETTINGS
 from p2p_labeldp.config.fields import dotted, fields
 from p2p_labeldp.config.given import KEYS, Given
+from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, TransportError, check_integer, warn_caller
 from p2p_labeldp.plain_values import plain_arguments
@@ -26,31 +28,34 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 ARGUMENTS = {
+    # Some functions mean something else by `peers`, and `conditions` has the loss too, so these two keep their keys.
+    **{setting.key: setting.names[-1] for setting in SETTINGS if setting not in (PEERS, LOSS)},
     "configuration": "data",
     "data.csv": "X",
     "data.label": "y",
     "data.classes": "classes",
     "data.test_share": "test_size",
-    "clusters.count": "clusters",
-    "clusters.size": "cluster_size",
     "clusters.minimum_size": "minimum_size",
     "mechanism.kind": "mechanism",
-    "mechanism.target_epsilon": "epsilon",
-    "mechanism.flip_probability": "flip_probability",
     "mechanism.tolerated_loss": "tolerated_loss",
-    "exchange.adversary": "adversary",
-    "learner.model": "model",
     "target_epsilon": "epsilon",
     "local_target": "local_epsilon",
     "coalition_target": "colluder_epsilon",
 }
 """Name of the Python argument for each configuration key or internal parameter."""
+_NAMES = {
+    **{field: setting.names for setting in SETTINGS for field in (setting.key, *setting.names)},
+    **dict.fromkeys(("seed", "random_state"), ("seed", "random_state")),
+    "sizes": ("sizes", "cluster_size"),
+}
+"""The arguments that can have given the value of a field."""
 
 
 MAX_AUDITED_SIZE = 20_000
 """Largest cluster size of an audit. Its time and memory grow with the square of the size."""
 MAX_TRIALS = 10**8
 """Largest number of trials of an audit."""
+_COMMANDS = {"simulate": "run", "open_round": "learner"}  # any other function has the name of its command
 _MOST_NESTED = 2  # sections, as in exchange.deadlines.join
 _NUMBERS = ("int", "float", "int | None", "float | None")
 
@@ -102,6 +107,8 @@ def overrides_of(settings: Mapping[str, Any] | None) -> list[str]:
 
 
 def _as_text(key: str, value: object) -> str:
+    if isinstance(value, float):
+        return repr(float(value))  # JSON has other words than TOML for infinity and NaN
     try:
         return "none" if value is None else json.dumps(value, ensure_ascii=False)
     except (TypeError, ValueError) as exc:
@@ -174,12 +181,37 @@ def own_errors(function: Callable[P, T]) -> Callable[P, T]:
             return function(*args, **kwargs)
         except ConfigurationError as exc:
             key = (exc.field or "").removeprefix("--")
-            raise ConfigurationError(for_python(exc.wording), field=ARGUMENTS.get(key, key) or None) from exc
+            raise ConfigurationError(for_python(exc.wording), field=_as_called(key, kwargs) or None) from exc
         except TransportError as exc:
             exc.args = tuple(map(for_python, exc.args))
             raise
 
-    return plain_arguments(checked)
+    return plain_arguments(checked, _keys_with_effect(function.__name__))
+
+
+def knows_keys(function: Callable[P, T]) -> Callable[P, T]:
+    """Like ``plain_arguments``, for a function with ``settings`` that does not need ``own_errors``."""
+    return plain_arguments(function, _keys_with_effect(function.__name__))
+
+
+def _keys_with_effect(function: str) -> list[str]:
+    command = _COMMANDS.get(function, function)
+    own_uses = uses.of(command) | uses.of(command, pipeline="updates")
+    return [key for key in KEYS if SCOPES[key].uses & own_uses]
+
+
+def _as_called(field: str, kwargs: Mapping[str, Any]) -> str:
+    """Returns the name of the argument that an error is about. Of several names, it is the one that the caller used."""
+    usual = ARGUMENTS.get(field, field)
+    if field in kwargs:
+        return field
+    if field in _NAMES and field in dotted_settings(kwargs.get("settings")):
+        return usual
+    if field == LOSS.key and LOSS.long_name in (kwargs.get("conditions") or ()):
+        return usual
+    if kwargs.get("label") is not None:  # the table and its column were given, and not X and y
+        usual = {"X": "data", "y": "label"}.get(usual, usual)
+    return next((name for name in _NAMES.get(field, ()) if is_given(kwargs.get(name))), usual)
 
 
 def _annotation_as_text(parameter: inspect.Parameter) -> str:

@@ -12,10 +12,12 @@ import numpy as np
 from p2p_labeldp import config, randomness
 from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.api import own_mechanism
-from p2p_labeldp.api.arguments import Default, check_audited_rounds, conditions_of, own_errors, warn_of_unused
+from p2p_labeldp.api.arguments import Default, DefaultText, check_audited_rounds, own_errors, warn_of_unused
+from p2p_labeldp.api.common_arguments import caller_settings, engine_for, one_value
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.measuring import peer_plan
 from p2p_labeldp.api.measuring.cluster_audit import RELEASES, ClusterAudit, silent, with_caveat
+from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.auditing import audit as audits
 from p2p_labeldp.auditing import caveats, contract, pools, ranges
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
@@ -38,6 +40,8 @@ from p2p_labeldp.results import central_mechanisms
 P = ParamSpec("P")
 _TRIALS = Default(100_000)
 _FLIP = 0.1
+_SEED = Default(0)
+_POPULATION = DefaultText("population")
 
 
 @fills_added_fields
@@ -127,7 +131,7 @@ def _with_warnings(function: Callable[P, AuditResult]) -> Callable[P, AuditResul
     @functools.wraps(function)
     def warning(*args: P.args, **kwargs: P.kwargs) -> AuditResult:
         result = function(*args, **kwargs)
-        name = str(kwargs.get("engine", "population"))
+        name = result.engine
         engine = table.named(name)
         elsewhere = f"on the {name} engine; leave it out"
         if not engine.has_processes:
@@ -139,7 +143,8 @@ def _with_warnings(function: Callable[P, AuditResult]) -> Callable[P, AuditResul
         if kwargs.get("steps") and not result.steps:
             warn_of_unused("here, because this audit needs no umbrella sampling; leave it out", steps=kwargs["steps"])
         # Real peers warn of too few trials before their rounds, but they cannot foresee lost reports.
-        was_announced = result.caveat == caveats.FEW_FLIPS and engine.has_peers and not kwargs.get("conditions")
+        has_bad_network = any(kwargs.get(argument) for argument in ("conditions", "loss", "message_loss"))
+        was_announced = result.caveat == caveats.FEW_FLIPS and engine.has_peers and not has_bad_network
         if result.caveat and not was_announced:
             warn_caller([f"no check failed, but {result.caveat}"], UserWarning)
         return result
@@ -153,11 +158,13 @@ def audit(
     *,
     cluster_size: int = 64,
     trials: int = _TRIALS,
+    flip: float | None = None,
     flip_probability: float | None = None,
     delta: float | None = None,
     confidence: float = AUDIT_CONFIDENCE,
-    seed: int = 0,
-    engine: str = "population",
+    seed: int = _SEED,
+    random_state: Seed = None,
+    engine: str = _POPULATION,
     peers: int | None = None,
     mechanism: str | object | None = None,
     on_rounds: Callable[[int], None] = population_source.unwatched,
@@ -165,6 +172,8 @@ def audit(
     epsilon: float | None = None,
     honest: int | None = None,
     clock: str = "simulated",
+    loss: float | None = None,
+    message_loss: float | None = None,
     conditions: Mapping[str, float] | None = None,
     steps: int = STEPS,
     progress: Callable[[str], None] = silent,
@@ -183,11 +192,14 @@ def audit(
         trials: Number of plain rounds, 2 to 10^8. With real peers the default is enough for an interval, and is
             followed by 48 clusters of four, in which rare cases are frequent. A given number runs without these. A
             mechanism with ``release`` runs as often on each data set, by default 20,000 times.
-        flip_probability: Probability that a member flips its label. Default: 0.1, or that of ``mechanism``.
+        flip: Probability that a member flips its label. Default: 0.1, or that of ``mechanism``.
+        flip_probability: Another name of ``flip``.
         delta: Delta of the lower bound. Default: 1/s^2.
         confidence: Confidence of the lower bound, and of the interval.
         seed: Seed of all random choices.
-        engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
+        random_state: Another name of ``seed``.
+        engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``. If it is not given,
+            a bad network runs on ``virtual``.
         peers: Number of peers in each round of ``virtual`` or ``processes``. Default: 256, and 32 for many
             trials on ``virtual``.
         mechanism: In place of resampling: a key such as ``cluster_rr``, or your own class, object or ``FILE.py:NAME``.
@@ -198,6 +210,8 @@ def audit(
         honest: For ``masked_counts``, the number of honest members whose noise is in the sum. Default: the smallest
             number for which the guarantee holds.
         clock: ``simulated`` or ``real``, for the engine ``processes``.
+        loss: Probability that a message between real peers is lost.
+        message_loss: Another name of ``loss``.
         conditions: Message loss, delay and regions among real peers, by their keys in ``[conditions]``.
         steps: Length of umbrella sampling; 0 turns it off.
         progress: Gets the state of the work as text, very often.
@@ -213,12 +227,17 @@ def audit(
 
     Example:
         >>> from p2p_labeldp import audit
-        >>> audit(cluster_size=10, flip_probability=0.1, trials=2000, steps=0).verdict
+        >>> audit(cluster_size=10, flip=0.1, trials=2000, steps=0).verdict
         'pass'
     """
     check_audited_rounds(cluster_size, trials)
     check_engine(engine)
     check_steps(steps)
+    flip_probability = one_value(flip=flip, flip_probability=flip_probability)
+    seed = int(one_value(seed=seed, random_state=seed_of(random_state, "random_state")) or 0)
+    caller = caller_settings(None, conditions or {}, loss=loss, message_loss=message_loss, adversary=adversary)
+    chosen = config.from_mapping({"data": {"name": "any"}}, caller.overrides)  # an audit reads no data
+    engine = engine_for(chosen, "audit", engine, caller)
     kind, code = own_mechanism.audited(kinds.RESAMPLING if mechanism is None else mechanism)
     has_peers = table.named(engine).has_peers
     if trials is _TRIALS and kind not in (None, resampling.KIND, masked_counts.KIND):
@@ -244,10 +263,8 @@ def audit(
         progress=progress,
         on_rounds=on_rounds,
     )
-    simulated = conditions_of(conditions or {})
-    exchange = config.Exchange(adversary=adversary)
-    data = config.Data(name="any")  # an audit reads no data
-    unused_keys.refuse(config.Config(data=data, conditions=simulated, exchange=exchange), Use("audit", engine=engine))
+    simulated = chosen.conditions
+    unused_keys.refuse(chosen, Use("audit", engine=engine))
     if cluster.pool is not None and 0 in (flip_probability, delta):
         raise ConfigurationError(
             "0 given; with a pool, it must be above 0", field="delta" if delta == 0 else "flip_probability"
@@ -264,9 +281,7 @@ def audit(
         created = central_mechanisms.of_labels(kind, settings, classes if isinstance(classes, int) else 2)
         return _result(cluster.of_stated(created, honest=honest) | {"claim": kind.claim})
     if epsilon is not None:
-        instead = (
-            Wording("give --flip", python="give flip_probability=") + " instead, which `plan` finds for an epsilon"
-        )
+        instead = Wording("give --flip", python="give flip=") + " instead, which `plan` finds for an epsilon"
         raise ConfigurationError(
             f"{epsilon} given, but this mechanism is audited at a flip probability; " + instead, field="epsilon"
         )

@@ -1,43 +1,116 @@
-"""Converts the data arguments of the Python functions into a configuration and a table."""
+"""Converts the data arguments of the Python functions into a configuration and a table.
+
+The data can be rows with their labels (``X`` and ``y``), a table with the name of its column of labels (``data`` and
+``label``), or a configuration (``data``). Whatever comes by position arrives as ``X``, so its type says what it is.
+"""
 
 from __future__ import annotations
 
-import math
+import os
+import reprlib
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, get_args
+from typing import Any, Protocol, TypeAlias
 
 import msgspec
 import numpy.typing as npt
 
 from p2p_labeldp import config as configs
-from p2p_labeldp import experiment
-from p2p_labeldp.api.arguments import (
-    ARGUMENTS,
-    Default,
-    DefaultShare,
-    check_cluster_arguments,
-    check_keys,
-    dotted_settings,
-    is_given,
-    overrides_of,
-    warn_of_unused,
-)
+from p2p_labeldp.api.arguments import dotted_settings, is_given, warn_of_unused
 from p2p_labeldp.config import Config
-from p2p_labeldp.config.given import Given, value_of
-from p2p_labeldp.config.sections import ModelName
-from p2p_labeldp.config.uses import Use
+from p2p_labeldp.config.data import TABLE_SUFFIXES
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import UserTable
-from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment import suggested_clusters
+from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.plain_values import resolve_path
 
 _SOURCE_OF_DATA = ("data.name", "data.csv", "data.label")
-_ALWAYS_REPLACED = (
-    *("data.test_share", "clusters.minimum_size", "learner.model"),
-    *("mechanism.target_epsilon", "mechanism.tolerated_loss"),
-)
+_CONFIGURATION_SUFFIXES = (".toml", ".json")
+_LISTED_COLUMNS = 20
+
+
+class Frame(Protocol):
+    """A data frame, for example of pandas or polars."""
+
+    @property
+    def columns(self) -> Any: ...
+
+
+Source: TypeAlias = str | Path | None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
+class DataArguments:
+    """The data that a caller has chosen.
+
+    Args:
+        X: The caller's features. Of a frame with a ``label``, these are its other columns.
+        y: Their labels.
+        file: Name or path of a configuration.
+        table_file: Path of a table.
+        label: Name of the column of labels, in the ``table_file`` or in the caller's frame.
+    """
+
+    X: Any = None
+    y: Any = None
+    file: Source = None
+    table_file: str | None = None
+    label: str | None = None
+
+    @property
+    def is_table(self) -> bool:
+        """Whether the data are rows or a table without a configuration, so that nothing says how to cluster them."""
+        return self.file is None
+
+    def settings_beside(self, settings: Mapping[str, Any] | None) -> dict[str, Any]:
+        """Returns ``settings`` by dotted keys. Those that name other data than a table are dropped, with a warning."""
+        values = dotted_settings(settings)
+        other_data = [key for key in _SOURCE_OF_DATA if key in values and self.is_table]
+        argument = "X" if self.label is None else "data"
+        warn_of_unused(f"beside {argument}, which has the data; leave it out", **dict.fromkeys(other_data, True))
+        return {key: value for key, value in values.items() if key not in other_data}
+
+    def load(self, classes: Sequence[Any] | None, overrides: Sequence[str]) -> tuple[Config, UserTable | None]:
+        """Returns the configuration, and the table of the caller's rows. A table in a file is not read yet."""
+        if self.label is None:
+            return chosen_data(self.X, self.y, self.file, classes, overrides)
+        if self.table_file is None:
+            with renaming_field({"X": "data", "y": "label", "X, y": "data"}):
+                table = user_tables.from_arrays(self.X, self.y, classes=_names(classes), label=self.label)
+            return _for_rows(overrides), table
+        # The count is that of the commands until they have chosen one, so that the same table has the same hash.
+        sections = {"data": {"csv": self.table_file, "label": self.label}, "clusters": {"count": 1}}
+        return _with_classes(configs.from_mapping(sections, overrides), classes), None
+
+
+def data_arguments(X: Any, y: Any, data: Any, label: Any, *, usual: str | None = None) -> DataArguments:
+    """Finds out what the arguments of these names hold. ``usual`` is the default of ``data``, if it has one.
+
+    Raises:
+        ConfigurationError: The data are given twice, or a table has no ``label``, or no such column.
+    """
+    if isinstance(y, str):
+        raise ConfigurationError(f"{reprlib.repr(y)} given; to name the column of the labels, give label=", field="y")
+    names_usual_data = isinstance(data, str) and data == usual
+    if X is not None and (not is_given(data) or (y is not None and names_usual_data)):
+        data = None
+    if X is not None and (isinstance(X, str | os.PathLike) or label is not None):
+        if data is not None:
+            raise ConfigurationError("given together with the first argument; leave one of them out", field="data")
+        X, data = None, resolve_path(X, name="data") if isinstance(X, str | os.PathLike) else X
+    if label is not None and y is not None:
+        raise ConfigurationError("given together with y, which has the labels; leave one of them out", field="label")
+    if X is not None or data is None:
+        return DataArguments(X=X, y=y, file=data)
+    if hasattr(data, "columns"):
+        return DataArguments(X=data, y=y) if y is not None else _of_frame(data, label)
+    if not isinstance(data, str | Path):
+        raise ConfigurationError(
+            f"{reprlib.repr(data)} given; a name, a path or a data frame is needed; give arrays as X and y",
+            field="data",
+        )
+    return _of_file(data if is_given(data) else str(data), y, label)
 
 
 def chosen_data(
@@ -48,114 +121,83 @@ def chosen_data(
     overrides: Sequence[str] = (),
 ) -> tuple[Config, UserTable | None]:
     """Returns the configuration named by ``data``, or a default one with the table of ``X`` and ``y``."""
+    if hasattr(X, "columns") and y is None and data is None:
+        raise _without_label(X.columns)
     if (data is None) == (X is None) or (X is None) != (y is None):
         raise ConfigurationError("give both X and y, or the argument data instead", field="X, y")
-    names = None if classes is None else tuple(str(name) for name in classes)
     if data is not None:
-        config = configs.load(data, overrides)
-        if config.data.csv is None:
-            warn_of_unused("on a built-in data set, which has its own classes; leave it out", classes=classes)
-        elif names is not None:
-            config = msgspec.structs.replace(config, data=msgspec.structs.replace(config.data, classes=names))
-        return config, None
+        return _with_classes(configs.load(data, overrides), classes), None
     assert y is not None
-    table = user_tables.from_arrays(X, y, classes=names)
-    return configs.from_mapping({"data": {"name": user_tables.NAME}}, overrides), table
+    table = user_tables.from_arrays(X, y, classes=_names(classes))
+    return _for_rows(overrides), table
 
 
-def overrides_beside(X: Any, settings: Mapping[str, Any] | None) -> list[str]:
-    """Returns ``settings`` as overrides. If ``X`` is given, those that name other data are left out with a warning."""
-    overrides = overrides_of(settings)
-    other_data = [] if X is None else [key for key in _SOURCE_OF_DATA if key in dotted_settings(settings)]
-    warn_of_unused("beside X, which has the data; leave it out", **dict.fromkeys(other_data, True))
-    return [override for override in overrides if override.partition("=")[0] not in other_data]
+def _of_frame(frame: Any, label: Any) -> DataArguments:
+    columns = list(frame.columns)
+    if label is None:
+        raise _without_label(columns)
+    _check_label(label, allowed=str | int)
+    if label not in columns:
+        raise ConfigurationError(f"{reprlib.repr(label)} given; the table has {_listed(columns)}", field="label")
+    return DataArguments(X=frame[[name for name in columns if name != label]], y=frame[label], label=str(label))
 
 
-def check_given(
-    config: Config, use: Use, data: str | Path | None, overrides: Sequence[str] = (), **arguments: object
-) -> None:
-    """Warns a caller of ``simulate`` or ``compare`` of keys and ``arguments`` without effect.
-
-    ``config`` is the result of ``with_settings``. These functions replace values of the file also by arguments that the
-    caller has left out, which can be a surprise.
-    """
-    user_settings = Given.of(config, data, overrides)
-    usual = configs.Config(data=configs.Data(name="any"))
-    replaced = [
-        f"{key} of the file has no effect, because the argument {ARGUMENTS[key]} replaces it, also by its default; pass"
-        f" {ARGUMENTS[key]}={user_settings.in_file[key]!r}"
-        for key in _ALWAYS_REPLACED
-        if key in user_settings.in_file and user_settings.in_file[key] != value_of(config, key) == value_of(usual, key)
-        if key != "clusters.minimum_size" or user_settings.in_file[key] <= (config.clusters.size or math.inf)
-    ]
-    if "mechanism.flip_probability" in user_settings.in_file:
-        replaced.append("mechanism.flip_probability of the file has no effect, because epsilon= replaces it")
-    names = {key: ARGUMENTS[key] for key in _ALWAYS_REPLACED if is_given(arguments.get(ARGUMENTS[key]))}
-    typed = {**user_settings.typed, **{key: value_of(config, key) for key in names}}
-    contradictions = (*user_settings.contradictions, *replaced)
-    check_keys(config, use, replace(user_settings, typed=typed, contradictions=contradictions), names)
-
-
-def with_settings(
-    base: Config,
-    table: UserTable | None,
-    *,
-    epsilon: float,
-    clusters: int | None,
-    minimum_size: int,
-    tolerated_loss: float,
-    test_size: float,
-    model: str,
-    seed: int | None,
-    method: str | None = None,
-    engine: str = "population",
-    cluster_size: int | None = None,
-) -> Config:
-    """Returns the configuration ``base``, overridden by the arguments that ``simulate`` and ``compare`` share.
-
-    For a user's ``table``, the number of clusters defaults to one that suits its rows and classes, and the ``engine``.
-    """
-    if hasattr(model, "fit"):
+def _of_file(data: str | Path, y: Any, label: Any) -> DataArguments:
+    name = str(data).lower()
+    if label is None:
+        if name.endswith(TABLE_SUFFIXES) and not _is_configuration(data):
+            with renaming_field({"data.csv": "data"}):
+                raise _without_label(user_tables.read(data).names)
+        return DataArguments(y=y, file=data)
+    _check_label(label, allowed=str)
+    if name.endswith(_CONFIGURATION_SUFFIXES) or data in configs.known():
         raise ConfigurationError(
-            f"an estimator given; it must be one of {', '.join(get_args(ModelName))}; to train your own model,"
-            " first encode any text columns, with X = pandas.get_dummies(X).to_numpy(float); call"
-            " run = simulate(X=X, y=y, labels='as given'), and then"
-            " estimator.fit(run.noisy.features, run.classes_[run.noisy.labels]), or with three or more classes"
-            " estimator.fit(X, run.predict(X))",
-            field="model",
+            f"{reprlib.repr(label)} given, but {str(data)!r} is a configuration, which has its own labels; leave it"
+            " out, or give a table as data",
+            field="label",
         )
-    size = base.clusters.size if cluster_size is None and clusters is None else cluster_size
-    check_cluster_arguments(clusters=clusters, cluster_size=size, minimum_size=minimum_size)
-    if isinstance(minimum_size, Default):
-        minimum_size = int(minimum_size)
-    if isinstance(epsilon, DefaultShare):
-        epsilon = float(epsilon)
-    if isinstance(test_size, DefaultShare):
-        test_size = float(test_size)
-    method = base.learner.method if method is None else method
-    config = msgspec.structs.replace(
-        base,
-        data=msgspec.structs.replace(base.data, test_share=test_size),
-        clusters=configs.Clusters(
-            count=base.clusters.count if clusters is None else clusters, minimum_size=minimum_size, size=size
-        ),
-        mechanism=msgspec.structs.replace(
-            base.mechanism, flip_probability=None, target_epsilon=epsilon, tolerated_loss=tolerated_loss
-        ),
-        learner=configs.Learner(model=model, method=method),  # type: ignore[arg-type]  # checked when it is created
+    return DataArguments(table_file=str(data), label=label)
+
+
+def _is_configuration(file: str | Path) -> bool:
+    """Returns whether a file that is named like a table can be loaded, as it could before tables were accepted."""
+    try:
+        configs.load(file)
+    except ConfigurationError as exc:
+        return exc.field != "configuration"
+    return True
+
+
+def _check_label(label: object, *, allowed: Any) -> None:
+    if not isinstance(label, allowed):
+        raise ConfigurationError(
+            f"{reprlib.repr(label)} given; the name of one column is needed; give the labels themselves as y",
+            field="label",
+        )
+
+
+def _without_label(columns: Sequence[Any]) -> ConfigurationError:
+    return ConfigurationError(
+        f"missing; name the column whose values are to be protected; the table has {_listed(list(columns))}",
+        field="label",
     )
-    if clusters is not None or size is not None or table is None or table.groups is not None:
-        return config
-    split = experiment.split_of(config, seed=seed, table=table)
-    count = suggested_clusters.count_for(
-        len(split.train_labels),
-        minimum_size,
-        len(table.label_space),
-        kind=base.mechanism.kind,
-        target_epsilon=epsilon,
-        most=suggested_clusters.max_clusters_for_engine(engine, split),
-        most_to_save_calls=suggested_clusters.max_clusters_to_save_calls(
-            config, split.train_features.shape[1], split.label_space.classes
-        ),
-    )
-    return msgspec.structs.replace(config, clusters=configs.Clusters(count=count, minimum_size=minimum_size))
+
+
+def _listed(columns: Sequence[Any]) -> str:
+    return ", ".join(map(str, columns[:_LISTED_COLUMNS])) + (", ..." if len(columns) > _LISTED_COLUMNS else "")
+
+
+def _for_rows(overrides: Sequence[str]) -> Config:
+    return configs.from_mapping({"data": {"name": user_tables.NAME}}, overrides)
+
+
+def _with_classes(config: Config, classes: Sequence[Any] | None) -> Config:
+    if config.data.csv is None:
+        warn_of_unused("on a built-in data set, which has its own classes; leave it out", classes=classes)
+    elif classes is not None:
+        return msgspec.structs.replace(config, data=msgspec.structs.replace(config.data, classes=_names(classes)))
+    return config
+
+
+def _names(classes: Sequence[Any] | None) -> tuple[str, ...] | None:
+    return None if classes is None else tuple(str(name) for name in classes)

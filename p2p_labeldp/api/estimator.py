@@ -21,13 +21,16 @@ from sklearn.utils.validation import check_is_fitted, validate_data
 from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER
 from p2p_labeldp.api import array_warnings, inner_classifier
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.released_labels import MINIMUM_SIZE, release_labels
+from p2p_labeldp.api.arguments import warn_of_unused
+from p2p_labeldp.api.released_labels import EPSILON, MINIMUM_SIZE, release_labels
 from p2p_labeldp.api.seeds import Seed
 from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.data.user_tables import vector_advice
+from p2p_labeldp.events import Adversary
 from p2p_labeldp.learning import cluster_means, penalty
 from p2p_labeldp.learning.erm import l2_penalty
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
+from p2p_labeldp.unknown_arguments import explains_arguments
 
 _SEEDED = (
     "random_state is set, so this fit has no privacy, whatever epsilon_ says: the seed gives every flip, and a saved"
@@ -91,6 +94,9 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     Args:
         estimator: The classifier to train. Default: logistic regression on standardised features.
         epsilon: Target of each fit against the learner, at delta = 1/s^2 for a cluster of s rows.
+        flip: For resampling, the flip probability of every cluster, in place of ``epsilon``. ``fit`` warns if it gives
+            more than the default of ``epsilon``.
+        flip_probability: Another name of ``flip``.
         mechanism: Key of the mechanism that randomizes the labels, or your own class; see ``release_labels``.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         clusters: Number of public clusters of the features. Default: a number that suits the number of rows.
@@ -99,7 +105,8 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         tolerated_loss: Fraction of a cluster that may fail to answer in a real round of this ``rule``.
         accountant: Records the releases. Default: a new one, shared by all clones.
         random_state: None uses randomness of the operating system. With a seed, the fit is repeatable and not private.
-        rule: ``malicious`` or ``curious`` for the flips that a real round would need; see ``release_labels``.
+        adversary: ``malicious`` or ``curious`` for the flips that a real round would need.
+        rule: The threat model, in place of ``adversary``; see ``release_labels``.
 
     After ``fit``: ``classes_``, ``estimator_``, ``labels_`` (as released), ``clusters_``, ``flip_probability_``,
     ``epsilon_``, ``delta_`` and ``local_epsilon_`` (of this fit), ``rule_`` (for which the flips were planned),
@@ -120,12 +127,18 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     # For a classifier that an earlier version has pickled.
     rule: str | None = None
     cluster_size: int | None = None
+    flip: float | None = None
+    flip_probability: float | None = None
+    adversary: Adversary | None = None
 
+    @explains_arguments
     def __init__(
         self,
         estimator: Any = None,
         *,
         epsilon: float = 1.0,
+        flip: float | None = None,
+        flip_probability: float | None = None,
         mechanism: str | object = "resampling",
         classes: Sequence[Any] | None = None,
         clusters: int | None = None,
@@ -134,10 +147,13 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         tolerated_loss: float = 0.0,
         accountant: Accountant | None = None,
         random_state: Seed = None,
+        adversary: Adversary | None = None,
         rule: str | None = None,
     ) -> None:
         self.estimator = estimator
         self.epsilon = epsilon
+        self.flip = flip
+        self.flip_probability = flip_probability
         self.mechanism = mechanism
         self.classes = classes
         self.clusters = clusters
@@ -146,6 +162,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         self.tolerated_loss = tolerated_loss
         self.accountant = accountant
         self.random_state = random_state
+        self.adversary = adversary
         self.rule = rule
 
     @property
@@ -157,6 +174,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             self._shared_accountant = Accountant()
         return self._shared_accountant
 
+    @explains_arguments
     def fit(
         self, X: Any, y: Any, groups: npt.ArrayLike | None = None, peers: Iterable[Hashable] | None = None
     ) -> LabelDPClassifier:
@@ -189,10 +207,14 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
                 )
         if self.random_state is not None:
             array_warnings.warn([_SEEDED])
+        # scikit-learn allows only plain numbers as defaults, so a given epsilon of 1 looks like none.
+        has_flip = self.flip is not None or self.flip_probability is not None
         released = release_labels(
             X if frame is None else frame,
             y,
-            epsilon=self.epsilon,
+            epsilon=EPSILON if has_flip and self.epsilon == EPSILON else self.epsilon,
+            flip=self.flip,
+            flip_probability=self.flip_probability,
             mechanism=self.mechanism,
             classes=self.classes,
             groups=groups,
@@ -203,6 +225,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             accountant=self.accountant_,
             peers=peers,
             random_state=self.random_state,
+            adversary=self.adversary,
             rule=self.rule,
         )
         self.classes_ = released.classes
@@ -213,6 +236,8 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         self.delta_ = released.delta
         self.epsilon_ = released.release.epsilon(LEARNER, self.delta_)
         self.local_epsilon_ = released.release.epsilon(EVERYBODY, 0.0)
+        if has_flip and self.epsilon_ > self.epsilon:
+            warn_of_unused(f"beside a flip probability, which gives {self.epsilon_:.3g}", epsilon=self.epsilon)
         if self.estimator is None and np.unique(released.y).size > 1:
             self.estimator_ = self._fit_default(X)
             self._takes_frames = False

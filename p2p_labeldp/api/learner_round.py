@@ -19,7 +19,8 @@ import numpy as np
 
 from p2p_labeldp import config as configs
 from p2p_labeldp.api import array_warnings, parties, public_table
-from p2p_labeldp.api.arguments import check_cluster_arguments, check_keys, dotted_settings, overrides_of
+from p2p_labeldp.api.arguments import check_cluster_arguments, check_keys, dotted_settings, knows_keys, overrides_of
+from p2p_labeldp.api.common_arguments import caller_settings, check_flip_or_epsilon, one_value
 from p2p_labeldp.api.optional.federated_model import FederatedModel
 from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, place_of, running, secret_in
 from p2p_labeldp.api.public_table import PublicTable
@@ -42,7 +43,6 @@ from p2p_labeldp.optional.updates import deployed_learner as update_learner
 from p2p_labeldp.optional.updates import public_run
 from p2p_labeldp.optional.updates.public_rows import PublicRows
 from p2p_labeldp.optional.updates.public_run import PublicRun
-from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.remedies import for_python
@@ -106,18 +106,21 @@ class OpenRound:
         return await asyncio.shield(self._task)
 
 
-@plain_arguments
+@knows_keys
 @asynccontextmanager
 async def open_round(
     features: Any,
     *,
     classes: Sequence[Any],
-    epsilon: float,
     listen: str,
+    epsilon: float | None = None,
+    flip: float | None = None,
+    flip_probability: float | None = None,
     peers: int | None = None,
     clusters: int | None = None,
     cluster_size: int | None = None,
     adversary: Adversary | None = None,
+    model: str | None = None,
     key: str | Path | None = None,
     out: str | Path | None = None,
     settings: Mapping[str, Any] | None = None,
@@ -148,14 +151,17 @@ async def open_round(
             keeps every column, in its order. Everybody who has the address can see each category, the median and the
             range of each number, and the centres of the clusters, which can be single rows.
         classes: The classes, in the order that the peers expect.
-        epsilon: Target against the learner alone.
         listen: ``HOST:PORT`` at which peers reach the learner. Port 0 takes a free port.
+        epsilon: Target against the learner alone. Default: 1, or 2 for private updates.
+        flip: Probability that a peer flips its label, the same in every cluster, in place of ``epsilon``.
+        flip_probability: Another name of ``flip``.
         peers: The round goes on as soon as this many peers are there. Default: when the time to join has passed.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the peers.
         cluster_size: Clusters of this many members or a few more, in place of ``clusters``. If ``features`` has other
             rows than those of the peers, the clusters have about this size, and some can be smaller.
         adversary: The learner against which epsilon holds: ``malicious``, the default, or ``curious``, which needs
             fewer messages. Peers with a limit may accept the latter only with ``trust_learner``.
+        model: The model to train, as in ``simulate``. Default: ``logistic_regression``.
         key: Key file, created if it is missing. With it, the same call resumes a round after a crash.
         out: New directory for the result, as ``verify``, ``report`` and ``predict`` read it.
         settings: Values of the configuration by their keys: ``{"mechanism.kind": "masked_counts"}``.
@@ -186,6 +192,11 @@ async def open_round(
         >>> asyncio.run(main()).result.outcomes
         {'reported': 20}
     """
+    check_flip_or_epsilon(flip=one_value(flip=flip, flip_probability=flip_probability), epsilon=epsilon)
+    # The arguments that version 0.9.0 had are not among these, because `settings` replaces them with a warning.
+    settings = caller_settings(
+        settings, flip=flip, flip_probability=flip_probability, cluster_size=cluster_size, model=model
+    ).values
     source = _ArraySource(features, classes, epsilon, peers, clusters, cluster_size, adversary, settings)
     if resumable and key is None:
         raise ConfigurationError("given without key; a round is kept in the key's state file", field="resumable")
@@ -252,7 +263,7 @@ class _ArraySource:
 
     features: Any
     classes: Sequence[Any]
-    epsilon: float
+    epsilon: float | None
     peers: int | None
     clusters: int | None
     cluster_size: int | None

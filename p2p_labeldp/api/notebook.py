@@ -1,6 +1,6 @@
 """Functions for notebooks: ``account``, ``measure`` and ``compare``; and ``plan`` and ``simulate`` from their modules.
 
-They take keywords and return results with a ``frame()``.
+They return results with a ``frame()``.
 """
 
 from __future__ import annotations
@@ -18,10 +18,18 @@ from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warns_without_rule
 from p2p_labeldp.accounting.views import PERMUTE
-from p2p_labeldp.api import array_warnings, comparing, measuring, own_mechanism
+from p2p_labeldp.api import array_warnings, comparing, measuring, own_mechanism, python_defaults
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.arguments import Default, check_keys, own_errors, warn_of_unused
-from p2p_labeldp.api.chosen_data import check_given, chosen_data, overrides_beside, with_settings
+from p2p_labeldp.api.arguments import (
+    Default,
+    DefaultText,
+    check_cluster_arguments,
+    check_keys,
+    own_errors,
+    warn_of_unused,
+)
+from p2p_labeldp.api.chosen_data import Frame, data_arguments
+from p2p_labeldp.api.common_arguments import caller_settings, check_flip_or_epsilon, one_value
 from p2p_labeldp.api.comparing import Comparison
 from p2p_labeldp.api.measuring import MeasureSettings, peer_plan, printed_tables, result_files, saved_rows
 from p2p_labeldp.api.notebook_results import AccountResult as AccountResult
@@ -29,12 +37,10 @@ from p2p_labeldp.api.notebook_results import MeasureResult as MeasureResult
 from p2p_labeldp.api.planning import PlanResult as PlanResult
 from p2p_labeldp.api.planning import plan as plan
 from p2p_labeldp.api.seeds import Seed, seed_of
-from p2p_labeldp.api.simulation import MINIMUM_SIZE, TEST_SIZE
 from p2p_labeldp.api.simulation import Engine as Engine
 from p2p_labeldp.api.simulation import Simulated as Simulated
 from p2p_labeldp.api.simulation import simulate as simulate
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS
-from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
@@ -47,6 +53,8 @@ from p2p_labeldp.learning import convergence
 SIZES = (8, 16, 32, 64, 128)
 DEFAULT_COALITION = (1,)
 _TRIALS = Default(20_000)
+_SEED = Default(0)
+_DATA = DefaultText("breast-cancer")
 
 
 @own_errors
@@ -54,7 +62,8 @@ _TRIALS = Default(20_000)
 def account(
     *,
     cluster_size: int,
-    flip_probability: float,
+    flip: float | None = None,
+    flip_probability: float | None = None,
     delta: float | None = None,
     num_classes: int = 2,
     colluders: Sequence[int] = DEFAULT_COALITION,
@@ -70,7 +79,8 @@ def account(
 
     Args:
         cluster_size: Number of members, s.
-        flip_probability: Probability that a member flips its label.
+        flip: Probability that a member flips its label. It is required.
+        flip_probability: Another name of ``flip``.
         delta: Delta for all adversaries. Default: 1/s^2 for the learner, and a larger value for each coalition.
         num_classes: Number of classes.
         colluders: Numbers of colluding members, with one guarantee for each. Numbers too large for the cluster are left
@@ -91,10 +101,13 @@ def account(
 
     Example:
         >>> from p2p_labeldp import account
-        >>> found = account(cluster_size=25, flip_probability=0.1, adversary="malicious")
+        >>> found = account(cluster_size=25, flip=0.1, adversary="malicious")
         >>> round(found.epsilon, 2), found.delta
         (0.82, 0.0016)
     """
+    flip_probability = one_value(flip=flip, flip_probability=flip_probability)
+    if flip_probability is None:
+        raise TypeError("account() missing 1 required keyword-only argument: 'flip' (or 'flip_probability')")
     rule, tolerated_loss = resolve_rule_and_loss(rule, adversary, tolerated_loss)
     anew = fresh and rounds > 1
     if colluders == DEFAULT_COALITION and (anew or reports not in (None, cluster_size)):
@@ -136,20 +149,26 @@ def account(
 
 @own_errors
 def measure(
-    *,
     X: Any = None,
     y: npt.ArrayLike | None = None,
-    data: str | Path | None = "breast-cancer",
+    *,
+    data: str | Path | Frame | None = _DATA,
+    label: str | None = None,
     sizes: Sequence[int] = SIZES,
+    cluster_size: int | None = None,
+    flip: float | None = None,
     flip_probability: float | None = None,
     epsilon: float | None = None,
     trials: int = _TRIALS,
     confidence: float = AUDIT_CONFIDENCE,
-    seed: int = 0,
+    seed: int = _SEED,
+    random_state: Seed = None,
     steps: int = STEPS,
     engine: str = "population",
     peers: int | None = None,
     mechanism: str | object | None = None,
+    adversary: Adversary | None = None,
+    model: str | None = None,
     settings: Mapping[str, Any] | None = None,
     jobs: int = 1,
     out: str | Path | None = None,
@@ -165,20 +184,27 @@ def measure(
     ``account`` with ``adversary``.
 
     Args:
-        X: Features, shape (n, d), an array or a frame. Give either ``X`` and ``y``, or ``data``.
+        X: Features, shape (n, d), an array or a frame. Without ``y``, the first argument is taken as ``data``.
         y: Labels, shape (n,).
-        data: A configuration, by its name or path. With ``X``, the default has no effect.
+        data: In place of ``X`` and ``y``: a table with a ``label``, as a data frame or a file, or a configuration by
+            its name or path.
+        label: Name of the table's column that has the labels.
         sizes: Cluster sizes.
-        flip_probability: Flip probability for all sizes. Cannot be combined with ``epsilon``.
+        cluster_size: One size, in place of ``sizes``.
+        flip: Flip probability for all sizes. Cannot be combined with ``epsilon``.
+        flip_probability: Another name of ``flip``.
         epsilon: Target that the flip probability of each size is planned for. Default: 1.
         trials: Number of plain rounds for each lower bound. With real peers the default is enough for an interval.
         confidence: Confidence of each interval and lower bound.
         seed: Seed of all random choices.
+        random_state: Another name of ``seed``.
         steps: Length of umbrella sampling; 0 turns it off.
         engine: ``population`` (arrays), or real peers: ``virtual`` (an in-memory network) or ``processes``. They
-            run the rule in ``exchange.adversary``, with the default of ``audit``. The accuracy comes from arrays.
+            run the rule of ``adversary``. The accuracy comes from arrays.
         peers: Number of real peers in each round. Default: 256, and 32 for many trials on ``virtual``.
         mechanism: In place of resampling: a key such as ``cluster_rr``, or your own class, object or ``FILE.py:NAME``.
+        adversary: The rule that real peers run, ``malicious`` or ``curious``. Default: as in ``audit``.
+        model: The model to train, as in ``simulate``. Default: as ``data`` says, otherwise ``logistic_regression``.
         settings: Values of the configuration by their keys: ``{"data.peers": 200}``. With ``conditions.leaving``,
             this fraction of each cluster is missing from its pool.
         jobs: Number of sizes that are measured at the same time, each in a process.
@@ -191,16 +217,23 @@ def measure(
 
     Example:
         >>> from p2p_labeldp import measure
-        >>> found = measure(data="breast-cancer", sizes=[16, 64], trials=500, steps=0)
+        >>> found = measure("breast-cancer", sizes=[16, 64], trials=500, steps=0)
         >>> [(row.cluster_size, round(row.flip_probability, 3)) for row in found.rows]
         [(16, 0.061), (64, 0.031)]
     """
     if out is not None and not isinstance(mechanism, str | None):
         raise ConfigurationError("given, but saved rows cannot tell objects apart; give FILE.py:NAME", field="out")
     engine_table.check_peers(engine, peers)
-    named = None if X is not None and data == "breast-cancer" else data
-    overrides = overrides_beside(X, settings)
-    config, table = chosen_data(X, y, named, None, overrides)
+    if cluster_size is not None:
+        one_value(sizes=None if sizes is SIZES else list(sizes), cluster_size=[cluster_size])
+        sizes = [cluster_size]
+    seed = int(one_value(seed=seed, random_state=seed_of(random_state, "random_state")) or 0)
+    source = data_arguments(X, y, data, label, usual=_DATA)
+    one_value(flip=flip, flip_probability=flip_probability)
+    check_flip_or_epsilon(flip=flip, epsilon=epsilon)
+    # The released `flip_probability` and `epsilon` replace their keys in `settings`, and only warn of it.
+    caller = caller_settings(source.settings_beside(settings), flip=flip, adversary=adversary, model=model)
+    config, table = source.load(None, caller.overrides)
     if flip_probability is not None or epsilon is not None:
         flips = msgspec.structs.replace(config.mechanism, flip_probability=flip_probability, target_epsilon=epsilon)
         config = msgspec.structs.replace(config, mechanism=flips)
@@ -221,8 +254,8 @@ def measure(
         "mechanism.target_epsilon": ("epsilon", epsilon),
         "mechanism.kind": ("mechanism", None if mechanism is None else question.config.mechanism.kind),
     }
-    user_settings = Given.of(config, named, overrides, arguments)
-    check_keys(question.config, Use("measure", engine=engine), user_settings)
+    user_settings = caller.given(config, source.file, arguments)
+    check_keys(question.config, Use("measure", engine=engine), user_settings, caller.names)
     if steps not in (0, STEPS) and engine_table.named(engine).has_peers:
         warn_of_unused("with real peers, whose rounds are only counted; leave it out", steps=steps)
     if dask is not None and jobs != 1:
@@ -241,22 +274,27 @@ def measure(
 
 @own_errors
 def compare(
-    *,
     X: Any = None,
     y: npt.ArrayLike | None = None,
-    data: str | Path | None = None,
+    *,
+    data: str | Path | Frame | None = None,
+    label: str | None = None,
     classes: Sequence[Any] | None = None,
-    epsilon: float = 1.0,
+    peers: int | None = None,
+    epsilon: float = python_defaults.EPSILON,
     clusters: int | None = None,
     cluster_size: int | None = None,
-    minimum_size: int = MINIMUM_SIZE,
-    tolerated_loss: float = 0.05,
-    test_size: float = TEST_SIZE,
-    model: str = "logistic_regression",
+    minimum_size: int = python_defaults.MINIMUM_SIZE,
+    tolerated_loss: float = python_defaults.TOLERATED_LOSS,
+    test_size: float = python_defaults.TEST_SIZE,
+    model: str = python_defaults.MODEL,
     method: LearnerMethod | None = None,
     trials: int = comparing.TRIALS,
     seed: Seed = None,
+    random_state: Seed = None,
     mechanism: str | object | None = None,
+    adversary: Adversary | None = None,
+    settings: Mapping[str, Any] | None = None,
     dask: str | None = None,
 ) -> Comparison:
     """Returns the accuracy that each mechanism reaches at the same epsilon. **It reads the true labels many times.**
@@ -265,10 +303,12 @@ def compare(
     so read each row's guarantee together with its accuracy.
 
     Args:
-        X: Features, shape (n, d), an array or a frame. Give either ``X`` and ``y``, or ``data``.
+        X: Features, shape (n, d), an array or a frame. Without ``y``, the first argument is taken as ``data``.
         y: Labels, shape (n,).
-        data: A configuration, by its name or path. Other arguments replace its values.
+        data: In place of ``X`` and ``y``: a table with a ``label``, or a configuration, as in ``simulate``.
+        label: Name of the table's column that has the labels.
         classes: The label space. Default: the values in ``y``.
+        peers: Number of rows that become peers. Default: all that are not held out.
         epsilon: Target of every mechanism. The mechanisms protect against different adversaries.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         cluster_size: Clusters of this many members or a few more, in place of ``clusters``.
@@ -282,7 +322,10 @@ def compare(
             response gets ``risk`` if that is better still.
         trials: Number of trials, 2 to 1000, each with other held-out rows.
         seed: A number or a NumPy generator makes the comparison repeatable.
+        random_state: Another name of ``seed``.
         mechanism: Your own class or object, which gets the row ``own``.
+        adversary: The learner against which the epsilon of resampling holds, as in ``simulate``.
+        settings: Values of the configuration by their keys: ``{"data.leave_out": ["name"]}``.
         dask: Address of a Dask scheduler. Its workers run the trials, and get the true labels.
 
     Raises:
@@ -290,15 +333,16 @@ def compare(
 
     Example:
         >>> from p2p_labeldp import compare
-        >>> comparison = compare(data="iris", epsilon=1.0, trials=2, seed=0)
+        >>> comparison = compare("iris", epsilon=1.0, trials=2, seed=0)
         >>> comparison.rows[0].key
         'resampling'
     """
-    run_seed = seed_of(seed)
-    base, table = chosen_data(X, y, data, classes)
-    config = with_settings(
-        base,
-        table,
+    run_seed = seed_of(one_value(seed=seed, random_state=random_state))
+    source = data_arguments(X, y, data, label)
+    check_cluster_arguments(clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
+    caller = caller_settings(
+        source.settings_beside(settings),
+        peers=peers,
         epsilon=epsilon,
         clusters=clusters,
         cluster_size=cluster_size,
@@ -307,9 +351,10 @@ def compare(
         test_size=test_size,
         model=model,
         method=method,
-        seed=run_seed,
+        adversary=adversary,
     )
-    check_given(config, Use("compare"), data, test_size=test_size)
+    base, table = source.load(classes, caller.overrides)
+    config = python_defaults.completed(base, table, source, caller, Use("compare"), seed=run_seed)
     array_warnings.warn_of_table(table or own_table(config), names=True)
     kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
     comparison = comparing.compare(config, seed=run_seed, trials=trials, table=table, kind=kind, dask=dask)

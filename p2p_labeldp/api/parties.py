@@ -16,6 +16,7 @@ import numpy.typing as npt
 from p2p_labeldp import durable_files
 from p2p_labeldp.api import array_warnings
 from p2p_labeldp.api.frames import feature_matrix
+from p2p_labeldp.config.common_settings import LOSS, QUORUM, SETTINGS
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Event
@@ -31,13 +32,8 @@ ARGUMENTS = {
     "X": "features",
     "contact": "contacts",
     "label space": "classes",
-    "mechanism.target_epsilon": "epsilon",
-    "exchange.quorum": "peers",
-    "data.peers": "peers",
     "updates.central_epsilon": "epsilon",
-    "clusters.count": "clusters",
-    "clusters.size": "cluster_size",
-    "exchange.adversary": "adversary",
+    **{setting.key: setting.name for setting in (*SETTINGS, QUORUM) if setting is not LOSS},
 }
 
 # Without any handler, Python would print the warnings of a waiting peer. A program that configures logging gets them.

@@ -27,7 +27,8 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warn_of_default
 from p2p_labeldp.api import array_warnings, class_values, own_mechanism
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
-from p2p_labeldp.api.arguments import Default, check_cluster_arguments, own_errors, warn_of_unused
+from p2p_labeldp.api.arguments import Default, DefaultShare, check_cluster_arguments, own_errors, warn_of_unused
+from p2p_labeldp.api.common_arguments import check_flip_or_epsilon, one_value
 from p2p_labeldp.api.groups import BESIDE_GROUPS
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
@@ -37,18 +38,23 @@ from p2p_labeldp.data.labels import MAX_CLASSES
 from p2p_labeldp.data.user_tables import vector_advice
 from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
+from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import PUBLIC_SEED, central_release
 from p2p_labeldp.experiment.suggested_clusters import count_for
 from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
+from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
 from p2p_labeldp.results import central_mechanisms
+from p2p_labeldp.unknown_arguments import explains_fields
 
 Ids: TypeAlias = npt.NDArray[np.int64]
 Floats: TypeAlias = npt.NDArray[np.float64]
 MINIMUM_SIZE = Default(USUAL_MINIMUM_SIZE)
+EPSILON = DefaultShare(1.0)
 MECHANISMS = tuple(key for key in kinds.table() if key != no_privacy.KIND.key)
 
 
+@explains_fields
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False, repr=False)
 class ReleasedLabels:
     """Result of ``release_labels``: labels that may be published, and how they were released.
@@ -133,7 +139,9 @@ def release_labels(
     X: Any,
     y: npt.ArrayLike,
     *,
-    epsilon: float = 1.0,
+    epsilon: float = EPSILON,
+    flip: float | None = None,
+    flip_probability: float | None = None,
     mechanism: str | object = "resampling",
     classes: Sequence[Any] | None = None,
     groups: npt.ArrayLike | None = None,
@@ -144,6 +152,8 @@ def release_labels(
     accountant: Accountant | None = None,
     peers: Iterable[Hashable] | None = None,
     random_state: Seed = None,
+    seed: Seed = None,
+    adversary: Adversary | None = None,
     rule: Rule | str | None = None,
 ) -> ReleasedLabels:
     """Returns a noisy label for each row, with label differential privacy.
@@ -159,6 +169,8 @@ def release_labels(
         X: Public features, shape (n, d), an array or a frame.
         y: Private labels, shape (n,).
         epsilon: Target against the learner, at delta = 1/s^2 for a cluster of s rows.
+        flip: For resampling, the flip probability of every cluster, in place of ``epsilon``.
+        flip_probability: Another name of ``flip``.
         mechanism: ``resampling`` (peers exchange flipped labels), ``masked_counts``, or another key of
             docs/optional/mechanisms.md. The epsilon of your own class or object is recorded as claimed.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
@@ -172,8 +184,10 @@ def release_labels(
         peers: Ids of the labels' owners, for the accountant. Default: the same owners in all its releases.
         random_state: None uses randomness of the operating system. With a seed, the release is repeatable and not
             private.
-        rule: ``malicious`` or ``curious`` for the flips that a real round would need. Default: ``all_answer``, or with
-            a tolerated loss ``0.2.0`` and a ``FutureWarning``.
+        seed: Another name of ``random_state``.
+        adversary: ``malicious`` or ``curious`` for the flips that a real round would need.
+        rule: The threat model as a ``Rule``, in place of ``adversary``. Default: ``all_answer``, or with a tolerated
+            loss ``0.2.0`` and a ``FutureWarning``.
 
     Raises:
         ConfigurationError: A value is out of range, or the data are not understood.
@@ -191,12 +205,23 @@ def release_labels(
         True
     """
     kind = own_mechanism.kind_of(mechanism)
+    flip = one_value(flip=flip, flip_probability=flip_probability)
+    check_flip_or_epsilon(flip=flip, epsilon=epsilon)
     check_target(epsilon, "epsilon")
+    epsilon = float(epsilon) if epsilon is EPSILON else epsilon
     if not isinstance(accountant, Accountant | None):
         raise ConfigurationError(f"{reprlib.repr(accountant)} given; an Accountant is needed", field="accountant")
-    rule = _rule_of_flips(kind.key, rule, tolerated_loss)
+    if kind.key != RESAMPLING:
+        _refuse_arguments_of_resampling(rule=rule, adversary=adversary, flip=flip)
+        rule = None
+    elif flip is None:
+        rule = _rule_of_flips(rule, adversary, tolerated_loss)
+    else:
+        reason = "beside a flip probability, because no flips are planned; leave it out"
+        warn_of_unused(reason, rule=rule, adversary=adversary, tolerated_loss=tolerated_loss or None)
+        rule = Rule.ALL_ANSWER
     values, labels = _index_labels(y, classes)
-    seed = seed_of(random_state, "random_state")
+    seed = seed_of(one_value(random_state=random_state, seed=seed), "random_state")
     if groups is None and cluster_size is not None:
         check_cluster_arguments(clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
         cluster = _clusters_of_size(_features(X, labels.size), cluster_size)
@@ -223,11 +248,15 @@ def release_labels(
     delta = 0.0
     release: LabelRounds | PureRelease | MaskedSums | None
     if rule is not None:
-        planned = equivalent_roster_rule(rule, len(values))
-        plans = planning.plan_rosters(sizes, epsilon, tolerated_loss, num_classes=len(values), rule=planned)
-        flips = [plan.flip_probability for plan in plans]
-        members = (Members(size=size, flip_probability=flip) for size, flip in zip(sizes, flips, strict=True))
-        release = LabelRounds(clusters=distinct_clusters(members), num_classes=len(values), target_epsilon=epsilon)
+        if flip is None:
+            planned = equivalent_roster_rule(rule, len(values))
+            plans = planning.plan_rosters(sizes, epsilon, tolerated_loss, num_classes=len(values), rule=planned)
+            flips = [plan.flip_probability for plan in plans]
+        else:
+            flips = [check_flip_probability(flip, len(values))] * len(sizes)
+        members = (Members(size=size, flip_probability=one) for size, one in zip(sizes, flips, strict=True))
+        target = epsilon if flip is None else None
+        release = LabelRounds(clusters=distinct_clusters(members), num_classes=len(values), target_epsilon=target)
         account.record(release, peers=peers, seeded=seed is not None)
         released = population.play(labels, cluster, flips, seed=seed, num_classes=len(values)).reports.astype(np.int64)
     else:
@@ -257,14 +286,17 @@ def release_labels(
     )
 
 
-def _rule_of_flips(mechanism: str, rule: str | None, tolerated_loss: float) -> Rule | None:
-    """Returns the rule for which the flips of resampling are planned, and None for any other mechanism."""
-    if mechanism != RESAMPLING:
-        if rule is not None:
-            raise ConfigurationError(f"{rule} given, but only resampling has a rule; leave it out", field="rule")
-        return None
-    if rule is not None:
-        return resolve_rule_and_loss(rule, None, tolerated_loss)[0]
+def _refuse_arguments_of_resampling(**arguments: object) -> None:
+    things = {"rule": "a rule", "adversary": "a choice of the adversary", "flip": "a flip probability"}
+    for name, value in arguments.items():
+        if value is not None:
+            raise ConfigurationError(f"{value} given, but only resampling has {things[name]}; leave it out", field=name)
+
+
+def _rule_of_flips(rule: str | None, adversary: str | None, tolerated_loss: float) -> Rule:
+    """Returns the rule for which the flips of resampling are planned."""
+    if rule is not None or adversary is not None:
+        return resolve_rule_and_loss(rule, adversary, tolerated_loss)[0]
     if check_number(tolerated_loss, "tolerated_loss", least=0, below=1) == 0:
         return Rule.ALL_ANSWER
     warn_of_default("release_labels", Rule.VERSION_0_2)

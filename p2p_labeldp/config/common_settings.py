@@ -19,6 +19,11 @@ class Setting:
     long_name: str | None = None
 
     @property
+    def names(self) -> tuple[str, ...]:
+        """Its names as an argument."""
+        return (self.name,) if self.long_name is None else (self.name, self.long_name)
+
+    @property
     def option(self) -> str:
         """Its name on the command line."""
         return self.options[0]

@@ -5,6 +5,12 @@ from typing import Annotated
 from p2p_labeldp.config.fields import OneOf, Real, Section, Text, Texts, Truth, Whole
 from p2p_labeldp.errors import ConfigurationError
 
+TABLE_SUFFIXES = (
+    *(".csv", ".tsv", ".tab", ".txt", ".gz", ".zip", ".xlsx", ".xlsm", ".xls", ".xlsb", ".ods"),
+    *(".parquet", ".feather", ".sav", ".zsav", ".dta", ".sas7bdat", ".xpt"),
+)
+"""File name suffixes of tables. An argument with such a suffix is read as a table, not as a configuration."""
+
 
 class Data(Section, frozen=True, kw_only=True):
     """The data from which the peers get their rows. Give either ``name`` for a built-in data set, or ``csv`` and

@@ -21,9 +21,9 @@ def rows(n=200, seed=0):
 
 
 @pytest.mark.parametrize("function", FUNCTIONS)
-def test_every_argument_is_a_keyword_with_a_type(function):
+def test_every_argument_has_a_type_and_only_the_data_come_by_position(function):
     for parameter in inspect.signature(function).parameters.values():
-        assert parameter.kind is inspect.Parameter.KEYWORD_ONLY
+        assert (parameter.kind is inspect.Parameter.KEYWORD_ONLY) == (parameter.name not in ("X", "y"))
         assert parameter.annotation is not inspect.Parameter.empty
 
 

@@ -184,7 +184,7 @@ sys.exit(f"imported: {slow}" if slow else 0)
 
 def test_an_epsilon_for_resampling_is_refused_with_what_to_give_instead(capsys):
     assert "give --flip instead, which `plan` finds" in complaint(capsys, "audit", "--epsilon", 0.5)
-    with pytest.raises(ConfigurationError, match=r"epsilon: .* give flip_probability= instead, which `plan` finds"):
+    with pytest.raises(ConfigurationError, match=r"epsilon: .* give flip= instead, which `plan` finds"):
         audit(epsilon=0.5)
 
 

@@ -4,7 +4,7 @@ import pytest
 
 from p2p_labeldp import federate, load, simulate
 from p2p_labeldp.api.arguments import dotted_settings, overrides_of
-from p2p_labeldp.api.chosen_data import overrides_beside
+from p2p_labeldp.api.chosen_data import DataArguments
 from p2p_labeldp.config.given import value_of
 from p2p_labeldp.config.reading import parsed
 from p2p_labeldp.errors import ConfigurationError
@@ -55,7 +55,7 @@ def test_nested_settings_are_the_dotted_ones():
         ({"data": {"peers": 40}, "data.peers": 50}, r"^settings: 40 and 50 given for data\.peers"),
         ({"data": {"peers": {"a": 1}}}, r"^data\.peers: "),
         ({"data": {"pers": 40}}, r"did you mean data\.peers"),
-        ({"mechanism": {"target_epsilon": 2}}, r"mechanism\.target_epsilon given, but the other arguments decide it"),
+        ({"mechanism": {"target_epsilon": -2}}, r"^epsilon: -2 given"),
     ],
 )
 def test_a_wrong_setting_is_named_by_its_dotted_key(settings, message):
@@ -68,4 +68,4 @@ def test_nested_settings_are_checked_against_the_other_arguments():
     with pytest.raises(ConfigurationError, match=r"updates\.central_epsilon"):
         federate(data="breast-cancer", epsilon=1.0, settings={"updates": {"central_epsilon": 2}})
     with pytest.warns(UserWarning, match=r"data\.name"):
-        assert overrides_beside([[1.0]], {"data": {"name": "iris"}}) == []
+        assert DataArguments(X=[[1.0]]).settings_beside({"data": {"name": "iris"}}) == {}

@@ -191,12 +191,12 @@ def test_a_saved_run_explains_itself_and_can_be_verified(tmp_path, capsys):
     assert main(["verify", out]) == 0
 
 
-def test_simulate_takes_settings_but_none_that_an_argument_would_replace():
+def test_simulate_takes_settings_but_none_that_an_argument_contradicts():
     settings = {"network.fan_out": 3, "data.peers": 20}
     done = p2p_labeldp.simulate(data="iris", engine="virtual", settings=settings, clusters=1)
     assert (done.result.gossip.fan_out, done.result.peers) == (3, 20)
-    with pytest.raises(ConfigurationError, match=r"settings: clusters\.count given"):
-        p2p_labeldp.simulate(data="iris", settings={"clusters.count": 2})
+    with pytest.raises(ConfigurationError, match=r"clusters: 3 given, but settings\['clusters\.count'\] is 2"):
+        p2p_labeldp.simulate(data="iris", clusters=3, settings={"clusters.count": 2})
 
 
 @pytest.mark.medium
@@ -231,7 +231,7 @@ def test_simulate_takes_conditions_for_a_users_arrays():
 )
 def test_simulate_names_a_wrong_condition(given, said):
     with pytest.raises(ConfigurationError, match=said):
-        p2p_labeldp.simulate(data="iris", conditions=given)
+        p2p_labeldp.simulate(data="iris", engine="population", conditions=given)
 
 
 @pytest.mark.slow

@@ -28,12 +28,14 @@ from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results import run_directory
+from p2p_labeldp.unknown_arguments import explains_fields
 from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.api.saved_classifier import SavedClassifier
 
 
+@explains_fields
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False, eq=False)
 class FederatedModel(Tabular, ResultWithModel):
     """Result of ``federate``: a model from rounds of private updates, with its guarantees.

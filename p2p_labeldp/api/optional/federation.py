@@ -8,7 +8,9 @@ from typing import Any
 from p2p_labeldp import config as configs
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, UpdateRounds
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.arguments import Default, check_keys, dotted_settings, overrides_of, own_errors
+from p2p_labeldp.api.arguments import Default, DefaultText, check_keys, overrides_of, own_errors
+from p2p_labeldp.api.chosen_data import DataArguments, Frame, data_arguments
+from p2p_labeldp.api.common_arguments import caller_settings, one_value
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.optional.federated_model import FederatedModel
 from p2p_labeldp.api.seeds import Seed, seed_of
@@ -62,19 +64,22 @@ class Federated(Tabular):
 
 
 _SEED = Default(0)
-_DATA = "updates"
+_DATA = DefaultText("updates")
 _CENTRAL = "updates.central_epsilon"
 
 
 @own_errors
 def federate(
-    *,
-    data: str | Path = _DATA,
-    engine: str = "population",
-    seed: Seed = _SEED,
-    settings: Mapping[str, Any] | None = None,
     X: Any = None,
     y: Any = None,
+    *,
+    data: str | Path | Frame = _DATA,
+    label: str | None = None,
+    peers: int | None = None,
+    engine: str = "population",
+    seed: Seed = _SEED,
+    random_state: Seed = _SEED,
+    settings: Mapping[str, Any] | None = None,
     classes: Sequence[Any] | None = None,
     public: tuple[Any, Any] | None = None,
     epsilon: float | None = None,
@@ -90,13 +95,18 @@ def federate(
     order each time.
 
     Args:
-        data: A configuration, by its name or path.
+        X: Your own features, as numbers of shape (n, d) or as a data frame. Without ``y``, the first argument is taken
+            as ``data``.
+        y: Their labels, shape (n,).
+        data: In place of ``X`` and ``y``: a table with a ``label``, as a data frame or a file, or a configuration by
+            its name or path.
+        label: Name of the table's column that has the labels.
+        peers: Number of rows that become peers. Default: all that are not held out.
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
         seed: Seed of all random choices. It is for tests, because it protects no row. Default: none for your own rows,
             and 0 for a built-in data set.
+        random_state: Another name of ``seed``.
         settings: Values of the configuration by their keys: ``{"updates.rounds": 50}``.
-        X: Your own features, as numbers of shape (n, d) or as a data frame.
-        y: Their labels, shape (n,).
         classes: The classes. Default: those of the unprotected rows.
         public: Features and labels that need no protection, as a pair. No row of ``X`` is then held out.
         epsilon: Target of the central epsilon, ``updates.central_epsilon``. Default: as configured, or 2.
@@ -112,33 +122,37 @@ def federate(
         >>> from sklearn.datasets import load_breast_cancer
         >>> from p2p_labeldp import federate
         >>> X, y = load_breast_cancer(return_X_y=True)
-        >>> model = federate(X=X, y=y, settings={"updates.rounds": 5})
+        >>> model = federate(X, y, settings={"updates.rounds": 5})
         >>> model.predict(X[:3]).shape
         (3,)
     """
-    overrides = overrides_of(settings)
+    source = data_arguments(X, y, data, label, usual=_DATA)
+    X, y = source.X, source.y
+    given_seed = None if random_state is None and seed is _SEED else one_value(seed=seed, random_state=random_state)
+    caller = caller_settings(settings, peers=peers)
+    overrides = caller.overrides
     own = None
     values = None
     if epsilon is not None:
-        if _CENTRAL in dotted_settings(settings):
+        if caller.values.get(_CENTRAL) not in (None, epsilon):
             raise ConfigurationError(f"given together with {_CENTRAL}; leave one of them out", field="epsilon")
         overrides += overrides_of({_CENTRAL: float(check_number(epsilon, "epsilon", above=0))})
     if X is None:
-        for name, value in (("y", y), ("classes", classes), ("public", public)):
+        for name, value in (("y", y), ("classes", None if source.table_file else classes), ("public", public)):
             if value is not None:
                 raise ConfigurationError("given without X; add X, or leave it out", field=name)
-        config = configs.load(data, overrides)
+        config = source.load(classes, overrides)[0]
     else:
-        config = _config_for_rows(data, overrides, y=y, public=public)
+        config = _config_for_rows(source, overrides, public=public)
     engines.named(engine)
-    check_keys(config, Use("federate", "updates", engine), Given.of(config, data if X is None else None, overrides))
+    check_keys(config, Use("federate", "updates", engine), Given.of(config, source.file, overrides))
     if config.data.csv is not None:
-        seed = None if seed is _SEED else seed
-    seed = seed_of(seed)
+        given_seed = None if given_seed is _SEED else given_seed
+    seed = seed_of(given_seed)
     if X is not None:
         share = table_split.share_of(config, has_public=public is not None)
         own, values = given_rows.split(X, y, public=public, classes=classes, share=share, seed=seed)
-    user_settings = given_updates(overrides, source=data if X is None else None)
+    user_settings = given_updates(overrides, source=source.file)
     with renaming_field({} if epsilon is None else {_CENTRAL: "epsilon"}):
         prepared = experiment.prepare(config, engine=engine, seed=seed, given=user_settings, own=own)
     if prepared.own is None and seed is not None:
@@ -158,10 +172,10 @@ def federate(
     )
 
 
-def _config_for_rows(data: str | Path, overrides: list[str], *, y: Any, public: Any) -> configs.Config:
-    if y is None:
-        raise ConfigurationError("missing; X needs the label of each row", field="y")
-    if data != _DATA:
+def _config_for_rows(source: DataArguments, overrides: list[str], *, public: Any) -> configs.Config:
+    if source.y is None:
+        raise ConfigurationError("missing; X needs the label of each row, or name its column with label=", field="y")
+    if source.file is not None:
         raise ConfigurationError("given together with X; leave one of them out", field="data")
     if public is not None and not (isinstance(public, tuple | list) and len(public) == 2):
         raise ConfigurationError("a pair of features and labels is needed", field="public")

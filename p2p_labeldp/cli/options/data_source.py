@@ -14,6 +14,7 @@ from p2p_labeldp.cli.output.answers import options_of, refuse_given
 from p2p_labeldp.config import Config, from_mapping, load, unused_keys
 from p2p_labeldp.config.clusters import check_one_of
 from p2p_labeldp.config.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON
+from p2p_labeldp.config.data import TABLE_SUFFIXES
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.reading import saved_settings
 from p2p_labeldp.config.saved_runs import SavedSettings
@@ -34,11 +35,7 @@ OF_BOTH = {setting.key: setting.option for setting in (CLUSTERS, CLUSTER_SIZE, E
 
 READING_OPTIONS = "--leave-out --keep --read --sheet --separator --decimal --encoding"
 """The options that say how a table is read, in the order of a command's help."""
-TABLES = (
-    *(".csv", ".tsv", ".tab", ".txt", ".gz", ".zip", ".xlsx", ".xlsm", ".xls", ".xlsb", ".ods"),
-    *(".parquet", ".feather", ".sav", ".zsav", ".dta", ".sas7bdat", ".xpt"),
-)
-"""File name suffixes of tables. An argument with such a suffix is read as a table, not as a configuration."""
+TABLES = TABLE_SUFFIXES
 
 Configuration = Annotated[
     str | None,

@@ -260,13 +260,16 @@ def _features(
     return feature_columns.examine(labelled, label=label, choices=choices, part=True)
 
 
-def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tuple[str, ...] | None = None) -> UserTable:
+def from_arrays(
+    features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tuple[str, ...] | None = None, label: str = "y"
+) -> UserTable:
     """Builds a table from arrays as in scikit-learn: X of shape (n, d) and y of shape (n,).
 
     Args:
         features: Finite numbers, or a data frame, whose columns are read like those of a file.
         labels: Label of each row, as numbers or texts.
         classes: The classes; read from ``labels`` if not given.
+        label: Name that the labels had as a column of the data frame.
 
     Raises:
         ConfigurationError: The shapes do not match, a feature value is missing, or the classes are invalid.
@@ -285,7 +288,7 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
         raise ConfigurationError(f"shapes {shape} and ({len(cells)},) given; (n, d) and (n,) are needed", field="X, y")
     with renaming_field({FIELD: "X", READ: "X", label_column.FIELD: "y", label_column.CLASSES: "y"}):
         if rows is not None:
-            label = unique([*rows.names, "y"])[0][-1]  # a feature can be called y
+            label = unique([*rows.names, label])[0][-1]  # a feature can be called y
             choices = Choices(classes=classes, decimal=".", read=category_options(features))
             return _require_settled_table(_examine(rows, Cells.of(cells), label=label, choices=choices))
         indices, label_space, findings = label_column.settled(cells, name="y", classes=classes)

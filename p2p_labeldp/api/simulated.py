@@ -1,0 +1,249 @@
+"""``Simulated``: the result of ``simulate``, and of a round of labels in ``open_round``."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.added_fields import fills_added_fields
+from p2p_labeldp.api import array_warnings, class_values
+from p2p_labeldp.api.accountant import Accountant
+from p2p_labeldp.api.fitted_classifier import ResultWithModel
+from p2p_labeldp.api.frames import Tabular, feature_matrix
+from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.data.user_tables import TableReading
+from p2p_labeldp.data.user_tables.column_readings import NumberColumn
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import for_python
+from p2p_labeldp.reports import losses, privacy_answer, summary
+from p2p_labeldp.reports.html.text_sections import html_of
+from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.reports.terminal import result_table
+from p2p_labeldp.results import saved_model
+from p2p_labeldp.results.result import NoisyReports, Result, ViewResult
+from p2p_labeldp.results.turnout import count_stranded
+from p2p_labeldp.wording import counted
+
+if TYPE_CHECKING:
+    from p2p_labeldp.api.saved_classifier import SavedClassifier
+
+_TEXT_WARNING = (
+    "predict returns the classes as texts, such as {!r}, which never equal the values of y; call simulate with"
+    " labels='as given' to get the type of y, or with labels='text' to keep texts without this warning"
+)
+
+
+@fills_added_fields
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False, repr=False)
+class Simulated(Tabular, ResultWithModel):
+    """Result of ``simulate``: the guarantees, the noisy reports, and the model that was trained on them.
+
+    It keeps the order of your ``classes``, so give other libraries its ``as_classifier()``. ``frame()`` has a row for
+    each cluster.
+
+    Args:
+        result: The summary: outcomes, clusters, guarantees, accuracy and notes.
+        noisy: The reports that the learner received. Other models can be trained on them at no privacy cost.
+        model: A scikit-learn model trained on the reports; None if there were none. It takes encoded rows like
+            ``noisy.features``, so give a frame to ``predict`` instead.
+        label_space: The classes.
+        values: What ``predict`` returns for each class, shape (K,). Default: the names of the classes.
+        reading: How the columns were read if ``X`` was a frame. Later rows are read in the same way.
+        accountant: Privacy cost of the round; None if the true labels were released.
+        _warns_of_texts: Whether ``predict`` warns that its texts cannot equal the values of ``y``.
+        _values_of_y: The classes with the type of ``y``. Default: ``values``.
+        _asks_for_texts: Whether the caller has chosen texts in place of that type.
+        _remark: Why the clusters are much larger than the caller asked for, if they are.
+
+    Example:
+        >>> from sklearn.datasets import load_breast_cancer
+        >>> from p2p_labeldp import simulate
+        >>> X, y = load_breast_cancer(return_X_y=True)
+        >>> done = simulate(X, y, labels="as given")
+        >>> done.predict(X[:3]).shape, done.predict_proba(X[:3]).shape
+        ((3,), (3, 2))
+        >>> done.epsilon < done.local_epsilon
+        True
+    """
+
+    result: Result
+    noisy: NoisyReports
+    model: Any
+    label_space: LabelSpace
+    values: npt.NDArray[Any] | None = None
+    reading: TableReading | None = None
+    accountant: Accountant | None = None
+    _warns_of_texts: bool = False
+    _values_of_y: npt.NDArray[Any] | None = None
+    _asks_for_texts: bool = False
+    _remark: str = ""
+
+    @property
+    def epsilon(self) -> float:
+        """Epsilon against the learner alone, in the worst cluster."""
+        return self._guarantee_against("learner").epsilon
+
+    @property
+    def delta(self) -> float:
+        """Delta of the guarantee against the learner alone. For resampling, 1/s^2 for the smallest cluster size s."""
+        return self._guarantee_against("learner").delta
+
+    @property
+    def local_epsilon(self) -> float:
+        """Epsilon against the learner with all other members, in the worst cluster."""
+        return self._guarantee_against("learner+all").epsilon
+
+    @property
+    def accuracy(self) -> float | None:
+        """Accuracy of the model on the held-out rows; None without such rows or without reports.
+
+        ``result.accuracy`` also has the accuracies to compare it with.
+        """
+        return self.result.accuracy.private
+
+    @property
+    def classes_(self) -> npt.NDArray[Any]:
+        """The classes in their order, as ``predict`` returns them."""
+        return np.array(self.label_space.classes) if self.values is None else self.values
+
+    @property
+    def sums(self) -> npt.NDArray[np.int64] | None:
+        """Noisy label counts of ``masked_counts``, shape (clusters, classes); None for other mechanisms."""
+        return self.noisy.counts
+
+    def predict(self, X: Any) -> npt.NDArray[Any]:
+        """Returns the predicted class of each row.
+
+        If there are two classes and one is rare, the rare class is predicted whenever its score exceeds a threshold.
+        Choosing the more probable class instead would miss most of its cases.
+
+        Args:
+            X: Rows like those of the training. The columns of a frame are found by their names, and those of an array
+                by their order. An array can also have encoded features, like ``noisy.features``. If its values do not
+                show which of the two it has, it is read as encoded features, with a warning.
+
+        Raises:
+            ConfigurationError: A column is missing or not understood, or no peer reported and there is no model.
+        """
+        predictions: npt.NDArray[Any] = self.classes_[self._predict_indices(X)]
+        if self._warns_of_texts:
+            array_warnings.warn([_TEXT_WARNING.format(self.label_space.classes[-1])], UserWarning)
+        return predictions
+
+    def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
+        """Returns a score for each class, shape (m, K), ordered as ``classes_``. ``X`` is read as by ``predict``.
+
+        The scores of a row add up to 1. With the method ``risk``, they are estimated risks, the same that the predict
+        command writes. Otherwise, do not read them as probabilities of the true class. ``result.learner.method``
+        says which method was used.
+
+        Raises:
+            ConfigurationError: As for ``predict``, or the chosen model gives no probabilities.
+        """
+        model = self._require_model()
+        if not hasattr(model, "predict_proba"):
+            raise ConfigurationError(
+                "it gives no probabilities; use another, such as logistic_regression", field="model"
+            )
+        model_scores = model.predict_proba(feature_matrix(X, self.reading))
+        scores = np.zeros((len(model_scores), len(self.label_space)))
+        # A model knows only the classes that were reported, but a risk model always scores both.
+        if model_scores.shape == scores.shape:
+            scores[:] = model_scores
+        else:
+            scores[:, model.classes_.astype(np.int64)] = model_scores
+        return scores
+
+    def score(self, X: Any, y: npt.ArrayLike, sample_weight: npt.ArrayLike | None = None) -> float:
+        """Fraction of rows that are predicted correctly.
+
+        Numbers are compared by value: 1, 1.0 and "1" are one class. Rows without a label are left out, and a label that
+        is no class counts as an error, both with a warning.
+
+        Raises:
+            ConfigurationError: No label is one of the classes.
+        """
+        return class_values.accuracy(self.label_space.classes, self._predict_indices(X), y, sample_weight)
+
+    def as_classifier(self) -> SavedClassifier:
+        """Returns the model as a plain scikit-learn classifier, as ``load_model`` would for this run.
+
+        Give this to scorers, explainers and other libraries, because they assume sorted classes. Its ``classes_`` are
+        sorted and have the type of the labels, and it reads an array by the columns of the training table.
+
+        Raises:
+            ConfigurationError: No peer reported, so there is no model.
+        """
+        from p2p_labeldp.api.saved_classifier import SavedClassifier
+
+        saved = saved_model.of_fitted(self._require_model(), self.noisy, self.reading or self._reading_of_array())
+        return SavedClassifier(saved, self.values if self._values_of_y is None else self._values_of_y)
+
+    def _reading_of_array(self) -> TableReading:
+        medians = np.median(self.noisy.features, axis=0).tolist()
+        columns = tuple(NumberColumn(name=f"x{place}", median=median) for place, median in enumerate(medians))
+        return TableReading(label="y", classes=self.label_space.classes, columns=columns)
+
+    def _values_for_scorers(self) -> npt.NDArray[Any]:
+        return self._own_classes() if self._values_of_y is None or self._asks_for_texts else self._values_of_y
+
+    def _require_model(self) -> Any:
+        if self.model is None:
+            raise ConfigurationError("no peer reported, so there is no model", field="model")
+        return self.model
+
+    def _predict_indices(self, X: Any) -> npt.NDArray[np.int64]:
+        model = self._require_model()
+        features = feature_matrix(X, self.reading)
+        return np.asarray(model.predict(features), dtype=np.int64)
+
+    def _rows(self) -> list[dict[str, Any]]:
+        return [msgspec.structs.asdict(cluster) for cluster in self.result.clusters]
+
+    def __repr__(self) -> str:
+        result = self.result
+        reported = result.outcomes.get("reported", 0)
+        peers = result.peers + count_stranded(result.turnout)
+        bad_network = losses.of_bad_network(result)
+        text = f"{peers} peers" if bad_network else f"{reported} of {peers} peers reported"
+        if result.views:
+            sizes = [cluster.size for cluster in result.clusters]
+            text += (
+                f", in {counted(len(sizes), 'cluster')} of {min(sizes)} to {max(sizes)}\n"
+                f"epsilon {places_up(self.epsilon)} at delta {digits_up(self.delta)} against the learner,"
+                f" {places_up(self.local_epsilon)} with all members"
+            )
+        if result.learner is not None:
+            text += f"; trained with the method {result.learner.method}"
+
+        lines = [*bad_network, *summary.question(result), text]
+        if self._remark:
+            lines.append(f"Note: {self._remark}.")
+        claims = privacy_answer.decided(result)
+        if claims.rule is not None:
+            lines.append(" ".join([f"{claims.rule}", *claims.caveats]))
+        if claims.about_masks:
+            lines.append(" ".join(map(for_python, claims.about_masks)))
+        if result.claim:
+            lines.append(f"Epsilon is {result.claim}.")
+        if result.seed is not None:
+            lines.append("No privacy: the random values come from a known seed.")
+        lines += summary.shares(result)
+        lines += losses.of_real_round(result)
+        lines += summary.unconverged(result)
+        return "\n".join(lines)
+
+    def _repr_html_(self) -> str:
+        return html_of(result_table.sections(self.result, reader=for_python, remark=self._remark)) + self._html_table()
+
+    def _guarantee_against(self, name: str) -> ViewResult:
+        for view in self.result.views:
+            if view.view == name:
+                return view
+        raise ConfigurationError(
+            "no cluster had enough members to take part; use fewer clusters or a smaller minimum", field="minimum_size"
+        )

@@ -1,0 +1,170 @@
+"""Says what to write in place of an argument that a public function does not have.
+
+Python's own error only repeats the unknown name. But callers often spell well, and expect a setting under the name that
+another library or another function gives it. So the remedy goes by meaning first, and by spelling only then. The error
+stays a ``TypeError`` that begins with Python's words, because programs may test for both.
+"""
+
+import functools
+import inspect
+import re
+from collections.abc import Callable, Collection, Mapping, Sequence
+from typing import Any, TypeVar, cast
+
+F = TypeVar("F", bound=Callable[..., Any])
+_Class = TypeVar("_Class", bound=type)
+
+_COUNT = re.compile(r"^(n|num|number_of)_|_count$")
+_WORDS = {
+    "peers": "clients participants people users parties samples rows quorum",
+    "cluster_size": "size members group_size cluster_sizes",
+    "clusters": "cluster k",
+    "epsilon": "eps ε target_epsilon epsilons privacy_budget",
+    "flip": "flip_probability flip_prob flip_rate flips noise f p",
+    "adversary": "threat_model threat attacker",
+    "model": "estimator base_estimator classifier clf",
+    "loss": "message_loss packet_loss loss_rate drop_rate",
+    "seed": "random_state random_seed rng",
+    "data": "dataset data_set csv file filename path table frame df dataframe config configuration name",
+    "X": "x features",
+    "label": "labels target label_column target_column column",
+    "test_size": "test_share test_fraction holdout",
+    "minimum_size": "min_size min_cluster_size minimum_cluster_size",
+    "trials": "repeats repetitions runs",
+    "tolerated_loss": "dropout",
+    "delay": "latency",
+    "settings": "set overrides options",
+    "out": "output out_dir output_dir directory save save_to",
+}
+"""Each meaning, with the other words that callers use for it."""
+_MEANINGS = {word: meaning for meaning, words in _WORDS.items() for word in (meaning, *words.split())}
+_ARGUMENTS = {
+    "peers": "peers nodes cluster_size size",
+    "cluster_size": "cluster_size size",
+    "clusters": "clusters sizes cluster_size",
+    "epsilon": "epsilon target_epsilon max_epsilon budget",
+    "flip": "flip flip_probability",
+    "adversary": "adversary rule trust_learner",
+    "model": "model estimator",
+    "seed": "seed random_state seeds",
+    "data": "data X features name_or_path config directory",
+    "X": "X features",
+    "label": "label y",
+    "delay": "latency",
+    "settings": "settings overrides",
+    "out": "out directory",
+}
+"""The arguments that can have a meaning, the closest first. Any other meaning is the name of its argument."""
+_KEYS = {"test_size": "test_share", "loss": "message_loss", "flip": "flip_probability"}
+"""The last word of a meaning's key, where the two differ."""
+
+_SAVE_TABLE = "call frame().to_csv(FILE) on the result to save it"
+_EVERY_ROW = "every row is a peer, so give as many rows as you want peers"
+_REMEDIES = {
+    ("simulate", "out"): "save the result's model with joblib.dump(run.as_classifier(), FILE), and its table with"
+    " run.frame().to_csv(FILE); the command `run` saves a whole run",
+    ("federate", "out"): "call save(DIRECTORY) on the result",
+    **{(function, "out"): _SAVE_TABLE for function in ("compare", "audit", "account", "plan")},
+    ("measure", "peers"): "give settings={'data.peers': ...} for the rows that train the models, or peers= for the"
+    " real peers in one round",
+    ("release_labels", "peers"): f"{_EVERY_ROW}; peers= takes their ids",
+    ("LabelDPClassifier", "peers"): _EVERY_ROW,
+    ("release_labels", "model"): "it trains no model; fit yours to X and y of the result, or use LabelDPClassifier",
+    ("compare", "flip"): "all mechanisms are compared at the same target, so give epsilon=",
+    ("plan", "flip"): "it finds the flip probability for epsilon=; `account` takes one, and finds its epsilon",
+    ("account", "epsilon"): "it finds the epsilon of flip=; `plan` takes an epsilon, and finds its flip probability",
+    ("open_round", "seed"): "a real round has no seed, because a seed would reveal every flip",
+    ("take_part", "seed"): "a real peer has no seed, because a seed would reveal its flip",
+}
+"""What to do where no argument has the meaning, or where the argument of that name means something else."""
+
+
+def check_call(
+    function: Callable[..., Any], keys: Sequence[str] = ()
+) -> Callable[[Sequence[Any], Mapping[str, Any]], None]:
+    """Returns a check that raises ``TypeError`` for an unknown keyword, or for too many positional arguments.
+
+    ``keys`` are the keys of the configuration that have an effect on the function.
+    """
+    title = function.__qualname__.removesuffix(".__init__")
+    parameters = inspect.signature(function).parameters
+    kinds = {parameter.kind for parameter in parameters.values()}
+    positional = [name for name, one in parameters.items() if one.kind <= inspect.Parameter.POSITIONAL_OR_KEYWORD]
+    names = [name for name in parameters if name not in ("self", "cls") and not name.startswith("_")]
+
+    def check(args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
+        if len(args) > len(positional) and inspect.Parameter.VAR_POSITIONAL not in kinds:
+            raise TypeError(_about_positions(title, names, positional, surplus=len(args) - len(positional)))
+        for name in kwargs:
+            if name not in parameters and inspect.Parameter.VAR_KEYWORD not in kinds:
+                remedy = _remedy(title, name, names, keys)
+                raise TypeError(f"{title}() got an unexpected keyword argument {name!r}; {remedy}")
+
+    return check
+
+
+def explains_arguments(function: F) -> F:
+    """Decorator that applies ``check_call``, for a function that must get its arguments unchanged."""
+    check = check_call(function)
+
+    @functools.wraps(function)
+    def checked(*args: Any, **kwargs: Any) -> Any:
+        check(args, kwargs)
+        return function(*args, **kwargs)
+
+    return cast("F", checked)
+
+
+def explains_fields(cls: _Class) -> _Class:
+    """Applies ``explains_arguments`` to the constructor of a dataclass. Write it above ``@dataclass``."""
+    cls.__init__ = explains_arguments(cls.__init__)  # type: ignore[misc]  # it is that of this very class
+    return cls
+
+
+def _about_positions(title: str, names: Sequence[str], positional: Collection[str], *, surplus: int) -> str:
+    by_position = [name for name in names if name in positional]
+    by_name = [f"{name}=" for name in names if name not in positional]
+    takes = f"only {', '.join(by_position)}" if by_position else "no argument"
+    text = f"{title}() takes {takes} by position, but got {len(by_position) + surplus}"
+    if not by_name:
+        return text
+    return f"{text}; give {'the others' if by_position else 'each'} by name: {', '.join(by_name)}"
+
+
+def _remedy(title: str, unknown: str, names: Sequence[str], keys: Sequence[str]) -> str:
+    from difflib import get_close_matches  # only now, because every peer imports this module
+
+    if remedy := _by_meaning(title, unknown, names, keys):
+        return remedy
+    if similar := get_close_matches(unknown, names, n=1, cutoff=0.75):
+        return f"did you mean {similar[0]}=?"
+    known_words = [*_MEANINGS, *(key.rpartition(".")[2] for key in keys)]
+    for word in get_close_matches(unknown, known_words, cutoff=0.85):
+        if remedy := _by_meaning(title, word, names, keys):
+            return remedy
+    listed = f"its arguments are {', '.join(names)}" if names else "it takes none"
+    if "overrides" in names:
+        return f"{listed}; set a value of the configuration with overrides=['SECTION.KEY=VALUE']"
+    return listed
+
+
+def _by_meaning(title: str, unknown: str, names: Sequence[str], keys: Sequence[str]) -> str | None:
+    word = _COUNT.sub("", unknown.lower())
+    meaning = _MEANINGS.get(word, word)
+    if (title, meaning) in _REMEDIES:
+        return _REMEDIES[title, meaning]
+    if meaning == "label" and {"y", "label"} <= set(names):
+        return "give the labels as y=, or the name of their column as label="
+    for name in (f"num_{word}", word, *_ARGUMENTS.get(meaning, meaning).split()):
+        if name in names:
+            return f"give {name}="
+    for key in keys if "settings" in names else ():
+        if unknown in (key, key.replace(".", "_")) or key.rpartition(".")[2] in (word, _KEYS.get(meaning, meaning)):
+            return f"give settings={{{key!r}: ...}}"
+    if meaning in ("loss", "delay") and "conditions" in names:
+        return f"give conditions={{{_KEYS.get(meaning, meaning)!r}: ...}}"
+    if meaning == "loss" and "tolerated_loss" in names:
+        return "it simulates no lost messages; for members that may be missing, give tolerated_loss="
+    if meaning == "loss" and "settings" in names:
+        return "it simulates no lost messages, but `simulate` and `audit` do"
+    return None
