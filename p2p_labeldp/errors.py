@@ -100,13 +100,17 @@ def renaming_field(words: Mapping[str, str]) -> Iterator[None]:
 
 
 @contextmanager
-def refusing_path(path: object, verb: str, *, field: str) -> Iterator[None]:
-    """Turns a failure to use a user's file or directory into the error "PATH can't be VERB: reason"."""
+def refusing_path(path: object, verb: str, *, field: str, if_missing: str = "") -> Iterator[None]:
+    """Turns a failure to use a user's file or directory into the error "PATH can't be VERB: reason".
+
+    ``if_missing`` is the remedy for a path that does not exist.
+    """
     try:
         yield
     except (OSError, ValueError) as exc:  # ValueError: a null character in the path, for example
         reason = exc.strerror if isinstance(exc, OSError) else exc
-        raise ConfigurationError(f"{str(path)!r} can't be {verb}: {reason}", field=field) from exc
+        remedy = f"; {if_missing}" if if_missing and isinstance(exc, FileNotFoundError) else ""
+        raise ConfigurationError(f"{str(path)!r} can't be {verb}: {reason}{remedy}", field=field) from exc
 
 
 class PrivacyError(LabelDPError):

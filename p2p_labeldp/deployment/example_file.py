@@ -72,7 +72,8 @@ class _Written(float):
 
 def read(file: str, *, field: str) -> tuple[list[float] | dict[str, Any], str]:
     """Returns the features, as a list or by name, and the label. The label is converted to a string."""
-    with refusing_path(file, "read", field=field):
+    if_missing = "`p2p-labeldp examples` writes rows of a data set, and a learner with a table prints one to fill in"
+    with refusing_path(file, "read", field=field, if_missing=if_missing):
         data = Path(file).read_bytes()
     try:
         content = _parse_example(data)

@@ -18,6 +18,7 @@ import numpy.typing as npt
 
 from p2p_labeldp import config as configs
 from p2p_labeldp.config import Config
+from p2p_labeldp.config.reading import parsed
 from p2p_labeldp.data import clustering, datasets, sized_clusters, user_tables
 from p2p_labeldp.data.clustering import Clustered, Clustering
 from p2p_labeldp.data.datasets import Split
@@ -37,6 +38,7 @@ from p2p_labeldp.experiment import (
 )
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.protocol import manifest_size
+from p2p_labeldp.remedies import remedy
 from p2p_labeldp.wording import counted
 
 SUFFIX = ".public.json"
@@ -160,6 +162,8 @@ def read(file: str, overrides: Sequence[str] = ()) -> PublicRound:
     except (OSError, ValueError, RecursionError) as exc:
         why = exc.strerror if isinstance(exc, OSError) else f"{exc}; `p2p-labeldp deploy` writes such files"
         raise ConfigurationError(f"{file!r} can't be read: {why}", field="configuration") from exc
+    # The clusters are fitted already, so a size has no effect. It must not lower their minimum size either.
+    overrides = [override for override in overrides if parsed(override)[0] != "clusters.size"]
     settings = configs.from_mapping(
         msgspec.json.decode(configs.canonical_json(public.config)), overrides, deployed=True
     )
@@ -256,6 +260,19 @@ def warn_of_published_cells(reading: TableReading, features: npt.ArrayLike, say:
         say(f"warning: {warning}")
 
 
+def with_rows_for_quorum(config: Config) -> Config:
+    """Gives a configuration as many rows as peers are expected, if ``clusters.size`` is to hold for these peers.
+
+    Otherwise five peers with clusters of five would be spread over all the clusters that the whole data set fills.
+    """
+    quorum = config.exchange.quorum or 0
+    if config.clusters.size is None or quorum < 2:
+        return config
+    all_rows = msgspec.structs.replace(config, data=msgspec.structs.replace(config.data, peers=None))
+    rows = min(quorum, len(preparation.split_of(all_rows, seed=None).train_labels))
+    return msgspec.structs.replace(config, data=msgspec.structs.replace(config.data, peers=rows))
+
+
 def warn_of_configured_table(config: Config, say: Callable[[str], None]) -> None:
     """Calls ``warn_of_published_cells`` for the labelled table of a configuration, if it has one."""
     table = preparation.own_table(config)
@@ -305,8 +322,8 @@ def of_features(
     config_checks.check_cluster_size(config, peers)
     if peers < minimum_size:
         raise ConfigurationError(
-            f"{minimum_size} members are needed in a cluster, but {peers} peers are expected; choose a smaller size,"
-            " which needs more noise",
+            f"{minimum_size} members are needed in a cluster, but {peers} peers are expected; "
+            + _remedy_for_few_peers(config, peers),
             field="clusters.minimum_size",
         )
 
@@ -350,6 +367,13 @@ def of_features(
         clustering=clustered.clustering.to_payload(),
         sizes=sizes.tolist(),
     )
+
+
+def _remedy_for_few_peers(config: Config, peers: int) -> str:
+    if peers < config.policy.minimum_size:
+        return f"a round needs at least {config.policy.minimum_size} peers"
+    example = remedy(f", such as --cluster-size {peers}", python=f", such as cluster_size={peers}")
+    return "choose a smaller size, which needs more noise" + example
 
 
 def _without_data(config: Config) -> Config:

@@ -75,12 +75,9 @@ def possible_groups(parameters: RoundParameters) -> list[Group]:
     )
 
 
-def peer_options(parameters: RoundParameters) -> list[str]:
-    """Returns the options with which a peer demands the threshold that every group of this round meets, if any."""
-    colluders = min((group.colluders for group in possible_groups(parameters)), default=0)
-    if not colluders:
-        return []
-    return [f"--colluders {colluders}", f"--max-colluder-epsilon {parameters.target_epsilon!r}"]
+def of_every_group(parameters: RoundParameters) -> int:
+    """Returns the threshold that every group of this round meets, which is the largest that a peer can demand."""
+    return min((group.colluders for group in possible_groups(parameters)), default=0)
 
 
 def announcement(parameters: RoundParameters) -> str:
@@ -94,6 +91,6 @@ def announcement(parameters: RoundParameters) -> str:
             f"the noise allows for a share of {masking.colluding_share:g} of malicious members among those who come"
             " (mechanism.colluders sets a number that does not depend on who comes)"
         )
-    if options := peer_options(parameters):
-        line += f"; every peer should demand {' '.join(options)}"
+    if colluders := of_every_group(parameters):
+        line += f"; a peer can demand up to {colluders} with --colluders"
     return line

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Collection
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -29,6 +30,10 @@ _FLAGS = {
     "delta": "--max-delta",
     "mechanism": "--mechanism",
 }
+_PRINTED_ADDRESSES = {
+    "--learner": 'copy the whole address that the learner prints after "the learner is"',
+    "--contact": 'copy the whole address that the other peer prints after "this peer is"',
+}
 
 
 def bytes_of(text: str) -> bytes | None:
@@ -45,7 +50,8 @@ def keys_of(file: str) -> tuple[bytes, str]:
     from p2p_labeldp.network import secret_or_id
 
     secret_or_id.check_name(file, field="--key")
-    with refusing_path(file, "read", field="--key"):
+    if_missing = f"if you have no key yet, create one with `p2p-labeldp keygen {shlex.quote(str(file))}`"
+    with refusing_path(file, "read", field="--key", if_missing=if_missing):
         secret = bytes_of(Path(file).read_text(encoding="ascii", errors="replace").strip())
     if secret is None:
         raise ConfigurationError(f"{file!r} is not a key file; create one with `p2p-labeldp keygen`", field="--key")
@@ -204,8 +210,12 @@ def address_of(text: str, field: str) -> Address:
     from p2p_labeldp.network import secret_or_id
     from p2p_labeldp.runtime.address import Address
 
-    with renaming_field({"address": field}):
+    try:
         address = Address.parse(text)
+    except ConfigurationError as exc:
+        lacks_id = bytes_of(as_typed(text).rpartition("@")[0]) is None
+        source = f"; {_PRINTED_ADDRESSES[field]}" if lacks_id and field in _PRINTED_ADDRESSES else ""
+        raise ConfigurationError(exc.message + source, field=field) from exc
     if field != "FILE":  # `deploy` has written the thousands of addresses in the file of a shard
         secret_or_id.check_id(address.peer_id, field=field)
     return address

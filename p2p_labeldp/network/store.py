@@ -151,7 +151,8 @@ class Store:
             if no_locks := durable_files.why_no_locks(path.parent):  # SQLite calls that "locked", or an I/O error
                 raise _unusable_file_error(path, f"can't be used: {no_locks}") from exc
             if "locked" in str(exc):
-                raise InUse(f"{str(path)!r} is in use by another instance of this peer", field="--state") from exc
+                problem = "is in use by another instance of this party; each party needs its own key"
+                raise InUse(f"{str(path)!r} {problem}", field="--state") from exc
             raise _unusable_file_error(path, why) from exc
         except ConfigurationError:
             self._db.close()

@@ -33,8 +33,23 @@ def of_real_round(prepared: PreparedRun) -> list[str]:
     rows = int(prepared.sizes.sum())
     peers = prepared.config.exchange.quorum or rows
     sizes = [round(size * peers / rows) for size in prepared.sizes.tolist()]
-    of_delta = about_delta(prepared.config, sizes, peers=peers)
-    return [*_about_epsilon(prepared, sizes), *of_delta]
+    of_sizes = _about_too_few_peers(prepared.config, sizes, peers) or about_delta(prepared.config, sizes, peers=peers)
+    return [*_about_epsilon(prepared, sizes), *of_sizes]
+
+
+def _about_too_few_peers(config: Config, sizes: Sequence[int], peers: int) -> list[str]:
+    """Returns a warning if the expected peers would fill no cluster, so that none of them could report."""
+    needed = minimum_size(config)
+    merges_clusters = bool(config.exchange.mail) and peers >= 2 * needed
+    if max(sizes) >= needed or merges_clusters or config.mechanism.kind != kinds.RESAMPLING:
+        return []
+    clusters = "the cluster needs" if len(sizes) == 1 else f"each of the {len(sizes):,} clusters needs"
+    problem = f"if only {peers:,} peers join, probably none can report, because {clusters} {needed} members"
+    if peers < config.policy.minimum_size:
+        return [f"{problem}; wait for at least {config.policy.minimum_size} peers"]
+    size = min(peers, max(needed, SMALL_CLUSTER))
+    options = Wording(f"--cluster-size {size}", python=f"cluster_size={size}")
+    return [f"{problem}; start again with " + options + " as the only setting of the clusters"]
 
 
 def about_delta(config: Config, sizes: Sequence[int], *, peers: int | None = None) -> list[str]:

@@ -14,6 +14,7 @@ from p2p_labeldp.cli.peer import label_space_of
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.experiment import public_round
 from p2p_labeldp.network.options import keys_of
+from p2p_labeldp.runtime.address import Address
 
 SURVEY = ("No", "Yes, daily", "Yes, sometimes")
 
@@ -30,10 +31,11 @@ def create_manifest(classes):
     return main(["manifest", "create", "features.csv", "--classes", classes, "--key", "k", "--out", "m"])
 
 
-def instructions(classes, learner="ID@host:7800"):
+def instructions(classes, host="host"):
     """Returns the printed command of a peer, and the lines after it."""
     reading = public_round.numbers(["age"], LabelSpace(classes=classes))
-    lines = owner_instructions.lines(reading, learner, "--max-epsilon 1", is_enrolled=False, has_tls=False)
+    learner = Address(bytes(32), host, 7800)
+    lines = owner_instructions.lines(owner_instructions.Joining(reading=reading, learner=learner, limits=[]))
     return lines[next(i for i, line in enumerate(lines) if "p2p-labeldp peer" in line) :]
 
 
@@ -91,9 +93,9 @@ def test_the_command_of_look_keeps_the_commas(capsys):
 
 @pytest.mark.parametrize("classes", [("low risk", "high risk"), SURVEY, ("<=50K", ">50K"), ("süß", "a & b")])
 def test_owners_get_double_quotes_which_every_shell_reads(classes):
-    (command,) = instructions(classes, learner="ID@[::1]:7800")
+    (command,) = instructions(classes, host="2001:db8::1")
     assert "'" not in command
-    assert command.endswith('--learner "ID@[::1]:7800"')
+    assert command.endswith(f'--learner "{bytes(32).hex()}@[2001:db8::1]:7800"')
 
 
 def test_owners_get_a_form_for_each_shell_if_shells_differ():

@@ -13,6 +13,7 @@ import pytest
 from support.features import WINDOWS
 from support.network.free_ports import free_ports
 
+from p2p_labeldp import config
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.options import round_source
 from p2p_labeldp.experiment import deployed_learner, public_round, suggested_clusters
@@ -73,6 +74,7 @@ def test_learner_runs_the_manifest_of_a_table_without_labels(monkeypatch, capsys
         (["missing.csv", "--classes", "no,yes"], "TABLE: "),
         ([*TABLE, "--clusters", "41"], "--clusters: 41 given"),
         ([*TABLE, "--set", "exchange.quorum=5"], "20 members are needed in a cluster, but 5 peers"),
+        ([*TABLE, "--set", "exchange.quorum=5"], "such as --cluster-size 5"),
         (["iris", "--classes", "no,yes"], "--classes: given, but 'iris' is not a table"),
         (["--label", "cheated", "--classes", "no,yes"], "given without a table; name the file"),
         ([f"missing{public_round.SUFFIX}"], "can't be read: No such file"),
@@ -210,3 +212,10 @@ def test_a_configuration_in_a_pipe_is_read_only_once(capsys):
     assert main(["learner", f"/dev/fd/{reading}", "--listen", "nowhere"]) == 2
     os.close(reading)
     assert "--listen" in capsys.readouterr().err  # which is checked after the round is planned
+
+
+@pytest.mark.medium
+def test_a_size_without_effect_on_a_planned_round_keeps_its_minimum_size():
+    planned = public_round.of(public_round.prepare_deployed(config.load("iris")))
+    Path(f"r{public_round.SUFFIX}").write_text(planned.to_json())
+    assert public_round.read(f"r{public_round.SUFFIX}", ["clusters.size=10"]).config == planned.config

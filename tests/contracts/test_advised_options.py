@@ -70,12 +70,12 @@ EXCEPTIONS = {
     ],
     "it says what another party must type": [
         ("cli.dialogue.limits.missing_settings", "--epsilon --set", "peer"),
-        ("cli.output.owner_instructions.", "--enrolment --learner --max-epsilon --max-local-epsilon", "learner"),
-        ("cli.output.owner_instructions.", "--mechanism --minimum-size --trust-learner", "learner"),
+        ("cli.output.owner_instructions.", "--count --enrolment --learner", "learner"),
+        ("cli.output.owner_limits.", "--colluders --max-colluder-epsilon --max-epsilon --max-local-epsilon", "learner"),
+        ("cli.output.owner_limits.", "--mechanism --minimum-size --trust-learner", "learner"),
         ("experiment.deployed_learner._warn_of_older_members", "--trust-learner", DEPLOYING),
-        ("experiment.tolerated_colluders.peer_options", "--colluders --max-colluder-epsilon", DEPLOYING),
+        ("experiment.tolerated_colluders.announcement", "--colluders", DEPLOYING),
         ("results.masked_rounds._ONLY_IF_DEMANDED", "--colluders", ANYONE),
-        ("optional.updates.deployed_learner.peer_options", "--max-epsilon --max-local-epsilon --updates", DEPLOYING),
     ],
     "it is chosen by the command or function that was called": [
         ("accounting.rule_arguments.", "adversary= pool= rule=", ANYONE),

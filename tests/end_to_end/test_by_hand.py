@@ -242,6 +242,9 @@ LEARNER = "0" * 64 + "@127.0.0.1:7800"
     ("changes", "complaint"),
     [
         ({"--learner": "nobody"}, "--learner: 'nobody' given; id@host:port is needed"),
+        ({"--learner": "127.0.0.1:7800"}, 'address that the learner prints after "the learner is"'),
+        ({"--key": "none.key"}, "create one with `p2p-labeldp keygen none.key`"),
+        ({"example": "none.json"}, "`p2p-labeldp examples` writes"),
         ({"--contact": "x@y"}, "--contact: 'x@y' given; id@host:port is needed"),
         ({"--listen": "7801"}, "--listen: '7801' given; host:port is needed"),
         ({"--key": "none.key"}, "--key: 'none.key' can't be read"),

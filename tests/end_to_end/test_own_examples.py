@@ -49,10 +49,13 @@ def learner(*settings):
     table = ["features.csv", "--label", "ill", "--classes", "no,yes", "--key", "learner.key", "--out", "results"]
     listening = "--listen", f"127.0.0.1:{free_ports(1)[0]}"
     with Command("learner", *table, *listening, *settings, logs=Path("logs").absolute()) as serving:
-        up_to_the_command = serving.says(r"(?sm)\A.*?^ *p2p-labeldp peer.*?\n")[0]
+        up_to_the_command = serving.says(r"(?sm)\A.*?^ +[^\n]* peer my.json.*?\n")[0]
         said = [line.strip() for line in up_to_the_command.splitlines()]
         assert "'pain' is one of 'none', 'other', 'typical', or null if unknown or none of these." in said
-        yield next(line for line in said if line.startswith("{")), shlex.split(said[-1])[1:]
+        yield (
+            next(line for line in said if line.startswith("{")),
+            shlex.split(said[-1][said[-1].index("peer my.json") :]),
+        )
         out = serving.output()
         assert serving.process.exitcode == 0, serving.said()
         assert "knew their whole cluster" not in out
@@ -60,7 +63,9 @@ def learner(*settings):
 
 def visit(command, number, features, *more):
     Path("my.json").write_text(json.dumps({"features": features, "label": "yes"}))
-    return main([f"{number}.key" if word == "my.key" else word for word in (*command, "--once", *more)])
+    return main(
+        [f"{number}.key" if word == "my.key" else word for word in (*command, "--once", "--max-epsilon=1", *more)]
+    )
 
 
 def test_three_people_correct_their_mistakes_and_report_the_features_of_predict(capsys):

@@ -3,7 +3,7 @@
 import pytest
 
 from p2p_labeldp import config, experiment
-from p2p_labeldp.cli.output.owner_instructions import options_for_labels
+from p2p_labeldp.cli.output import owner_limits
 from p2p_labeldp.experiment import needed_members, tolerated_colluders
 
 RECIPE = ("exchange.quorum=40", "mechanism.colluders=8", "mechanism.tolerated_loss=0.25")
@@ -53,10 +53,9 @@ def test_a_quorum_that_is_too_small_for_the_cheats_is_named():
 )
 def test_owners_are_told_to_demand_the_number_that_every_group_tolerates(settings, colluders):
     parameters = parameters_of(*settings, "mechanism.target_epsilon=0.5")
-    options = f"--colluders {colluders} --max-colluder-epsilon 0.5"
-    assert options in options_for_labels(parameters)
-    assert options in tolerated_colluders.announcement(parameters)
+    assert f"holds against {colluders} malicious members" in " ".join(owner_limits.of_labels(parameters))
+    assert f"up to {colluders} with --colluders" in tolerated_colluders.announcement(parameters)
 
 
 def test_owners_are_not_told_to_demand_zero():
-    assert "--colluders" not in options_for_labels(parameters_of("mechanism.colluding_share=0"))
+    assert "--colluders" not in " ".join(owner_limits.of_labels(parameters_of("mechanism.colluding_share=0")))

@@ -8,7 +8,7 @@ from pathlib import Path
 import typer
 
 from p2p_labeldp.cli.options import exit_status as statuses
-from p2p_labeldp.cli.output import next_commands, owner_instructions
+from p2p_labeldp.cli.output import next_commands, owner_instructions, owner_limits
 from p2p_labeldp.cli.usage.learner import LearnerOptions
 from p2p_labeldp.data import datasets
 from p2p_labeldp.network.exits import Exit
@@ -33,14 +33,21 @@ def lead(
         say("warning: without --out, the model is not saved")
 
     def invite(address: Address, parameters: FederationTerms) -> None:
-        fitting = deployed_learner.peer_options(parameters)
-        is_enrolled = parameters.enrolment_key is not None
-        for line in owner_instructions.lines(
-            run.public.reading, address, fitting, is_enrolled=is_enrolled, has_tls=setup.tls is not None
-        ):
+        report_epsilon, total_epsilon = deployed_learner.local_epsilons(parameters)
+        joining = owner_instructions.Joining(
+            reading=run.public.reading,
+            learner=address,
+            limits=owner_limits.of_updates(report_epsilon=report_epsilon, total_epsilon=total_epsilon),
+            data_set=run.config.data.name if run.config.data.name in datasets.known() else None,
+            peers=parameters.population,
+            needs_enrolment=parameters.enrolment_key is not None,
+            has_tls=setup.tls is not None,
+            is_updates=True,
+        )
+        for line in owner_instructions.lines(joining):
             say(line)
 
-    has_owners = run.config.data.name not in datasets.known() and options.source.has_owners(run)
+    has_owners = options.source.has_owners(run)
     work = partial(deployed_learner.lead, run, setup, say=say, out=out, invite=invite if has_owners else None)
     ended = event_loop.run(stopping.around(work, cancel=options.is_interruptible))
     if ended is None:

@@ -245,7 +245,7 @@ def _of_configuration(asked: data_source.Subject, say: _Say) -> Config:
     from p2p_labeldp.data.user_tables.merged_notes import merged
     from p2p_labeldp.experiment import default_count, preparation, public_round
 
-    config = asked.config
+    config = asked.config if "data.peers" in asked.given else public_round.with_rows_for_quorum(asked.config)
     table = preparation.own_table(config)
     for finding in merged(table.findings) if table else ():
         if not finding.reads_labels:  # the log of a learner is often kept

@@ -28,7 +28,7 @@ class NextCommand(NamedTuple):
     @property
     def line(self) -> str:
         """The command as a shell takes it."""
-        return _line(self.words)
+        return command_line(self.words)
 
 
 def section(commands: Sequence[NextCommand], *more: layout.Part, in_order: bool = False) -> layout.TextSection:
@@ -75,7 +75,7 @@ def with_saved_run(directory: str, *, claimed: bool = False, table: str | None =
 
 def quick_measurement() -> str:
     """Returns the command that draws epsilon falling with the cluster size."""
-    return _line(_quick_measurement_words())
+    return command_line(_quick_measurement_words())
 
 
 def _quick_measurement_words() -> list[str]:
@@ -221,10 +221,11 @@ def _with_result(result: str, table: str | None) -> list[NextCommand]:
     return [check, NextCommand("predict", ["predict", result, as_argument(table)])]
 
 
-def _line(words: Sequence[str]) -> str:
+def command_line(words: Sequence[str]) -> str:
+    """Returns the line to paste. Unless the words begin with another program, it starts ours."""
     from p2p_labeldp.data.user_tables.findings import quoted
 
-    line = quoted(words if words[0] in ("docker", "kubectl") else [*_program(), *words])
+    line = quoted(words if words and words[0] in ("docker", "kubectl") else [*_program(), *words])
     # PowerShell takes a line that begins with quotes for a text, unless its operator & comes first.
     return f"& {line}" if sys.platform == "win32" and line.startswith('"') else line
 

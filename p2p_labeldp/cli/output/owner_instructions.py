@@ -1,117 +1,198 @@
-"""What a learner prints for the organiser to send to every owner: an example to fill in, and the peer's command.
+"""What a learner prints so that owners can start their peers: the files that they need, and the peer's command.
 
-The example has only the names of the columns. A row of the table would disclose a person, and would be accepted if
-somebody forgot to change it. The command never has a label id: with a new one, an owner who has answered the question
-before would release a second flip.
+The command never has an option that sets or loosens a limit, because people paste it without reading it. Limits are
+the owner's choice, so ``owner_limits`` only describes them. Nor does it have a label id: with a new one, an owner who
+has answered the question before would release a second flip.
+
+The example of a table has only the names of the columns. A row would disclose a person, and would be accepted if
+somebody forgot to change it.
 """
 
 from __future__ import annotations
 
 import json
-import math
 import re
 import shlex
+import shutil
+import sys
+import textwrap
 from collections.abc import Iterator
-from itertools import pairwise
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from p2p_labeldp.cli.dialogue import offer
-from p2p_labeldp.data import class_lists, user_tables
-from p2p_labeldp.data.user_tables.column_description import describe_allowed_values, quote, quote_list
+from p2p_labeldp.cli.output import next_commands, owner_limits
+from p2p_labeldp.data import class_lists, datasets
+from p2p_labeldp.data.user_tables.column_description import describe_allowed_values, has_median, quote, quote_list
+from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.own_row import BLANK
-from p2p_labeldp.experiment import tolerated_colluders
-from p2p_labeldp.mechanisms.randomized_response import local_epsilon
+from p2p_labeldp.experiment import public_round
 from p2p_labeldp.network import own_features
-from p2p_labeldp.protocol.peer.policy import Policy
-from p2p_labeldp.reports.chances import about_guessing
-from p2p_labeldp.reports.epsilon_scale import STRONG_UP_TO
+from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.runtime.address import format_place, is_loopback
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import TableReading
     from p2p_labeldp.experiment import PreparedRun
-    from p2p_labeldp.protocol.round_parameters import RoundParameters
     from p2p_labeldp.runtime.address import Address
 
-_LISTEN = "--listen MY_HOST:7801"
+_TO_COPY = " " * 4  # begins a line that is pasted, and so is never wrapped
+_USUAL_PORT = 7801
+_MAX_DESCRIBED_NUMBERS = 4  # more columns of plain numbers share one line, so that the text fits on a screen
 _SPECIAL_IN_DOUBLE_QUOTES = re.compile(r'[$`!"“”„]|%\w|%.*%|\\(?!,)')
 """What a POSIX shell, PowerShell or cmd does not take literally between double quotes."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Joining:
+    """What an owner must know to join a round.
+
+    Args:
+        reading: The classes and the columns.
+        learner: The learner's address.
+        limits: Sentences about what the round offers, and about the limits that the owner can choose.
+        data_set: The name of the bundled data whose rows the peers are to hold; None for a user's table.
+        peers: The number of expected peers.
+    """
+
+    reading: TableReading
+    learner: Address
+    limits: list[str]
+    data_set: str | None = None
+    peers: int = 0
+    needs_port: bool = False
+    needs_enrolment: bool = False
+    has_tls: bool = False
+    is_updates: bool = False
+
+    @property
+    def is_local(self) -> bool:
+        """Whether only peers on the learner's computer can reach it."""
+        return is_loopback(self.learner.host)
+
+    @property
+    def first_port(self) -> int:
+        """A port for a peer. On the learner's computer, the peers count on from the learner's port."""
+        return self.learner.port + 1 if self.is_local and self.learner.port < 65_000 else _USUAL_PORT
+
+
 def for_labels(prepared: PreparedRun, learner: Address, *, has_tls: bool) -> list[str]:
-    """Returns the lines for a round of labels on a user's table: for owners with a file, and for the dialogue."""
-    if prepared.reading is None or prepared.split.name != user_tables.NAME:
-        return []
+    """Returns the lines for a round of labels: for owners with a file, and with a table also for the dialogue."""
     parameters = prepared.deployed_terms
-    is_enrolled = parameters.enrolment_key is not None
-    return [
-        *lines(prepared.reading, learner, options_for_labels(parameters), is_enrolled=is_enrolled, has_tls=has_tls),
-        *offer.lines(parameters, prepared.reading.columns, learner, has_tls=has_tls),
-    ]
-
-
-def lines(reading: TableReading, learner: Address, options: str, *, is_enrolled: bool, has_tls: bool) -> list[str]:
-    """Returns the lines to print. ``options`` are those that fit the round, among them a limit."""
-    if not own_features.encode_description(reading.columns):
-        return ["note: the table is too wide to describe to the peers, so they must give their features as lists"]
-    example = {"features": dict.fromkeys((column.name for column in reading.columns), BLANK), "label": BLANK}
-    written = json.dumps(example, ensure_ascii=False)
-    classes = class_lists.as_list(reading.classes)
-    command = ["p2p-labeldp peer my.json --key my.key"]
-    preparations = [
-        "  Create your key, unless you have one. Keep it and the files beside it, which record what you have released:",
-        "    p2p-labeldp keygen my.key",
-    ]
-    if is_enrolled:
-        command.append("--enrolment my.enrolment")
-        preparations.append("  Send the id that it prints to the enrolling party, and save the reply as my.enrolment.")
-    command.append(
-        f"--classes {_quote_for_any_shell(classes)} {options} --learner {_quote_for_any_shell(str(learner))}"
+    joining = Joining(
+        reading=public_round.reading_of(prepared),
+        learner=learner,
+        limits=owner_limits.of_labels(parameters),
+        data_set=prepared.split.name if prepared.split.name in datasets.known() else None,
+        peers=parameters.quorum or int(prepared.sizes.sum()),
+        needs_port=not parameters.mail,
+        needs_enrolment=parameters.enrolment_key is not None,
+        has_tls=has_tls,
     )
-    has_port = _LISTEN in options
-    if has_port:
-        preparations.append("  MY_HOST stands for the name or address at which others reach your computer.")
-    if has_tls and has_port:
-        command.append("--tls-certificate my.pem --tls-key my-key.pem")
-        preparations.append("  Save a certificate for that host as my.pem, and its private key as my-key.pem.")
-    if has_tls:
-        command.append("--tls-authority authority.pem")
-        preparations.append("  Save the certificate of the round's authority as authority.pem.")
-    return [
-        "send the following to every owner who takes part with a file:",
-        f"  Save this line as my.json, and replace each {BLANK} with your own value. Write null without quotes.",
-        f"    {written if written.isprintable() else json.dumps(example)}",
-        *(f"  {quote(column.name)} is {describe_allowed_values(column)}." for column in reading.columns),
-        f"  The label, your answer for {quote(reading.label)}, is one of {quote_list(reading.classes)}.",
-        *preparations,
-        *_explanations(options.split()),
-        "  Then run this command, with the names of your own files:",
-        f"    {' '.join(command)}",
-        *_lines_for_windows(classes),
-    ]
+    if joining.data_set is not None:
+        return lines(joining)
+    return [*lines(joining), *offer.lines(parameters, joining.reading.columns, learner, has_tls=has_tls)]
 
 
-def _explanations(options: list[str]) -> Iterator[str]:
-    """Yields a line for each option that weakens the owner's protection. The learner has chosen it, not the owner."""
-    for option, value in pairwise([*options, ""]):
-        if option.startswith("--max-") and option.endswith("epsilon") and float(value) > STRONG_UP_TO:
-            guessing = about_guessing(float(value), _largest_delta(option, options))
-            yield (
-                f"  {option} {value} is a weaker limit than {STRONG_UP_TO:g}. With it, {guessing}. The limit is"
-                " your choice: with a lower one, your peer refuses this round."
-            )
-        elif option == "--trust-learner":
-            yield (
-                "  --trust-learner says that you trust the learner to follow the protocol and not to watch the network."
-                " Otherwise it can learn much more about your answer than your limit allows."
-            )
+def lines(joining: Joining) -> list[str]:
+    """Returns the lines to print. In a terminal, the sentences are wrapped between words."""
+    steps = _for_a_table(joining) if joining.data_set is None else _for_bundled_data(joining)
+    if not layout.is_terminal(sys.stderr):
+        return list(steps)
+    width = shutil.get_terminal_size().columns
+    wrapper = textwrap.TextWrapper(width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False)
+    return [line for step in steps for line in ([step] if step.startswith(_TO_COPY) else wrapper.wrap(step))]
 
 
-def _largest_delta(limit: str, options: list[str]) -> float:
-    """Returns the delta that goes with a limit on epsilon, in the smallest cluster that the options accept."""
-    if limit == "--max-local-epsilon" or "--updates" in options or "masked_counts" in options:
-        return 0.0
-    size = dict(pairwise(options)).get("--minimum-size", Policy().minimum_size)
-    return 1 / int(size) ** 2
+def _for_bundled_data(joining: Joining) -> Iterator[str]:
+    """Yields the steps for a person who tries a round, and so starts all its peers."""
+    yield "to try this round, first write an example for each peer:"
+    yield _command(joining, f"examples {joining.data_set} --count {max(joining.peers, 2)} --out people")
+    yield from (f"  {sentence}" for sentence in joining.limits)
+    yield "  Create a key for the first peer, and start it in another terminal:"
+    yield from _key_and_command(joining, example="people/0.json", name="0")
+    port = f" and the port {joining.first_port + 1}" if joining.needs_port else ""
+    yield f"  Do the same with people/1.json{',' if port else ' and'} 1.key{port}, and so on."
+
+
+def _for_a_table(joining: Joining) -> Iterator[str]:
+    """Yields the steps that the organiser sends to the owners."""
+    yield "send the following to every owner who takes part with a file:"
+    yield from _example(joining.reading)
+    yield from (f"  {sentence}" for sentence in joining.limits)
+    if not (joining.needs_enrolment or joining.is_updates):
+        yield f"  {owner_limits.OF_AN_OPEN_ROUND}"
+    if joining.is_local:
+        own = "files and its own port" if joining.needs_port else "files"
+        yield f"  Each peer on this computer needs its own {own}."
+    yield "  Create your key, unless you have one. Keep it and the files beside it, which record what you released:"
+    yield from _key_and_command(joining, example="my.json", name="my")
+
+
+def _example(reading: TableReading) -> Iterator[str]:
+    """Yields the example to fill in, and the values that it allows."""
+    if own_features.encode_description(reading.columns):
+        example = {"features": dict.fromkeys((column.name for column in reading.columns), BLANK), "label": BLANK}
+        written = json.dumps(example, ensure_ascii=False)
+        yield f"  Save this line as my.json, and replace each {BLANK} with your own value. Write null without quotes."
+        yield _TO_COPY + (written if written.isprintable() else json.dumps(example))
+        yield from _allowed_values(reading)
+    else:
+        count = len(reading.features)
+        yield f"  The table is too wide to describe. Save this as my.json, with your {count:,} features as numbers:"
+        yield _TO_COPY + json.dumps({"features": [BLANK], "label": BLANK})
+    yield f"  The label, your answer for {quote(reading.label)}, is one of {quote_list(reading.classes)}."
+
+
+def _allowed_values(reading: TableReading) -> Iterator[str]:
+    numbers = {
+        one.name for one in reading.columns if isinstance(one, NumberColumn) and has_median(one) and not one.unit
+    }
+    summarised = numbers if len(numbers) > _MAX_DESCRIBED_NUMBERS else set()
+    described = [column for column in reading.columns if column.name not in summarised]
+    for column in described:
+        yield f"  {quote(column.name)} is {describe_allowed_values(column)}."
+    if summarised:
+        which = "Every other feature" if described else "Every feature"
+        yield f"  {which} is a number without a unit, or null if unknown. Your peer says if one is unusual."
+
+
+def _key_and_command(joining: Joining, *, example: str, name: str) -> Iterator[str]:
+    """Yields the command for a key, what else must be prepared, and the peer's command. ``name`` begins each file's."""
+    classes = class_lists.as_list(joining.reading.classes)
+    words = [f"peer {example} --key {name}.key --classes {_quote_for_any_shell(classes)}"]
+    preparations = []
+    if joining.is_updates:
+        words.append("--updates")
+    if joining.needs_enrolment:
+        words.append(f"--enrolment {name}.enrolment")
+        preparations.append(
+            f"Send the id that it prints to the enrolling party, and save the reply as {name}.enrolment."
+        )
+    if joining.needs_port and joining.is_local:
+        words.append(f"--listen {_quote_for_any_shell(format_place(joining.learner.host, joining.first_port))}")
+    elif joining.needs_port:
+        words.append(f"--listen MY_HOST:{joining.first_port}")
+        preparations.append("Replace MY_HOST by the name or address at which others reach your computer.")
+    if joining.has_tls and joining.needs_port:
+        words.append(f"--tls-certificate {name}.pem --tls-key {name}-key.pem")
+        preparations.append(f"Save a certificate for your host as {name}.pem, and its private key as {name}-key.pem.")
+    if joining.has_tls:
+        words.append("--tls-authority authority.pem")
+        preparations.append("Save the certificate of the round's authority as authority.pem.")
+    words.append(f"--learner {_quote_for_any_shell(str(joining.learner))}")
+
+    yield _command(joining, f"keygen {name}.key")
+    yield from (f"  {sentence}" for sentence in preparations)
+    if joining.data_set is None or preparations:
+        yield "  Then run this command, with your limit added:"
+    yield _command(joining, " ".join(words))
+    yield from _lines_for_windows(classes)
+
+
+def _command(joining: Joining, arguments: str) -> str:
+    """Returns a line to paste. For peers on this computer, it names the program in the way that works here."""
+    return f"{_TO_COPY}{next_commands.command_line([]) if joining.is_local else 'p2p-labeldp'} {arguments}"
 
 
 def _quote_for_any_shell(argument: str) -> str:
@@ -132,23 +213,3 @@ def _lines_for_windows(classes: str) -> list[str]:
     for_powershell = re.sub("['‘’‚‛]", r"\g<0>\g<0>", classes)
     for_cmd = classes.replace('"', '""')
     return [f"  In PowerShell, write --classes '{for_powershell}' instead, and in cmd --classes \"{for_cmd}\"."]
-
-
-def options_for_labels(parameters: RoundParameters) -> str:
-    """Returns the options with which a peer accepts a round of labels, and no round that reveals more."""
-    if parameters.target_epsilon is not None:
-        options = [f"--max-epsilon {parameters.target_epsilon!r}"]
-        if parameters.adversary != "malicious" and parameters.masking is None:
-            options.append("--trust-learner")
-    else:
-        local = local_epsilon(parameters.flip_probability or 0.0, len(parameters.classes))
-        # A round without noise meets no limit, and we do not tell owners to go without one.
-        limit = math.floor(100 * local + 1) / 100 if math.isfinite(local) else 10
-        options = [f"--max-local-epsilon {limit:g}"]
-    if parameters.masking is not None:
-        options += [*tolerated_colluders.peer_options(parameters), "--mechanism masked_counts"]
-    if parameters.minimum_size < Policy().minimum_size:
-        options.append(f"--minimum-size {parameters.minimum_size}")
-    if not parameters.mail:
-        options.append(_LISTEN)
-    return " ".join(options)

@@ -172,7 +172,7 @@ class PeerOptions(Options):
         """Returns what a peer with a file needs: EXAMPLE, ``--key``, ``--classes`` and ``--learner``."""
         needed = {"EXAMPLE": self.example, "--key": self.key, "--classes": self.classes, "--learner": self.learner}
         if missing := [option for option, value in needed.items() if value is None]:
-            raise ConfigurationError(f"Missing option '{missing[0]}'{_SEE_HELP}")  # in the words of typer
+            raise ConfigurationError(_describe_missing(missing, has_port=self.listen is not None or self.updates))
         return cast("tuple[str, str, str, str]", tuple(needed.values()))
 
     def _check_dialogue(self) -> None:
@@ -185,6 +185,18 @@ class PeerOptions(Options):
                 f" `winpty p2p-labeldp peer`, or use PowerShell){_SEE_HELP}"
             )
         options.refuse_others(option.name for option in parameters_of(PeerOptions) if option.name in self.given)
+
+
+def _describe_missing(options: list[str], *, has_port: bool) -> str:
+    """Returns the error for the missing options, with where each comes from. It begins in the words of typer."""
+    parts = [f"Missing option{'s' if len(options) > 1 else ''} {', '.join(map(repr, options))}"]
+    if not has_port:
+        parts.append("most rounds also need --listen HOST:PORT")
+    if "--key" in options:
+        parts.append("`p2p-labeldp keygen FILE` creates a key")
+    if options != ["--key"]:
+        parts.append("the learner prints a peer's whole command when it starts")
+    return "; ".join(parts) + _SEE_HELP
 
 
 USAGE = Usage(

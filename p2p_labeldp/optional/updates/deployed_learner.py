@@ -84,7 +84,8 @@ async def lead(
         )
         say(f"the learner is {address!s}; {what}; version {__version__}")
         say(f"classes: {','.join(parameters.classes)}")
-        say(f"private updates; these options of a peer fit the run: {peer_options(parameters)}")
+        one, total = local_epsilons(parameters)
+        say(f"private updates, with a local epsilon of {one:.12g} for one report and at most {total:.12g} for all")
         if parameters.enrolment_key is None:
             say(
                 f"the first {parameters.population:,} keys to apply become the peers, no matter who owns them;"
@@ -136,12 +137,10 @@ async def lead(
     return Led(await asyncio.to_thread(conclude), aggregator.envelope, peers)
 
 
-def peer_options(parameters: FederationTerms) -> str:
-    """Returns the options with which a peer accepts the run, and none that reveals more."""
+def local_epsilons(parameters: FederationTerms) -> tuple[float, float]:
+    """Returns the local epsilon of one report, and the largest total of a peer in the run."""
     report_epsilon = parameters.epsilon_direction + parameters.epsilon_magnitude
-    budget = parameters.budget or math.inf
-    local_epsilon = min(budget, parameters.rounds * report_epsilon)
-    return f"--updates --max-epsilon {report_epsilon:.12g} --max-local-epsilon {local_epsilon:.12g}"
+    return report_epsilon, min(parameters.budget or math.inf, parameters.rounds * report_epsilon)
 
 
 def _has_too_few_reporters(aggregator: Aggregator) -> bool:

@@ -93,8 +93,8 @@ def test_an_option_that_is_not_listed_as_harmless_is_refused(monkeypatch, capsys
     [
         ([], "Missing argument 'EXAMPLE'; only in a terminal can the command ask instead (in Git Bash, type `winpty"),
         ([f"{'a' * 64}@learner:1"], "EXAMPLE: an address is given; type only `p2p-labeldp peer`, press Enter"),
-        (["e.json"], "Missing option '--key'; see p2p-labeldp peer --help"),
-        (["e.json", "--key=k"], "Missing option '--classes'"),
+        (["e.json"], "Missing options '--key', '--classes', '--learner'; most rounds also need --listen HOST:PORT; `"),
+        (["e.json", "--key=k", "--listen=a:1"], "Missing options '--classes', '--learner'; the learner prints"),
         (["e.json", "--key=k", "--classes=a,b"], "Missing option '--learner'"),
     ],
 )

@@ -1,46 +1,166 @@
-"""The instructions for a file name every step, and explain each option that weakens the owner's protection."""
+"""Every learner prints a peer's command and the steps before it. The command leaves all limits to the owner."""
+
+import shlex
+from pathlib import Path
 
 import pytest
 from support.commands.scripted_dialogue import AGE
 from support.rounds.round_setup import LEARNER_ADDRESS
 
-from p2p_labeldp.cli.output import owner_instructions, peer_ending
+from p2p_labeldp import config, experiment
+from p2p_labeldp.cli import main
+from p2p_labeldp.cli.output import owner_instructions, owner_limits, peer_ending
+from p2p_labeldp.cli.output.owner_instructions import Joining
 from p2p_labeldp.data.user_tables import TableReading
+from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.events import Ended, Outcome, Reason
+from p2p_labeldp.experiment import deployed_learner
+from p2p_labeldp.optional.updates import deployed_learner as update_learner
+from p2p_labeldp.runtime.address import Address
 
 READING = TableReading(label="ill", classes=("no", "yes"), columns=(AGE,))
+REMOTE = Address(LEARNER_ADDRESS.peer_id, "learner.example", 7800)
+LOCAL = Address(LEARNER_ADDRESS.peer_id, "127.0.0.1", 7900)
+NO_LIMITS = {"--key", "--classes", "--listen", "--learner", "--updates"}
+TABLE = "t.csv --classes no,yes"
+UPDATES = "--set updates.rounds=2 --set data.peers=3"
 
 
-def instructions(options, *, is_enrolled=False, has_tls=False):
-    return owner_instructions.lines(READING, LEARNER_ADDRESS, options, is_enrolled=is_enrolled, has_tls=has_tls)
+def instructions(learner=REMOTE, reading=READING, **more):
+    return owner_instructions.lines(Joining(reading=reading, learner=learner, limits=[], **more))
 
 
-@pytest.mark.parametrize("options", ["--max-epsilon 1.0", "--max-epsilon 1.0 --listen MY_HOST:7801"])
-def test_every_file_and_placeholder_of_the_command_is_explained_before(options):
-    *steps, command = instructions(options, is_enrolled=True, has_tls=True)
+class Announced(Exception):
+    pass
+
+
+@pytest.fixture
+def opening(tmp_path, monkeypatch, capsys):
+    """Returns the lines with which a learner begins. It opens no port."""
+
+    async def labels(_prepared, setup, *_, **__):
+        setup.announce(LOCAL)
+        raise Announced
+
+    async def updates(run, *_, invite, **__):
+        invite(LOCAL, run.parameters())
+        raise Announced
+
+    monkeypatch.setattr(deployed_learner, "lead", labels)
+    monkeypatch.setattr(update_learner, "lead", updates)
+    monkeypatch.chdir(tmp_path)
+    Path("t.csv").write_text("age,ward\n" + "".join(f"{40 + i * i % 29},{'ab'[i % 2]}\n" for i in range(30)))
+
+    def lines(arguments):
+        with pytest.raises(Announced):
+            main(["learner", *arguments.split()])
+        return capsys.readouterr().err.splitlines()
+
+    return lines
+
+
+def peer_command(lines):
+    (command,) = (shlex.split(line) for line in lines if line.startswith("    ") and " --learner " in line)
+    return command[command.index("peer") :]
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        "by-hand",
+        "by-hand --set exchange.adversary=curious --set clusters.minimum_size=2 --set policy.minimum_size=2",
+        "by-hand --set mechanism.kind=masked_counts --set mechanism.colluders=2 --set exchange.quorum=10",
+        f"{TABLE} --epsilon 8",
+        f"{TABLE} --set mechanism.flip_probability=0.1",
+        f"{TABLE} {UPDATES}",
+        f"updates {UPDATES}",
+    ],
+)
+def test_every_learner_prints_a_command_without_limits_and_asks_for_one(opening, arguments):
+    lines = opening(arguments)
+    command = peer_command(lines)
+    assert {word for word in command if word.startswith("--")} <= NO_LIMITS
+    assert command[-1] == str(LOCAL)
+    assert sum("Choose your own limit" in line and "offers" in line for line in lines) == 1
+
+
+@pytest.mark.medium
+def test_the_printed_commands_of_a_trial_start_a_peer_that_warns(opening, monkeypatch, capsys):
+    started = []
+    monkeypatch.setattr("p2p_labeldp.cli.peer.take_part", lambda peers, **_: started.extend(peers))
+    for line in opening("by-hand --set exchange.quorum=5"):
+        if line.startswith("    "):
+            assert main(shlex.split(line)[1:]) == 0
+    assert len(started) == 1
+    assert len(list(Path("people").iterdir())) == 5
+    said = capsys.readouterr().err
+    assert "@127.0.0.1:7901" in said
+    assert "warning: no limit on epsilon is set" in said
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("name", ["by-hand", "iris"])
+def test_five_peers_are_told_a_size_with_which_they_fill_a_cluster(opening, name):
+    five = f"{name} --set exchange.quorum=5"
+    assert any("none can report" in line and "--cluster-size 5" in line for line in opening(five)) is (name == "iris")
+    said = " ".join(opening(f"{five} --cluster-size 5"))
+    assert "none can report" not in said
+    assert "in a cluster of 5" in said
+
+
+@pytest.mark.parametrize("needs_port", [False, True])
+def test_every_file_and_placeholder_of_the_command_is_explained_before(needs_port):
+    *steps, command = instructions(needs_port=needs_port, needs_enrolment=True, has_tls=True)
     assert "    p2p-labeldp keygen my.key" in steps
     names = [word.partition(":")[0] for word in command.split() if word.startswith(("my", "MY", "authority"))]
-    assert len(names) == (7 if "--listen" in options else 4)
+    assert len(names) == (7 if needs_port else 4)
     assert all(name in " ".join(steps) for name in names)
     assert "--label-id" not in " ".join([*steps, command])
 
 
+def test_many_columns_of_numbers_share_a_line():
+    columns = tuple(NumberColumn(name=f"x{i}", median=1.0) for i in range(30))
+    wide = instructions(reading=TableReading(label="ill", classes=("no", "yes"), columns=columns))
+    assert len(wide) == len(instructions())
+
+
+def test_a_table_that_cannot_be_described_gets_a_command_too(monkeypatch):
+    monkeypatch.setattr("p2p_labeldp.network.own_features.encode_description", lambda _: b"")
+    assert peer_command(instructions())
+
+
+def test_a_terminal_gets_wrapped_sentences_and_a_whole_command(monkeypatch):
+    whole = peer_command(instructions())
+    monkeypatch.setattr(owner_instructions.layout, "is_terminal", lambda _: True)
+    monkeypatch.setenv("COLUMNS", "60")
+    lines = instructions()
+    assert peer_command(lines) == whole
+    assert max(len(line) for line in lines if not line.startswith("    ")) <= 60
+
+
+@pytest.mark.medium
 @pytest.mark.parametrize(
-    ("options", "words"),
+    ("settings", "words"),
     [
-        ("--max-epsilon 9.0", "--max-epsilon 9.0 is a weaker limit than 1. With it, a guess between two equally"),
-        ("--max-epsilon 1e+300", "practically always"),
-        ("--max-local-epsilon 2.2", "at most 91 times in 100"),
-        ("--max-epsilon 1.1 --mechanism masked_counts", "at most 76 times in 100"),
-        ("--max-epsilon 1.1", "at most 78 times in 100"),
-        ("--max-epsilon 1.1 --minimum-size 2", "at most 82 times in 100"),
-        ("--updates --max-epsilon 1 --max-local-epsilon 18", "--max-local-epsilon 18 is a weaker limit"),
-        ("--max-epsilon 1.0 --trust-learner", "--trust-learner says that you trust the learner"),
+        ("mechanism.target_epsilon=9", "epsilon 9, which is weaker than 1: a guess between two equally"),
+        ("mechanism.flip_probability=0.1", "local epsilon 2.2, which is weaker than 1"),
+        ("mechanism.flip_probability=0.1", "at most 91 times in 100"),
+        ("mechanism.flip_probability=0", "flips no labels"),
+        ("mechanism.target_epsilon=1.1 mechanism.kind=masked_counts", "at most 76 times in 100"),
+        ("mechanism.target_epsilon=1.1", "at most 78 times in 100"),
+        ("mechanism.target_epsilon=1.1 clusters.minimum_size=2 policy.minimum_size=2", "at most 82 times in 100"),
+        ("clusters.minimum_size=2 policy.minimum_size=2", "unless you decide to add --minimum-size 2"),
+        ("exchange.adversary=curious", "unless you decide to add --trust-learner"),
     ],
 )
-def test_a_weak_option_is_explained(options, words):
-    assert words in " ".join(instructions(options))
-    assert len(instructions(options)) == len(instructions("--max-epsilon 1.0")) + 1
+def test_what_weakens_the_protection_is_explained(settings, words):
+    def sentences(*changes):
+        prepared = experiment.prepare(config.load("by-hand", changes), engine="processes", seed=None)
+        return " ".join(owner_limits.of_labels(prepared.deployed_terms))
+
+    assert words in sentences(*settings.split())
+    assert words not in sentences()
 
 
 def test_a_spent_label_says_what_another_label_id_is_for_and_what_it_costs():

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 import socket
 import ssl
 import sys
@@ -73,8 +74,10 @@ class Listener:
                     same.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, RECEIVE_BUFFER_BYTES)  # connections inherit it
                     same.listen(BACKLOG)
         except OSError as error:
+            is_taken = error.errno == errno.EADDRINUSE
+            reason = "another program or party uses this port; choose another one" if is_taken else error
             raise ConfigurationError(
-                f"cannot listen on {format_place(host, port)}: {error}", field="address"
+                f"cannot listen on {format_place(host, port)}: {reason}", field="address"
             ) from error
         return int(self._listener.sockets[0].getsockname()[1])
 
