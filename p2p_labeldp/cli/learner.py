@@ -28,7 +28,7 @@ from p2p_labeldp.cli.typed_lines import typed_lines
 from p2p_labeldp.cli.usage.learner import LearnerOptions
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import PreparedRun, Run, deployed_learner, learner_start
 from p2p_labeldp.experiment.organiser import Organiser
 from p2p_labeldp.experiment.public_round import PublicRound
@@ -70,10 +70,11 @@ def main(options: LearnerOptions) -> None:
         _lead_study(options)
         return
     plan = options.source.plan(notes=options.serving.say)  # reads the configuration or the table
-    if isinstance(plan, PublicRun):
-        _lead_private_updates(options, plan)
-    else:
-        _lead_labels(options, plan)
+    with renaming_field({"address": "--listen"}):  # the error for a port that is taken names the option
+        if isinstance(plan, PublicRun):
+            _lead_private_updates(options, plan)
+        else:
+            _lead_labels(options, plan)
 
 
 def _lead_labels(options: LearnerOptions, plan: _LabelPlan) -> None:

@@ -24,7 +24,7 @@ from p2p_labeldp.cli.output.peer_guarantee import Announcer
 from p2p_labeldp.cli.output.visits import Returns
 from p2p_labeldp.cli.running_peers import take_part
 from p2p_labeldp.cli.usage.peer import PeerOptions
-from p2p_labeldp.errors import check_number
+from p2p_labeldp.errors import check_number, renaming_field
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.options import keys_of, parse_learner_address
 from p2p_labeldp.network.own_features import GivenRow
@@ -38,7 +38,7 @@ def main(options: PeerOptions) -> int:
     """Reads the owner's files, takes part in a round of labels or in private updates, and returns the exit status."""
     start, run = _read_files(options)
     wants_status = options.exit_status or options.once
-    with locks_are_faults(wants_status):
+    with locks_are_faults(wants_status), renaming_field({"address": "--listen"}):
         status = _send_updates(options, start, run) if options.updates else _release_label(options, start, run)
     return int(status) if wants_status else 0
 

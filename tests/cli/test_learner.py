@@ -6,6 +6,7 @@ import logging
 import os
 import re
 import signal
+import socket
 import tempfile
 from pathlib import Path
 
@@ -219,3 +220,10 @@ def test_a_size_without_effect_on_a_planned_round_keeps_its_minimum_size():
     planned = public_round.of(public_round.prepare_deployed(config.load("iris")))
     Path(f"r{public_round.SUFFIX}").write_text(planned.to_json())
     assert public_round.read(f"r{public_round.SUFFIX}", ["clusters.size=10"]).config == planned.config
+
+
+@pytest.mark.medium
+def test_a_port_that_is_taken_names_the_option_and_the_remedy(capsys):
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        assert main(["learner", "--listen", f"127.0.0.1:{taken.getsockname()[1]}"]) == 2
+    assert re.search("--listen: cannot listen on .* choose another one", capsys.readouterr().err)
