@@ -218,6 +218,8 @@ def _announce_round(
     lines.append(_signal_notice(options, "round"))
     if options.source.has_owners(learner.plan):
         lines += owner_instructions.for_labels(prepared, address, has_tls=learner.setup.tls is not None)
+        if options.source.hurries_owners(prepared):
+            lines.append("note: to give people more time, start a new round with --peers N")
     for line in lines:
         options.serving.say(line)
 

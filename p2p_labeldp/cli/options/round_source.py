@@ -168,6 +168,12 @@ class CommandSource:
             return True
         return plan.config.policy.enrolment_key is None
 
+    def hurries_owners(self, prepared: PreparedRun) -> bool:
+        """Whether joining is too short to start peers by hand, although the user has not chosen its length."""
+        parameters = prepared.deployed_terms
+        is_chosen = self.subject is None or _JOIN in self.subject.given
+        return not (parameters.quorum or is_chosen) and parameters.deadlines.join < _SECONDS_BY_HAND
+
     def early_warnings(self, prepared: PreparedRun) -> list[str]:
         """Returns what the report of this round would warn of, as far as that is known before it opens."""
         from p2p_labeldp.reports.early_warnings import of_real_round

@@ -23,7 +23,7 @@ REMOTE = Address(LEARNER_ADDRESS.peer_id, "learner.example", 7800)
 LOCAL = Address(LEARNER_ADDRESS.peer_id, "127.0.0.1", 7900)
 NO_LIMITS = {"--key", "--classes", "--listen", "--learner", "--updates"}
 TABLE = "t.csv --classes no,yes"
-UPDATES = "--set updates.rounds=2 --set data.peers=3"
+UPDATES = "--set updates.rounds=2 --peers 3"
 
 
 def instructions(learner=REMOTE, reading=READING, **more):
@@ -69,10 +69,10 @@ def peer_command(lines):
     "arguments",
     [
         "by-hand",
-        "by-hand --set exchange.adversary=curious --set clusters.minimum_size=2 --set policy.minimum_size=2",
-        "by-hand --set mechanism.kind=masked_counts --set mechanism.colluders=2 --set exchange.quorum=10",
+        "by-hand --adversary curious --set clusters.minimum_size=2 --set policy.minimum_size=2",
+        "by-hand --set mechanism.kind=masked_counts --set mechanism.colluders=2 --peers 10",
         f"{TABLE} --epsilon 8",
-        f"{TABLE} --set mechanism.flip_probability=0.1",
+        f"{TABLE} --flip 0.1",
         f"{TABLE} {UPDATES}",
         f"updates {UPDATES}",
     ],
@@ -89,7 +89,7 @@ def test_every_learner_prints_a_command_without_limits_and_asks_for_one(opening,
 def test_the_printed_commands_of_a_trial_start_a_peer_that_warns(opening, monkeypatch, capsys):
     started = []
     monkeypatch.setattr("p2p_labeldp.cli.peer.take_part", lambda peers, **_: started.extend(peers))
-    for line in opening("by-hand --set exchange.quorum=5"):
+    for line in opening("by-hand --peers 5"):
         if line.startswith("    "):
             assert main(shlex.split(line)[1:]) == 0
     assert len(started) == 1
@@ -102,11 +102,17 @@ def test_the_printed_commands_of_a_trial_start_a_peer_that_warns(opening, monkey
 @pytest.mark.medium
 @pytest.mark.parametrize("name", ["by-hand", "iris"])
 def test_five_peers_are_told_a_size_with_which_they_fill_a_cluster(opening, name):
-    five = f"{name} --set exchange.quorum=5"
+    five = f"{name} --peers 5"
     assert any("none can report" in line and "--cluster-size 5" in line for line in opening(five)) is (name == "iris")
     said = " ".join(opening(f"{five} --cluster-size 5"))
     assert "none can report" not in said
     assert "in a cluster of 5" in said
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(("arguments", "is_short"), [("by-hand", True), (TABLE, True), ("by-hand --peers 5", False)])
+def test_a_short_wait_names_the_option_for_a_longer_one(opening, arguments, is_short):
+    assert any("more time" in line and "--peers N" in line for line in opening(arguments)) is is_short
 
 
 @pytest.mark.parametrize("needs_port", [False, True])
