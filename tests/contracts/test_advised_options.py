@@ -70,7 +70,7 @@ EXCEPTIONS = {
     ],
     "it says what another party must type": [
         ("cli.dialogue.limits.missing_settings", "--epsilon --set", "peer"),
-        ("cli.output.owner_instructions.", "--count --enrolment --learner", "learner"),
+        ("cli.output.owner_instructions.", "--enrolment --learner", "learner"),
         ("cli.output.owner_limits.", "--colluders --max-colluder-epsilon --max-epsilon --max-local-epsilon", "learner"),
         ("cli.output.owner_limits.", "--mechanism --minimum-size --trust-learner", "learner"),
         ("experiment.deployed_learner._warn_of_older_members", "--trust-learner", DEPLOYING),

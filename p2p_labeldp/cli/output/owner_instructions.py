@@ -107,7 +107,7 @@ def lines(joining: Joining) -> list[str]:
 def _for_bundled_data(joining: Joining) -> Iterator[str]:
     """Yields the steps for a person who tries a round, and so starts all its peers."""
     yield "to try this round, first write an example for each peer:"
-    yield _command(joining, f"examples {joining.data_set} --count {max(joining.peers, 2)} --out people")
+    yield _command(joining, f"examples {joining.data_set} --peers {max(joining.peers, 2)} --out people")
     yield from (f"  {sentence}" for sentence in joining.limits)
     yield "  Create a key for the first peer, and start it in another terminal:"
     yield from _key_and_command(joining, example="people/0.json", name="0")
