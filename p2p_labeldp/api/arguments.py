@@ -13,7 +13,7 @@ from numbers import Integral, Real
 from typing import Any, ParamSpec, TypeVar
 
 from p2p_labeldp import config
-from p2p_labeldp.config import unused_keys, uses
+from p2p_labeldp.config import hints, unused_keys, uses
 from p2p_labeldp.config.clusters import check_minimum, check_one_of
 from p2p_labeldp.config.common_settings import LOSS, PEERS, SETTINGS
 from p2p_labeldp.config.fields import dotted, fields
@@ -81,15 +81,19 @@ def dotted_settings(settings: Mapping[str, Any] | None) -> dict[str, Any]:
     values: dict[str, Any] = {}
     for key, value in _flattened(settings or {}, ""):
         if "." not in key or not all(key.split(".")) or "=" in key:
-            example = next((known for known in KEYS if known.endswith(f".{key}")), "data.peers")
-            raise ConfigurationError(
-                f"{reprlib.repr(key)} given; a key needs its section and its name, as in {example!r}", field="settings"
-            )
+            raise ConfigurationError(f"{reprlib.repr(key)} given; {_advice_for_key(key)}", field="settings")
         if key in values and values[key] != value:
             both = f"{reprlib.repr(values[key])} and {reprlib.repr(value)}"
             raise ConfigurationError(f"{both} given for {key}; give only one", field="settings")
         values[key] = value
     return values
+
+
+def _advice_for_key(word: str) -> str:
+    meant = hints.meaning("", word)
+    if meant is not None and meant not in KEYS:
+        return for_python(hints.advice_for(meant))
+    return f"a key needs its section and its name, as in {meant or 'data.peers'!r}"
 
 
 def _flattened(section: Mapping[str, Any], path: str) -> Iterator[tuple[str, Any]]:

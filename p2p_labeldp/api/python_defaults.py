@@ -25,7 +25,7 @@ from p2p_labeldp.config.given import Given, value_of
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment import suggested_clusters
+from p2p_labeldp.experiment import default_count
 from p2p_labeldp.mechanisms.kinds import Kind
 
 EPSILON = DefaultShare(1.0)
@@ -69,7 +69,7 @@ def completed(
     check_keys(config, use, replace(given, contradictions=contradictions), caller.names)
     if source.is_table and CLUSTERS.key not in caller:
         return with_suggested_clusters(config, table, seed=seed, engine=engine)
-    return config
+    return _with_possible_count(config, given, engine=engine, seed=seed, kind=kind)
 
 
 def with_suggested_clusters(
@@ -79,18 +79,19 @@ def with_suggested_clusters(
     if config.clusters.size is not None or (table is not None and table.groups is not None):
         return config
     split = experiment.split_of(config, seed=seed, table=table)
-    count = suggested_clusters.count_for(
-        len(split.train_labels),
-        config.clusters.minimum_size,
-        len(split.label_space),
-        kind=config.mechanism.kind,
-        target_epsilon=config.mechanism.target_epsilon or 1.0,
-        most=suggested_clusters.max_clusters_for_engine(engine, split),
-        most_to_save_calls=suggested_clusters.max_clusters_to_save_calls(
-            config, split.train_features.shape[1], split.label_space.classes
-        ),
-    )
-    return _with_values(config, {CLUSTERS.key: count})
+    return _with_values(config, {CLUSTERS.key: default_count.suggested(config, split, engine=engine)})
+
+
+def _with_possible_count(
+    config: Config, given: Given, *, engine: str, seed: int | None, kind: Kind | None = None
+) -> Config:
+    """Gives the table of a file the suggested clusters if the default is refused, as a command does."""
+    if not default_count.applies(config, given):
+        return config
+    split = experiment.split_of(config, seed=seed)
+    if default_count.refusal(config, split, engine=engine, seed=seed, kind=kind) is None:
+        return config
+    return with_suggested_clusters(config, None, seed=seed, engine=engine)
 
 
 def _defaults(base: Config, caller: CallerSettings) -> dict[str, Any]:
@@ -114,6 +115,7 @@ def _file_protects_better(base: Config, with_defaults: Config, given: Given, *, 
     if FLIP.key not in given.in_file or flip is None:
         return False
     loss = given.typed.get("mechanism.tolerated_loss", tolerated_loss.default_for(base))
+    with_defaults = _with_possible_count(with_defaults, given, engine=engine, seed=seed)
     prepared = experiment.prepare(with_defaults, engine=engine, seed=seed)
     plans = planning.plan_rosters(
         sorted(set(prepared.sizes.tolist())),

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from support.inputs.table_mistakes import lines, write
 
-from p2p_labeldp import config
+from p2p_labeldp import config, simulate
 from p2p_labeldp.cli import main
 
 FAST = "--engine population --json"
@@ -99,6 +99,15 @@ def test_options_of_a_table_change_the_file_and_bring_back_no_column(told):
 def test_value_can_be_spelt_as_in_its_option(line, key, value):
     Path("mine.toml").write_text(TABLE + line)
     assert getattr(config.load("mine.toml").data, key) == value
+
+
+@pytest.mark.medium
+@pytest.mark.filterwarnings("ignore::UserWarning")
+@pytest.mark.parametrize("more", ["", "[mechanism]\nflip_probability = 0.3\n"])
+def test_simulate_takes_a_small_table_in_a_file(told, more):
+    Path("mine.toml").write_text(TABLE + more)
+    command = json.loads(told(f"run mine.toml --seed 1 {FAST}").out)
+    assert simulate(data="mine.toml", seed=1).result.config_hash == command["config_hash"]
 
 
 @pytest.mark.slow
