@@ -11,7 +11,7 @@ from p2p_labeldp import config, experiment
 from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import SubsampledGaussian
 from p2p_labeldp.api import comparing
 from p2p_labeldp.api.comparing import methods
-from p2p_labeldp.api.comparing.trials import _trainer_rng
+from p2p_labeldp.api.comparing.one_trial import _trainer_rng
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.legacy.unused_functions import measured
 from p2p_labeldp.mechanisms.staged_rr import TwoStageRR
