@@ -19,7 +19,7 @@ _WORDS = {
     "peers": "clients participants people users parties samples rows quorum",
     "cluster_size": "size members group_size cluster_sizes",
     "clusters": "cluster k",
-    "epsilon": "eps ε target_epsilon epsilons privacy_budget",
+    "epsilon": "eps ε target_epsilon privacy_budget",
     "flip": "flip_probability flip_prob flip_rate flips noise f p",
     "adversary": "threat_model threat attacker",
     "model": "estimator base_estimator classifier clf",
@@ -153,6 +153,8 @@ def _by_meaning(title: str, unknown: str, names: Sequence[str], keys: Sequence[s
     meaning = _MEANINGS.get(word, word)
     if (title, meaning) in _REMEDIES:
         return _REMEDIES[title, meaning]
+    if meaning == "epsilons" and "epsilons" not in names:
+        return "`compare(epsilons=[...])` tries several values"
     if meaning == "label" and {"y", "label"} <= set(names):
         return "give the labels as y=, or the name of their column as label="
     for name in (f"num_{word}", word, *_ARGUMENTS.get(meaning, meaning).split()):

@@ -79,6 +79,12 @@ def printable(line: str, *, hidden: str = "?") -> str:
     return "".join(map(shown, range(len(line)), line))
 
 
+def shortened(name: str, most: int) -> str:
+    """Returns a user's name for something as one printable line of at most ``most`` characters."""
+    line = printable(name)
+    return line if len(line) <= most else f"{line[: most - 3]}..."
+
+
 def with_joiners(sentence: str) -> str:
     r"""Restores the half-spaces and joiners that ``repr`` has written as ``\u200c`` or ``\u200d`` in a quoted name."""
     return _ESCAPED_JOINER.sub(lambda match: unescaped(match[0]), sentence)

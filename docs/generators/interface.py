@@ -89,6 +89,8 @@ TOPICS = {
         Entry("api.comparing.Comparison", returned=True),
         Entry("api.comparing.Compared", returned=True),
         Entry("api.comparing.PairedDifference", returned=True),
+        Entry("api.comparing.Curves", returned=True),
+        Entry("api.comparing.CurvePoint", returned=True),
     ),
     "Run a protocol of your own": (
         Entry("Node"),

@@ -7,7 +7,7 @@ import inspect
 import json
 import re
 import reprlib
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from decimal import Decimal
 from numbers import Integral, Real
 from typing import Any, ParamSpec, TypeVar
@@ -15,7 +15,7 @@ from typing import Any, ParamSpec, TypeVar
 from p2p_labeldp import config
 from p2p_labeldp.config import hints, unused_keys, uses
 from p2p_labeldp.config.clusters import check_minimum, check_one_of
-from p2p_labeldp.config.common_settings import LOSS, PEERS, SETTINGS
+from p2p_labeldp.config.common_settings import EPSILON, LOSS, PEERS, SETTINGS
 from p2p_labeldp.config.fields import dotted, fields
 from p2p_labeldp.config.given import KEYS, Given
 from p2p_labeldp.config.scopes import SCOPES
@@ -244,4 +244,6 @@ def _check_number(name: str, value: object, kind: str, or_none: str = "") -> Non
         return
     if isinstance(value, bool) or not isinstance(value, Integral if kind == "int" else Real):
         wanted = "one whole number" if kind == "int" else "one number"
-        raise ConfigurationError(f"{reprlib.repr(value)} given; {wanted} is needed", field=name)
+        is_list = name in EPSILON.names and isinstance(value, Iterable) and not isinstance(value, str)
+        several = "; `compare(epsilons=[...])` tries several" if is_list else ""
+        raise ConfigurationError(f"{reprlib.repr(value)} given; {wanted} is needed{several}", field=name)

@@ -6,7 +6,7 @@ They return results with a ``frame()``.
 from __future__ import annotations
 
 import tempfile
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Literal
 
@@ -18,7 +18,7 @@ from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warns_without_rule
 from p2p_labeldp.accounting.views import PERMUTE
-from p2p_labeldp.api import array_warnings, comparing, measuring, own_mechanism, python_defaults
+from p2p_labeldp.api import array_warnings, comparing, curve_arguments, measuring, own_mechanism, python_defaults
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import (
     Default,
@@ -30,7 +30,8 @@ from p2p_labeldp.api.arguments import (
 )
 from p2p_labeldp.api.chosen_data import Frame, data_arguments
 from p2p_labeldp.api.common_arguments import caller_settings, check_flip_or_epsilon, one_value
-from p2p_labeldp.api.comparing import Comparison
+from p2p_labeldp.api.comparing import Comparison, Curves
+from p2p_labeldp.api.data_name import data_name
 from p2p_labeldp.api.measuring import MeasureSettings, peer_plan, printed_tables, result_files, saved_rows
 from p2p_labeldp.api.notebook_results import AccountResult as AccountResult
 from p2p_labeldp.api.notebook_results import MeasureResult as MeasureResult
@@ -41,6 +42,7 @@ from p2p_labeldp.api.simulation import Engine as Engine
 from p2p_labeldp.api.simulation import Simulated as Simulated
 from p2p_labeldp.api.simulation import simulate as simulate
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS
+from p2p_labeldp.config.common_settings import CLUSTERS
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
@@ -269,9 +271,11 @@ def measure(
     if text := printed_tables.unconverged(rows):
         convergence.report(text)
     by_size = {row.cluster_size: row for row in rows}
-    return MeasureResult(rows=tuple(by_size[size] for size in sizes))
+    ordered = tuple(by_size[size] for size in sizes)
+    return MeasureResult(rows=ordered, data=data_name(config), fixed_epsilon=question.fixed_epsilon)
 
 
+@curve_arguments.typed_by_epsilons
 @own_errors
 def compare(
     X: Any = None,
@@ -282,6 +286,7 @@ def compare(
     classes: Sequence[Any] | None = None,
     peers: int | None = None,
     epsilon: float = python_defaults.EPSILON,
+    epsilons: Iterable[float] | None = None,
     clusters: int | None = None,
     cluster_size: int | None = None,
     minimum_size: int = python_defaults.MINIMUM_SIZE,
@@ -296,7 +301,7 @@ def compare(
     adversary: Adversary | None = None,
     settings: Mapping[str, Any] | None = None,
     dask: str | None = None,
-) -> Comparison:
+) -> Comparison | Curves:
     """Returns the accuracy that each mechanism reaches at the same epsilon. **It reads the true labels many times.**
 
     Use it to choose a mechanism, on data that need no protection. The mechanisms protect against different adversaries,
@@ -310,6 +315,8 @@ def compare(
         classes: The label space. Default: the values in ``y``.
         peers: Number of rows that become peers. Default: all that are not held out.
         epsilon: Target of every mechanism. The mechanisms protect against different adversaries.
+        epsilons: Up to 100 targets, in place of ``epsilon``. The result is then ``Curves``, whose ``plot()`` draws the
+            accuracy against them.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         cluster_size: Clusters of this many members or a few more, in place of ``clusters``.
         minimum_size: Clusters with fewer members are merged.
@@ -323,7 +330,8 @@ def compare(
         trials: Number of trials, 2 to 1000, each with other held-out rows.
         seed: A number or a NumPy generator makes the comparison repeatable.
         random_state: Another name of ``seed``.
-        mechanism: Your own class or object, which gets the row ``own``.
+        mechanism: Your own class or object, which gets the row ``own``. With ``epsilons``, it is drawn in place of
+            masked counts, and so is a key such as ``cluster_rr``.
         adversary: The learner against which the epsilon of resampling holds, as in ``simulate``.
         settings: Values of the configuration by their keys: ``{"data.leave_out": ["name"]}``.
         dask: Address of a Dask scheduler. Its workers run the trials, and get the true labels.
@@ -337,13 +345,14 @@ def compare(
         >>> comparison.rows[0].key
         'resampling'
     """
+    targets = curve_arguments.checked(epsilons, epsilon, settings)
     run_seed = seed_of(one_value(seed=seed, random_state=random_state))
     source = data_arguments(X, y, data, label)
     check_cluster_arguments(clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
     caller = caller_settings(
         source.settings_beside(settings),
         peers=peers,
-        epsilon=epsilon,
+        epsilon=min(targets, default=epsilon),
         clusters=clusters,
         cluster_size=cluster_size,
         minimum_size=minimum_size,
@@ -357,7 +366,13 @@ def compare(
     config = python_defaults.completed(base, table, source, caller, Use("compare"), seed=run_seed)
     array_warnings.warn_of_table(table or own_table(config), names=True)
     kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
-    comparison = comparing.compare(config, seed=run_seed, trials=trials, table=table, kind=kind, dask=dask)
-    if comparison.unconverged:
-        convergence.report(comparison.unconverged)
-    return comparison
+    result: Comparison | Curves
+    if targets:
+        are_suggested = source.is_table and CLUSTERS.key not in caller
+        configs = curve_arguments.configs_at(targets, config, table, seed=run_seed, are_suggested=are_suggested)
+        result = comparing.compare_epsilons(configs, seed=run_seed, trials=trials, table=table, kind=kind, dask=dask)
+    else:
+        result = comparing.compare(config, seed=run_seed, trials=trials, table=table, kind=kind, dask=dask)
+    if result.unconverged:
+        convergence.report(result.unconverged)
+    return result

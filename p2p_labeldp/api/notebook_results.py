@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 import msgspec
 
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.api.accountant import Accountant, conditions_of_rounds
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.measuring import Row, printed_tables, result_files, short_answer
@@ -60,12 +61,15 @@ class AccountResult(Tabular):
         )
 
 
+@fills_added_fields
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class MeasureResult(Tabular):
     """Result of ``measure``. Printing it shows a table, and ``frame()`` has a row for each cluster size.
 
     Args:
         rows: One for each size, in the order of the sizes that were given.
+        data: Name of the data on which the accuracy was measured.
+        fixed_epsilon: The target that the flip probability of each size was planned for, if there is one.
 
     Example:
         >>> from p2p_labeldp import measure
@@ -75,10 +79,20 @@ class MeasureResult(Tabular):
     """
 
     rows: tuple[Row, ...]
+    data: str = field(default="", compare=False)
+    fixed_epsilon: float | None = field(default=None, compare=False)
 
     def _rows(self) -> list[dict[str, Any]]:
         records = map(msgspec.structs.asdict, self.rows)
         return [{key: value for key, value in record.items() if key != "table"} for record in records]
+
+    def plot(self, ax: Any = None) -> Any:
+        """Draws the calculated and the measured epsilon against the cluster size, and returns the Matplotlib axes.
+
+        Args:
+            ax: Axes to draw on, which keep your style. Default: those of a new figure of ``pyplot``.
+        """
+        return result_files.epsilon_panel(self.rows, note="\n".join(self._about_fixed_epsilon), axes=ax)
 
     def figure(self) -> Any:
         """Returns the Matplotlib figure that the command ``measure`` saves."""
@@ -88,9 +102,27 @@ class MeasureResult(Tabular):
     def _resamples(self) -> bool:
         return self.rows[0].flip_probability is not None
 
+    @property
+    def _about_fixed_epsilon(self) -> list[str]:
+        """Sentences that say why epsilon is the same at all sizes; none if it is not."""
+        if self.fixed_epsilon is None:
+            return []
+        return [
+            f"Epsilon is fixed at {self.fixed_epsilon:g}, so only the flips depend on the size.",
+            "To see epsilon fall instead, give flip_probability=0.1.",
+        ]
+
     def _repr_html_(self) -> str:
-        more = TextSection("Next", ["frame() has all columns, print() all notes, and figure() draws the result."])
-        return html_of([*short_answer.sections(self.rows, resamples=self._resamples), more])
+        methods = "plot() draws epsilon, and figure() the whole result. frame() has all columns, and print() all notes."
+        sections = short_answer.sections(self.rows, resamples=self._resamples, data=self.data)
+        return html_of([*sections, TextSection("Next", [" ".join([*self._about_fixed_epsilon, methods])])])
 
     def __repr__(self) -> str:
-        return printed_tables.text(self.rows, resamples=self._resamples)
+        notes = (
+            [f"- the models were trained on {self.data}"]
+            if self.data and any(row.accuracy for row in self.rows)
+            else []
+        )
+        if self._about_fixed_epsilon:
+            notes += ["", *self._about_fixed_epsilon]
+        return "\n".join([printed_tables.text(self.rows, resamples=self._resamples), *notes])

@@ -3,6 +3,7 @@
 import atexit
 import gc
 import os
+import re
 import reprlib
 import sys
 from collections.abc import Container, Sequence
@@ -267,7 +268,7 @@ def _usage(error: Exception) -> str:
     context = getattr(error, "ctx", None)
     command = NAME if context is None else context.command_path
     message = _misplaced_option(error) or _message(error)
-    return f"{message.rstrip('.')}; see {command} --help"
+    return f"{message.rstrip('.')}{_about_several_epsilons(error)}; see {command} --help"
 
 
 def _misplaced_option(error: Any) -> str | None:
@@ -292,6 +293,18 @@ def _message(error: Any) -> str:
     given = str(cause["input"])
     point = "; the decimal sign is a point" if "," in given and needed == "a number" else ""
     return message.replace(error.message, f"{reprlib.repr(given)} given; {needed} is needed{point}")
+
+
+def _about_several_epsilons(error: Any) -> str:
+    """Returns the end of a usage error that looks like a list of epsilons. ``1,5`` can also mean one and a half."""
+    context = getattr(error, "ctx", None)
+    if "--epsilon" in getattr(getattr(error, "param", None), "opts", ()):
+        is_list = re.search(r"\d[,; ]+[\d.]", _message(error))
+    else:  # values that are separated by spaces arrive as further arguments
+        given = {} if context is None else context.params
+        has_epsilon = given.get("epsilon") is not None or given.get("epsilons") is not None
+        is_list = re.search(r"unexpected extra argument.*\d\)", str(error)) if has_epsilon else None
+    return "; for several values, use `compare --epsilons E,E,...`" if is_list else ""
 
 
 def _print_warning(sentence: str) -> None:

@@ -2,27 +2,48 @@
 
 from __future__ import annotations
 
+import sys
+from contextlib import ExitStack
+from pathlib import Path
+
 import numpy as np
 from msgspec.structs import replace
 
 from p2p_labeldp import experiment
 from p2p_labeldp.api import comparing
+from p2p_labeldp.api.comparing import curves_files, curves_result
+from p2p_labeldp.api.comparing.curves import check_epsilons
 from p2p_labeldp.cli.options import data_source, default_clusters
 from p2p_labeldp.cli.output import answers, next_commands, progress, run_command, table_notes
 from p2p_labeldp.cli.usage.compare import CompareOptions
 from p2p_labeldp.config import Config
-from p2p_labeldp.experiment import cluster_remarks, fitted_clusters
+from p2p_labeldp.config.epsilon_list import with_epsilon
+from p2p_labeldp.experiment import cluster_remarks, default_count, fitted_clusters
+from p2p_labeldp.mechanisms import no_privacy
 from p2p_labeldp.mechanisms.kinds import Kind
-from p2p_labeldp.reports.terminal import comparison_table, layout
+from p2p_labeldp.reports.terminal import comparison_table, curves_table, layout
+from p2p_labeldp.results import run_directory
+from p2p_labeldp.wording import counted
+
+_USUAL_EPSILONS = (0.25, 0.5, 1, 2, 4, 8)
 
 
 def main(options: CompareOptions) -> None:
+    """Compares the mechanisms at one epsilon, or at each of ``--epsilons``."""
+    kind = data_source.kind_of(options.mechanism)
+    if options.epsilon_list:
+        _compare_at_several_epsilons(options, kind)
+    else:
+        _compare_at_one_epsilon(options, kind)
+
+
+def _compare_at_one_epsilon(options: CompareOptions, kind: Kind | None) -> None:
     """Chooses the clusters, runs the trials of all mechanisms, and prints the comparison."""
     source = options.source
-    kind = data_source.kind_of(options.mechanism)
     with answers.refusing(**source.options):  # errors name the option, and not its key
         comparing.check(source.config, seed=source.seed, trials=options.trials)
-        config = _describe_data_and_choose_clusters(options)
+        _describe_data(options)
+        config = _choose_clusters(options)
         comparison = _run_trials(options, config, kind)
     if not options.quiet:
         _say_if_clusters_are_larger(source, options.data_dir)
@@ -32,21 +53,54 @@ def main(options: CompareOptions) -> None:
         _show_answer(options, config, comparison)
 
 
-def _describe_data_and_choose_clusters(options: CompareOptions) -> Config:
-    """Says how a table is read. Returns the configuration, with the suggested clusters if the user has chosen none."""
+def _compare_at_several_epsilons(options: CompareOptions, kind: Kind | None) -> None:
+    """Takes the same steps for all epsilons at once, and saves the figure before it prints the curves."""
+    source = options.source
+    with answers.refusing("epsilons", **source.options), ExitStack() as until_saved:
+        comparing.check(source.config, seed=source.seed, trials=options.trials)
+        check_epsilons(options.epsilon_list)
+        directory = None if options.out is None else until_saved.enter_context(run_directory.claimed(options.out))
+        _describe_data(options)
+        configs = _choose_clusters_for_each_epsilon(options)
+        curves = _run_trials_at_each_epsilon(options, configs, kind)
+        with progress.long_step("drawing the figure", say=not options.quiet):
+            has_figure = directory is not None and curves_files.write(curves, directory)
+    if not options.quiet:
+        _say_if_clusters_are_larger(source, options.data_dir)
+    _show_curves(options, curves, has_figure=has_figure)
+
+
+def _describe_data(options: CompareOptions) -> None:
+    """Says how a table is read, and warns of what its columns reveal."""
+    if options.source.has_table:
+        table_notes.read_aloud(options.source.config, say=not options.quiet, brief=not options.verbose)
+
+
+def _are_clusters_suggested(options: CompareOptions) -> bool:
+    say = None if options.quiet else layout.say
+    return default_clusters.are_suggested(options.source, options.source.config, engine="population", say=say)
+
+
+def _choose_clusters(options: CompareOptions) -> Config:
+    """Returns the configuration, with the suggested clusters if the user has chosen none."""
     source = options.source
     config = source.config
-    if source.has_table:
-        table_notes.read_aloud(config, say=not options.quiet, brief=not options.verbose)
-    if not default_clusters.are_suggested(
-        source, config, engine="population", say=None if options.quiet else layout.say
-    ):
+    if not _are_clusters_suggested(options):
         return config
     split = experiment.split_of(config, seed=source.seed)
     suggestion = table_notes.suggestion_for(config, split, seed=source.seed, say=not options.quiet, engine="population")
     if not options.quiet:
         table_notes.say_suggestion(suggestion, noise=True, verbose=options.verbose)
     return table_notes.with_suggested_clusters(suggestion, config)
+
+
+def _choose_clusters_for_each_epsilon(options: CompareOptions) -> list[Config]:
+    """Returns the configuration of each epsilon. The suggested number of clusters can depend on it."""
+    source = options.source
+    configs = [with_epsilon(source.config, epsilon) for epsilon in options.epsilon_list]
+    if not _are_clusters_suggested(options):
+        return configs
+    return [default_count.with_suggested(one, engine="population", seed=source.seed) for one in configs]
 
 
 def _run_trials(options: CompareOptions, config: Config, kind: Kind | None) -> comparing.Comparison:
@@ -68,6 +122,27 @@ def _run_trials(options: CompareOptions, config: Config, kind: Kind | None) -> c
         )
 
 
+def _run_trials_at_each_epsilon(options: CompareOptions, configs: list[Config], kind: Kind | None) -> comparing.Curves:
+    trials = options.trials
+    epsilons = counted(len(configs), "epsilon")
+    with progress.long_step(f"0 of {trials} trials done, each at {epsilons}", say=not options.quiet) as step:
+
+        def on_step(steps: int) -> None:
+            done = steps // len(configs)
+            rest = "; DP-SGD is left" if done == trials else f", each at {epsilons}"
+            step.update(f"{done} of {trials} trials done{rest}", steps / len(configs) / (trials + 1))
+
+        return comparing.compare_epsilons(
+            configs,
+            seed=options.source.seed,
+            trials=trials,
+            data_directory=options.data_dir,
+            on_step=on_step,
+            kind=kind,
+            dask=options.dask,
+        )
+
+
 def _say_if_clusters_are_larger(source: data_source.Subject, data_dir: str | None) -> None:
     """Tries the clusters that the user has asked for. Those of the trials differ only by their held-out rows."""
     config = source.config
@@ -84,13 +159,44 @@ def _say_if_clusters_are_larger(source: data_source.Subject, data_dir: str | Non
         layout.say(f"note: {remark}")
 
 
+def _show_curves(options: CompareOptions, curves: comparing.Curves, *, has_figure: bool) -> None:
+    """Prints the curves, and where their files are, or how to get them."""
+    record = curves_result.plain(curves)
+    if options.out is None:
+        files = layout.TextSection("Next", ["Add --out DIR to save the figure, and all means with their intervals."])
+    elif has_figure:
+        figure = Path(options.out, curves_files.FIGURE)
+        files = layout.TextSection("Saved", [f"{figure}, and all means with their intervals in {curves_files.TABLE}."])
+    else:
+        files = layout.TextSection("Saved", [f"{Path(options.out, curves_files.TABLE)} has the numbers."])
+    if not options.as_json:
+        layout.show([*curves_table.sections(record, verbose=options.verbose), files])
+        return
+    if options.out is not None and not options.quiet:
+        layout.show([files], sys.stderr)
+    answers.answer(record, as_json=True)
+
+
 def _show_answer(options: CompareOptions, config: Config, comparison: comparing.Comparison) -> None:
     record = comparing.plain(comparison)
+    sections = comparison_table.compared(record, title=options.source.title, verbose=options.verbose)
+    layout.show([*sections, _what_to_do_next(options, config, record)])
+
+
+def _what_to_do_next(options: CompareOptions, config: Config, record: comparison_table.Record) -> layout.TextSection:
+    """Suggests training the best mechanism, unless its model is hardly better than a constant."""
     best = comparison_table.recommended(record)
-    purpose = f"train {comparison_table.name_of(best)}, the best private mechanism that `run` has"
-    words = _training_words(options, config, mechanism=best["key"], method=best["method"])
-    following = next_commands.section([next_commands.NextCommand(purpose, words)])
-    layout.show([*comparison_table.compared(record, title=options.source.title, verbose=options.verbose), following])
+    if not comparison_table.hardly_beats_constant(record, best["key"]):
+        purpose = f"train {comparison_table.name_of(best)}, the best private mechanism that `run` has"
+        words = _training_words(options, config, mechanism=best["key"], method=best["method"])
+        return next_commands.section([next_commands.NextCommand(purpose, words)])
+    if comparison_table.hardly_beats_constant(record, no_privacy.KIND.key):
+        advice = "Even the model without privacy is of little use, so try other features, more rows or another --model."
+    else:
+        epsilon = record["epsilon"]
+        larger = ",".join(f"{one:g}" for one in (epsilon, *(usual for usual in _USUAL_EPSILONS if usual > epsilon)))
+        advice = f"To find an epsilon that is large enough, compare with --epsilons {larger} instead."
+    return next_commands.section([], f"No mechanism of `run` is worth training here. {advice}")
 
 
 def _training_words(options: CompareOptions, config: Config, *, mechanism: str, method: str) -> list[str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import sys
 from collections.abc import Sequence
 from dataclasses import replace
@@ -11,6 +12,7 @@ from pathlib import Path
 import typer
 
 from p2p_labeldp.api import measuring
+from p2p_labeldp.api.data_name import data_name
 from p2p_labeldp.api.measuring import (
     MeasureSettings,
     captions,
@@ -24,9 +26,11 @@ from p2p_labeldp.api.measuring.row import Row, plain
 from p2p_labeldp.cli.options import data_source, size_sweep
 from p2p_labeldp.cli.output import answers, next_commands, progress, run_command, table_notes
 from p2p_labeldp.cli.usage.measure import MeasureOptions
+from p2p_labeldp.config.common_settings import as_options
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engines
+from p2p_labeldp.reports.rounding import places_up
 from p2p_labeldp.reports.terminal import layout
 
 
@@ -88,14 +92,14 @@ def _with_mechanism(options: MeasureOptions, settings: MeasureSettings) -> data_
 
 def _say_if_epsilon_is_fixed(source: data_source.Subject, settings: MeasureSettings) -> None:
     """Says what a measurement with a target epsilon shows, and how to see epsilon fall instead."""
-    if source.config.mechanism.flip_probability is not None or settings.kind is not None or settings.code is not None:
+    if settings.fixed_epsilon is None:
         return
     has_typed_epsilon = "mechanism.target_epsilon" in source.given.typed
     place = " in place of the epsilon" if has_typed_epsilon else ""
     note = (
-        f"note: epsilon is fixed at {source.config.mechanism.target_epsilon:g}, so the figure will show a flat"
-        " epsilon, and the flip probability that each size needs. To see epsilon fall with the size, add --set"
-        f" {size_sweep.FIXED_FLIP}{place}, or run this, which is quick:"
+        f"note: epsilon is fixed at {settings.fixed_epsilon:g}, so the figure will show a flat"
+        " epsilon, and the flip probability that each size needs. To see epsilon fall with the size, add"
+        f" {' '.join(as_options([size_sweep.FIXED_FLIP]))}{place}, or run this, which is quick:"
     )
     layout.show([layout.TextSection("", [note, layout.Commands([next_commands.quick_measurement()])])], sys.stderr)
 
@@ -146,10 +150,10 @@ def _saved(directory: Path, *, has_figure: bool) -> str:
 def _saved_in_answer(directory: Path, *, has_figure: bool, verbose: bool) -> str:
     if not has_figure:
         return _saved(directory, has_figure=False)
+    overview = directory / f"{result_files.OVERVIEW}.png"
     if not verbose:
-        return f"{directory / 'measure.png'} and measure.csv. Add --verbose to print all figures."
-    other_forms = "The figure is also there as SVG and PDF, and a simpler one as measure-overview.png."
-    return f"{_saved(directory, has_figure=True)} {other_forms}"
+        return f"{overview}, and more in measure.png and measure.csv."
+    return f"{overview} is a simple figure. measure.png, .svg and .pdf show all, and measure.csv has the numbers."
 
 
 def _show_json(rows: Sequence[Row], saved: str, *, quiet: bool) -> None:
@@ -163,14 +167,18 @@ def _show_json(rows: Sequence[Row], saved: str, *, quiet: bool) -> None:
 
 
 def _show_answer(options: MeasureOptions, settings: MeasureSettings, rows: Sequence[Row], *, has_figure: bool) -> None:
+    source = options.source
+    data = data_name(settings.config)
     if options.verbose:
         runs = options.mechanism or (f"{options.engine} engine" if settings.kind is None else settings.kind.key)
         trials = _trials_text(settings, options.cluster_sizes)
-        about = f"{options.source.title}, {runs}, {trials}, confidence {options.confidence:g}, seed {options.seed}"
+        names = source.title if source.own or source.title == data else f"{source.title} on {data}"
+        about = f"{names}, {runs}, {trials}, confidence {options.confidence:g}, seed {options.seed}"
         tables = printed_tables.sections(rows, resamples=settings.resamples)
         sections = short_answer.with_verdict(rows, [layout.TextSection("", [about]), *tables])
     else:
-        sections = short_answer.sections(rows, resamples=settings.resamples)
+        more = "Add --verbose to print all figures."
+        sections = short_answer.sections(rows, resamples=settings.resamples, data=data, more=more)
     saved = _saved_in_answer(Path(options.out), has_figure=has_figure, verbose=options.verbose)
     sections.append(layout.TextSection("Saved", [saved]))
     following = _next(options, settings, rows)
@@ -187,7 +195,7 @@ def _next(options: MeasureOptions, settings: MeasureSettings, rows: Sequence[Row
     size = ["--cluster-size", str(chosen.cluster_size)]
     commands = []
     if settings.resamples:
-        words = ["plan", *size, "--epsilon", "1", "--adversary", "malicious"]
+        words = ["plan", *size, "--epsilon", _epsilon_to_plan(settings, chosen), "--adversary", "malicious"]
         words += ["--classes", str(chosen.classes)] if chosen.classes > 2 else []
         commands.append(next_commands.NextCommand("plan the noise of a real round", words))
     if chosen.accuracy is not None:
@@ -197,3 +205,10 @@ def _next(options: MeasureOptions, settings: MeasureSettings, rows: Sequence[Row
         words += [] if settings.mechanism is None else ["--mechanism", settings.config.mechanism.kind]
         commands.append(next_commands.NextCommand("run with such clusters", [*words, "--engine", engine]))
     return commands
+
+
+def _epsilon_to_plan(settings: MeasureSettings, row: Row) -> str:
+    """Returns the user's target, or else the epsilon that the flip probability gave, if a round could promise that."""
+    if (target := settings.config.mechanism.target_epsilon) is not None:
+        return f"{target:g}"
+    return places_up(row.epsilon) if 0 < row.epsilon < math.inf else "1"

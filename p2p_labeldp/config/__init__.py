@@ -13,6 +13,7 @@ parameter would be ignored.
 - ``overrides``, ``spellings``: the form of an override, and how its value is read
 - ``uses``, ``scopes``: the commands, pipelines and engines, and in which of them each key has an effect
 - ``given``, ``unused_keys``: which keys the user gave, and the check that names those without an effect
+- ``epsilon_list``: the several targets of one comparison
 - ``tolerated_loss``: the default that depends on whether peers can leave
 - ``public_features``: keeps settings of private updates out of rounds that send features
 

@@ -4,6 +4,7 @@
 - ``html``: the report page of one or several runs
 - ``dashboard``: the live page of a running round
 - ``plots``: figures for papers
+- ``curve_lines``, ``curves_plot``: the lines of a comparison at several epsilons, and their figure
 - ``adversary_view``: what a party, or a coalition, saw of a round
 - ``summary``: whether the model is of use, and how the round went, in the words that all of them show
 - ``privacy_answer``, ``epsilon_scale``: "How private are the labels?" in words, and which epsilon is strong or weak

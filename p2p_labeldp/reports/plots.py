@@ -1,13 +1,14 @@
 """Figures for papers, as PNG, SVG and PDF, with Matplotlib. The same numbers give the same files, byte for byte.
 
-Only this module imports Matplotlib, when it is needed, because that takes a second. The colours and sizes here suit
-Matplotlib's defaults, so every figure is made within ``default_style``, whatever the user's own settings are.
+Matplotlib is imported only when it is needed, because that takes a second. The colours and sizes here suit Matplotlib's
+defaults, so every figure is made within ``default_style``, whatever the user's own settings are.
 """
 
 import io
 import math
 import os
 import sys
+import warnings
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -18,7 +19,8 @@ from typing import Any
 import numpy as np
 
 FORMATS = ("png", "svg", "pdf")
-_STYLE: Any = {
+DPI = 200
+STYLE: Any = {
     "font.size": 9,
     "axes.spines.top": False,
     "axes.spines.right": False,
@@ -30,11 +32,15 @@ _STYLE: Any = {
     "svg.fonttype": "none",
     "svg.hashsalt": "p2p_labeldp",
 }
+_OVERVIEW_STYLE = STYLE | {"font.size": 10, "legend.fontsize": 10}
 _WITHOUT_DATE: dict[str, dict[str, Any]] = {"png": {}, "svg": {"Date": None}, "pdf": {"CreationDate": None}}
 BAND = "tab:blue"
 SHUFFLE = "tab:orange"
 LOCAL = "0.35"
 MODEL = "tab:green"
+"""The scores of a model that is trained on the reports of resampling."""
+FLIPPING = "tab:orange"
+"""Those of randomized response alone."""
 _PAPER = "tab:brown"
 _FAILED = "tab:red"
 _NOTE: Any = {"loc": "right", "color": LOCAL, "fontsize": 8, "pad": 3}
@@ -111,16 +117,42 @@ def _import_matplotlib() -> Any:
 
 
 @contextmanager
-def _new_figure(size: tuple[float, float], style: Mapping[str, Any]) -> Iterator[Any]:
+def new_figure(size: tuple[float, float], style: Mapping[str, Any]) -> Iterator[Any]:
     """Yields a figure to draw on. It keeps its look if the caller shows or saves it later, under other settings."""
     with default_style(style):
         from matplotlib.figure import Figure
 
         figure = Figure(figsize=size, layout="constrained")
-        vars(figure)["_repr_png_"] = partial(_png, figure)  # otherwise a notebook shows it only after importing pyplot
+        vars(figure)["_repr_png_"] = partial(
+            as_png, figure
+        )  # otherwise a notebook shows it only after importing pyplot
         vars(figure)["savefig"] = partial(_save_on_own_ground, figure)
         yield figure
         _create_ticks(figure)
+
+
+@contextmanager
+def new_pyplot_figure(style: Mapping[str, Any], **options: Any) -> Iterator[Any]:
+    """Like ``new_figure``, but the figure belongs to ``pyplot``, so that a notebook or ``pyplot.show`` shows it."""
+    _import_matplotlib()
+    from matplotlib import pyplot
+
+    # The first figure loads a notebook's backend, whose settings the end of the block would undo.
+    figure = pyplot.figure(facecolor="white", **options)
+    with default_style({**style, "interactive": pyplot.isinteractive()}):
+        vars(figure)["savefig"] = partial(_save_on_own_ground, figure)
+        yield figure
+        _create_ticks(figure)
+
+
+@contextmanager
+def given_or_new(axes: Any, style: Mapping[str, Any] | None = None) -> Iterator[Any]:
+    """Yields the user's ``axes``, which keep their style. In place of None, it yields new axes of ``pyplot``."""
+    if axes is not None:
+        yield axes
+        return
+    with new_pyplot_figure(style or {}) as figure:
+        yield figure.subplots()
 
 
 def _create_ticks(figure: Any) -> None:
@@ -156,7 +188,7 @@ def bands_against_size(
     ranked = [band for band in modelled if band.auc_estimate]
     lower = ["auc" if name == "accuracy" and ranked else name for name in panels]
     mosaic: Any = [panels, lower, ["ratio" if estimated else "epsilon", *lower[1:]]]
-    with _new_figure((2.4 + 2.8 * len(panels), 4.6), _STYLE) as figure:
+    with new_figure((2.4 + 2.8 * len(panels), 4.6), STYLE) as figure:
         axes = figure.subplot_mosaic(mosaic, height_ratios=(2, 1, 1), sharex=True)
         _draw_epsilons(axes["epsilon"], finite, stated, measured)
         _mark_failures(axes["epsilon"], bands)
@@ -191,7 +223,7 @@ def overview_against_size(bands: Sequence[Band], *, title: str, stated: str, mea
     modelled = [band for band in bands if band.accuracy is not None]
     sizes = [band.cluster_size for band in bands]
     height = 3.2 + 0.15 * title.count("\n")
-    with _new_figure((8, height), _STYLE | {"font.size": 10, "legend.fontsize": 10}) as figure:
+    with new_figure((8, height), _OVERVIEW_STYLE) as figure:
         panels = figure.subplots(1, 2 if modelled else 1, sharex=True, squeeze=False)[0]
         _draw_main_epsilons(panels[0], bands, stated, measured)
         if modelled:
@@ -202,6 +234,21 @@ def overview_against_size(bands: Sequence[Band], *, title: str, stated: str, mea
             axis.legend(loc="best")
         _add_title(figure, title, bands)
     return figure
+
+
+def epsilon_against_size(bands: Sequence[Band], *, stated: str, measured: str, note: str = "", axes: Any = None) -> Any:
+    """Draws the left panel of ``overview_against_size``, and returns the axes. A ``note`` stands at their bottom.
+
+    The default axes are new ones of ``pyplot``, which a notebook shows. Given ``axes`` keep the user's style.
+    """
+    with given_or_new(axes, _OVERVIEW_STYLE) as panel:
+        _draw_main_epsilons(panel, bands, stated, measured)
+        panel.set(xscale="log")
+        _sizes_as_ticks(panel, [band.cluster_size for band in bands])
+        panel.legend(loc="best")
+        if note:
+            panel.text(0.5, 0.03, note, transform=panel.transAxes, ha="center", fontsize="small", usetex=False)
+    return panel
 
 
 def _draw_main_epsilons(axis: Any, bands: Sequence[Band], stated: str, measured: str) -> None:
@@ -240,10 +287,12 @@ def _add_title(figure: Any, title: str, bands: Sequence[Band]) -> None:
     figure.suptitle(title, fontsize=9, color=_FAILED if has_failed else "black", wrap=is_too_long)
 
 
-def _png(figure: Any) -> bytes:
+def as_png(figure: Any, *, dpi: float | None = None) -> bytes:
+    """Returns a figure as a PNG file. A user's letter that the font lacks becomes a box, without a warning."""
     picture = io.BytesIO()
-    with default_style(_STYLE):
-        figure.savefig(picture, format="png")
+    with default_style(STYLE), warnings.catch_warnings():
+        warnings.filterwarnings("ignore", "Glyph .* missing from|Matplotlib currently does not support", UserWarning)
+        figure.savefig(picture, format="png", dpi=dpi)
     return picture.getvalue()
 
 
@@ -261,20 +310,9 @@ def privacy_profiles(epsilons: Sequence[float], deltas: Mapping[str, Sequence[fl
 
     The default axes are new ones of ``pyplot``, which a notebook shows. Given ``axes`` keep the user's style.
     """
-    if axes is not None:
-        _draw_profiles(axes, epsilons, deltas)
-        return axes
-    _import_matplotlib()
-    from matplotlib import pyplot
-
-    # The first figure loads a notebook's backend, whose settings the end of the block would undo.
-    figure = pyplot.figure(facecolor="white")
-    with default_style({"interactive": pyplot.isinteractive()}):
-        axes = figure.subplots()
-        vars(figure)["savefig"] = partial(_save_on_own_ground, figure)
-        _draw_profiles(axes, epsilons, deltas)
-        _create_ticks(figure)
-    return axes
+    with given_or_new(axes) as panel:
+        _draw_profiles(panel, epsilons, deltas)
+    return panel
 
 
 def _draw_profiles(axes: Any, epsilons: Sequence[float], deltas: Mapping[str, Sequence[float]]) -> None:
@@ -290,12 +328,12 @@ def save(figure: Any, path: Path, *, without: str | None = None) -> list[Path]:
     Each file is written completely or not at all.
     """
     written = []
-    with default_style(_STYLE), _laid_out_once(figure):
+    with default_style(STYLE), _laid_out_once(figure):
         for kind in (kind for kind in FORMATS if kind != without):
             target = path.with_suffix(f".{kind}")
             partial = target.with_name(f".{target.name}.partial")
             try:
-                figure.savefig(partial, format=kind, dpi=200, metadata=_WITHOUT_DATE[kind])
+                figure.savefig(partial, format=kind, dpi=DPI, metadata=_WITHOUT_DATE[kind])
                 partial.replace(target)
             finally:
                 partial.unlink(missing_ok=True)

@@ -31,4 +31,4 @@ def test_the_notebook_runs_and_is_saved_without_outputs(request):
     assert len(names["spent"].parts) == 3
     assert len(names["axes"].lines) == 2
     epsilons = depth.choose(usual=[0.3, 1], full=[0.1, 0.3, 1, 2])
-    assert [list(line.get_xdata()) for line in names["by_epsilon"].lines] == [epsilons] * 3
+    assert [list(line.get_xdata()) for line in names["by_epsilon"].lines[:4]] == [epsilons] * 4

@@ -54,7 +54,7 @@ def nothing_starts(monkeypatch):
         ),
         (
             ["run", "--epsilon", "1,5"],
-            "Invalid value for '--epsilon': '1,5' given; a number is needed; the decimal sign is a point; see",
+            "Invalid value for '--epsilon': '1,5' given; a number is needed; the decimal sign is a point; for",
         ),
         (["run", "--seed", "1.5"], "Invalid value for '--seed'"),
         (["run", "--seed", "-1"], "--seed: -1 given; it must be from 0 to 2^64 - 1"),

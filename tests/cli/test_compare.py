@@ -2,6 +2,7 @@
 
 import json
 import math
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -9,6 +10,7 @@ from sklearn.datasets import load_iris
 from support.commands.printed_output import next_commands
 from support.inputs.table_mistakes import NAMED, write_all
 
+from p2p_labeldp import config
 from p2p_labeldp.api import comparing
 from p2p_labeldp.api.comparing import READS
 from p2p_labeldp.cli import main
@@ -134,3 +136,15 @@ def test_the_recommendation_is_the_best_proved_mechanism_of_run():
     scores = {"none": 0.99, "dp_sgd": 0.9, "own": 0.9, "masked_counts": 0.8, "resampling": 0.7}
     rows = [{"key": key, "accuracy": one, "epsilon": math.inf if key == "none" else 1.0} for key, one in scores.items()]
     assert comparison_table.recommended({"rows": rows})["key"] == "masked_counts"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("without_privacy", "advice"), [(0.9, "--epsilons 1,2,4,8"), (0.5, "try other features")])
+def test_no_training_is_suggested_if_it_would_not_beat_a_constant(capsys, monkeypatch, without_privacy, advice):
+    found = comparing.compare(config.load("iris"), seed=0, trials=2)
+    scores = {"none": without_privacy, "dp_sgd": without_privacy}  # `run` cannot train DP-SGD
+    rows = tuple(replace(row, accuracy=scores.get(row.key, 0.5)) for row in found.rows)
+    monkeypatch.setattr(comparing, "compare", lambda *_, **__: replace(found, rows=rows))
+    _, out, _ = asked(capsys, "iris")
+    assert advice in out
+    assert "--mechanism" not in out

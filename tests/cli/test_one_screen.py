@@ -40,6 +40,7 @@ def _table_with_gaps(tmp_path, monkeypatch):
         ("measure cluster-sizes --sizes 8,16,32,64 --trials 200 --steps 0 --out sizes", 23),
         ("deploy compose breast-cancer --out round", 23),
         (f"compare {TABLE} --trials 2", 34),
+        (f"compare {TABLE} --trials 2 --epsilons 0.5,2", 24),
         ("federate --engine population --set updates.rounds=3", 22),
         (f"look {TABLE}", 22),
         ("account resampling --cluster-size 30 --flip 0.1 --adversary malicious", 22),

@@ -1,14 +1,30 @@
-"""Compares mechanisms on one table at one epsilon, and says which party each one trusts.
+"""Compares mechanisms on one table at the same epsilon, and says which party each one trusts.
 
-``methods`` describes the mechanisms, ``trials`` runs them, ``confidence_interval`` bounds their mean accuracy,
-``difference`` compares resampling with randomized response, for which ``flip_likelihood`` has a strong fit, and
-``row`` has the results.
+- ``methods``: the rows of a comparison, and DP-SGD
+- ``trials``, ``one_trial``: run the mechanisms; ``flip_likelihood`` has a strong fit for randomized response
+- ``summary``, ``row``: the results at one epsilon
+- ``confidence_interval``, ``difference``: bound a mean score, and resampling's lead over randomized response
+- ``curves``, ``curves_result``, ``curves_files``: a comparison at several epsilons, its results, and its files
 
 A comparison reads all true labels, and its accuracies are not private. Show it only to people who may see the labels.
 """
 
+from p2p_labeldp.api.comparing.curves import compare_epsilons
+from p2p_labeldp.api.comparing.curves_result import CurvePoint, Curves
 from p2p_labeldp.api.comparing.difference import PairedDifference
 from p2p_labeldp.api.comparing.row import READS, Compared, Comparison, plain
 from p2p_labeldp.api.comparing.trials import TRIALS, check, compare
 
-__all__ = ["READS", "TRIALS", "Compared", "Comparison", "PairedDifference", "check", "compare", "plain"]
+__all__ = [
+    "READS",
+    "TRIALS",
+    "Compared",
+    "Comparison",
+    "CurvePoint",
+    "Curves",
+    "PairedDifference",
+    "check",
+    "compare",
+    "compare_epsilons",
+    "plain",
+]

@@ -1,7 +1,7 @@
 """Results of a comparison, one row for each mechanism."""
 
 from dataclasses import asdict, dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.api.comparing.confidence_interval import CONFIDENCE
@@ -112,6 +112,13 @@ class Comparison(Tabular):
         """A warning that names the mechanisms whose fits did not all converge; empty if there are none."""
         names = [row.name for row in self.rows if not row.converged]
         return convergence.in_some_trials("; ".join(names)) if names else ""
+
+    if not TYPE_CHECKING:  # a type checker would otherwise accept every attribute
+
+        def __getattr__(self, name: str) -> Any:
+            if name in ("plot", "figure"):
+                raise AttributeError(f"one epsilon gives no curves; call `compare(..., epsilons=[0.5, 1, 2]).{name}()`")
+            return object.__getattribute__(self, name)
 
     def _rows(self) -> list[dict[str, Any]]:
         return [asdict(row) for row in self.rows]

@@ -12,10 +12,11 @@ from p2p_labeldp.api.comparing.confidence_interval import interval
 from p2p_labeldp.api.comparing.difference import PairedDifference, paired
 from p2p_labeldp.api.comparing.one_trial import Score, Trial, worst_guarantee
 from p2p_labeldp.api.comparing.row import Compared, Comparison
-from p2p_labeldp.config import Config
+from p2p_labeldp.config import Config, Mechanism
 from p2p_labeldp.mechanisms import kinds, uniform_rr
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.reports import explanations
+from p2p_labeldp.reports.terminal.comparison_table import WITHOUT_STRONG_FIT
 
 
 def comparison_of(trials: Sequence[Trial], config: Config, own: Sequence[Kind], *, seed: int | None) -> Comparison:
@@ -23,7 +24,7 @@ def comparison_of(trials: Sequence[Trial], config: Config, own: Sequence[Kind], 
     assert config.mechanism.target_epsilon is not None
     refusals = {key: reason for trial in trials for key, reason in trial.refusals.items()}
     sizes = [size for trial in trials for size in trial.sizes]
-    rows = compared_kinds(own)
+    rows = [_with_colluding_share(kind, config) for kind in compared_kinds(own)]
     last = trials[-1]
     return Comparison(
         rows=tuple(_row(kind, trials) for kind in rows if kind.key not in refusals),
@@ -43,6 +44,12 @@ def comparison_of(trials: Sequence[Trial], config: Config, own: Sequence[Kind], 
 def compared_kinds(own: Sequence[Kind]) -> list[Kind]:
     """Returns all mechanisms and baselines of a comparison, in the order of its rows."""
     return sorted([*own, *kinds.table().values(), methods.DP_SGD, methods.MAJORITY], key=lambda kind: kind.order)
+
+
+def _with_colluding_share(kind: Kind, config: Config) -> Kind:
+    """Returns the kind with the configured share of malicious peers in its adversary, in place of the default."""
+    usual, share = (f"{100 * one.colluding_share:g} %" for one in (Mechanism(), config.mechanism))
+    return dataclasses.replace(kind, against=kind.against.replace(usual, share))
 
 
 def best_scores(kind: Kind, trials: Sequence[Trial]) -> list[Score]:
@@ -74,7 +81,7 @@ def _against_flipping(trials: Sequence[Trial]) -> PairedDifference:
     flipped = best_flipping(trials, metric)
     note = ""
     if not trials[0].strong_flipping:
-        note = "Flipping alone may do better with the default model and method."
+        note = WITHOUT_STRONG_FIT
     elif flipped != in_row:
         note = f"For this, flipping alone got a stronger fit than in the table, and reached {fmean(flipped):.3f}."
     resampled = values_of(resampling, metric)

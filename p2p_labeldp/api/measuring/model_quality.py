@@ -15,6 +15,7 @@ import numpy as np
 
 from p2p_labeldp import experiment, randomness
 from p2p_labeldp.api.comparing.confidence_interval import interval
+from p2p_labeldp.data.datasets.split import constant_accuracy
 from p2p_labeldp.events import Asked
 from p2p_labeldp.experiment import PreparedRun, run_round, training
 from p2p_labeldp.learning import convergence
@@ -46,6 +47,7 @@ def measured(
     """
     trials = []
     sizes = []
+    constants = []
     single_cluster_runs = 0
     with convergence.watched() as fits:
         for offset in range(ACCURACY_ROUNDS):
@@ -56,11 +58,13 @@ def measured(
             if (model := training.fit(prepared, noisy)) is None:
                 return {"no_accuracy": "in one of the runs, no peer reported"}
             trials.append((_scores(prepared, model), _scores(prepared, training.non_private_model(prepared))))
+            constants.append(constant_accuracy(prepared.split.test_labels))
             sizes += prepared.sizes.tolist()
             if len(prepared.sizes) == 1:
                 single_cluster_runs += 1
     fields: dict[str, Any] = {"learner_method": training.identify_method(model), "converged": fits.converged}
     fields["accuracy_cluster_size"] = float(np.median(sizes))
+    fields["accuracy_majority"] = fmean(constants)
     fields["single_cluster_runs"] = single_cluster_runs
     for name in ("accuracy", "auc"):
         pairs = [(private[name], true[name]) for private, true in trials if name in private]

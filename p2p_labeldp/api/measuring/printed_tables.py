@@ -118,6 +118,8 @@ def notes(rows: Sequence[Row]) -> Iterator[str]:
         yield f"pool: the members that stay; {measurements.POOL}"
     if any(row.accuracy_low is not None for row in rows):
         yield f"accuracy: mean of {ACCURACY_ROUNDS} runs with arrays, in clusters of at least this size"
+    if constants := [row.accuracy_majority for row in rows if row.accuracy_majority is not None]:
+        yield f"always predicting the most frequent class has an accuracy of {constants[0]:.3f}"
     yield from larger_clusters(rows)
     for method in dict.fromkeys(row.learner_method for row in rows if row.learner_method):
         yield f"the models were trained with the method {method}"

@@ -101,15 +101,24 @@ def figure(rows: Sequence[Row]) -> Any:
 
 def overview(rows: Sequence[Row]) -> Any:
     """Returns a Matplotlib figure with only the calculated and the measured epsilon, and the accuracy."""
+    title = "\n".join([*_failures(rows), *_what_ran(rows)])
+    return plots.overview_against_size(_bands(rows), title=title, **_short_names(rows))
+
+
+def epsilon_panel(rows: Sequence[Row], *, note: str, axes: Any) -> Any:
+    """Draws the left panel of the overview on ``axes``, or on new ones, and returns them."""
+    return plots.epsilon_against_size(_bands(rows), note=note, axes=axes, **_short_names(rows))
+
+
+def _short_names(rows: Sequence[Row]) -> dict[str, str]:
+    """Returns the names of the line and of the points in the overview."""
     first = rows[0]
     resamples = first.flip_probability is not None
     is_proved = resamples and not first.claim
-    return plots.overview_against_size(
-        _bands(rows),
-        title="\n".join([*_failures(rows), *_what_ran(rows)]),
-        stated=("calculated" if is_proved else "stated") + (r", at $\delta$ = 1/size$^2$" if resamples else ""),
-        measured=f"{captions.heading(rows, 'measured')}, {percent(first.confidence)} interval",
-    )
+    return {
+        "stated": ("calculated" if is_proved else "stated") + (r", at $\delta$ = 1/size$^2$" if resamples else ""),
+        "measured": f"{captions.heading(rows, 'measured')}, {percent(first.confidence)} interval",
+    }
 
 
 def _bands(rows: Sequence[Row]) -> list[plots.Band]:

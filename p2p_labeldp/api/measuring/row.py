@@ -130,6 +130,8 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """Number of clusters of four that real peers ran after the trials, to check rare cases; 0 for given ``trials``."""
     caveat: str | None = None
     """The reason, if the verdict ``pass`` means little, for example because the trials were too few to find a fault."""
+    accuracy_majority: float | None = None
+    """Mean accuracy of always predicting the most frequent class of the held-out rows; null without an accuracy."""
 
 
 def plain(row: Row) -> dict[str, Any]:

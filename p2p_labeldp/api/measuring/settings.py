@@ -161,6 +161,11 @@ class MeasureSettings:
         return None if pool == size else pool
 
     @property
+    def fixed_epsilon(self) -> float | None:
+        """The target of resampling, for which each size gets its flip probability; None if there is no such target."""
+        return self.config.mechanism.target_epsilon if self.kind is None and self.code is None else None
+
+    @property
     def has_peers(self) -> bool:
         """Whether real peers run the audited rounds."""
         return engine_table.named(self.engine).has_peers

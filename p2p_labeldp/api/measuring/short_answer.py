@@ -20,11 +20,14 @@ _NOT_VALID = "Do not rely on the epsilon below: it holds only for code that pass
 _NARROW = 0.1  # an interval of this width is narrow enough even for an epsilon near 0
 
 
-def sections(rows: Sequence[Row], *, resamples: bool) -> list[TextSection]:
-    """Returns the table with its meaning, and the verdict."""
+def sections(rows: Sequence[Row], *, resamples: bool, data: str = "", more: str = "") -> list[TextSection]:
+    """Returns the table with its meaning, and the verdict.
+
+    ``data`` names the rows behind the accuracy, and ``more`` is a sentence on how to get the other figures.
+    """
     columns = _columns(rows, resamples=resamples)
     figures: list[Part] = [_introduction(rows, has_flips="flip" in columns), printed_tables.table(rows, columns)]
-    if comparison := " ".join(_comparison(rows)):
+    if comparison := " ".join([*_comparison(rows, data), more]).strip():
         figures.append(comparison)
     if larger := list(printed_tables.larger_clusters(rows)):
         figures.append(layout.Bullets(larger))
@@ -83,22 +86,30 @@ def _introduction(rows: Sequence[Row], *, has_flips: bool) -> str:
         return f"The mechanism's epsilon is {first.claim}; a lower bound can only refute it."
     if first.flip_probability is None:
         return "The mechanism's stated epsilon, and the lower bound that an attack reaches. The features are public."
-    flip = "" if has_flips else f" with a probability of {first.flip_probability:.5g}"
-    who = f"a pool of them stays; {measurements.POOL}" if any(row.pool for row in rows) else "all take part"
+    flip = "" if has_flips else f" with probability {first.flip_probability:.5g}"
+    who = f"All members take part, and flip their labels{flip}"
+    if any(row.pool for row in rows):
+        who = f"The members of a cluster flip their labels{flip}, and a pool of them stays; {measurements.POOL}"
     return (
         "Epsilon limits what a learner that follows the protocol learns about one label; smaller is better. Delta is"
-        f" 1/size^2. The members of a cluster flip their labels{flip}, and {who}. The features are public."
+        f" 1/size^2. {who}. The features are public."
     )
 
 
-def _comparison(rows: Sequence[Row]) -> Iterator[str]:
+def _comparison(rows: Sequence[Row], data: str) -> Iterator[str]:
     is_doubtful = rows[0].claim or any(row.verdict == "fail" for row in rows)  # so is the flip probability, then
     if rows[0].flip_probability is not None and not is_doubtful:
         local = sorted(row.local_epsilon for row in rows)
         values = " to ".join(dict.fromkeys(map(places_up, (local[0], local[-1]))))
         yield f"If a malicious member helps the learner, only the local epsilon of {values} holds."
-    if baselines := [row.accuracy_non_private for row in rows if row.accuracy_non_private is not None]:
-        yield f"Accuracy comes from arrays, and is {baselines[0]:.3f} without privacy."
+    if modelled := next((row for row in rows if row.accuracy_non_private is not None), None):
+        which = f"On {data}, the accuracy" if data else "The accuracy"
+        arrays = " comes from arrays, and" if modelled.peers else ""  # the verdict says that real peers ran
+        constant = modelled.accuracy_majority
+        beside = "" if constant is None else f", and {constant:.3f} for the best constant"
+        yield f"{which}{arrays} is {modelled.accuracy_non_private:.3f} without privacy{beside}."
+    elif data:
+        yield f"The data set is {data}."
     if rows[0].table:
         yield "The accuracy was computed from the true labels of your table, so it is not private."
 

@@ -248,7 +248,9 @@ class TableOptions:
     def typed_settings(self, shortcuts: Shortcuts, overrides: Sequence[str]) -> Shortcuts:
         """Returns the given options that set a key: those of this group, and those among ``shortcuts``."""
         own = {one.key: (one.option, getattr(self, one.name)) for one in (CLUSTERS, CLUSTER_SIZE, EPSILON)}
-        typed = {key: (option, value) for key, (option, value) in {**shortcuts, **own}.items() if value is not None}
+        typed = {
+            key: (option, value) for key, (option, value) in (*shortcuts.items(), *own.items()) if value is not None
+        }
         refuse_other_value(CLUSTER_SIZE, self.cluster_size, overrides)
         refuse_flip_with_epsilon(typed, overrides)
         return typed

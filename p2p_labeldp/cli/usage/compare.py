@@ -1,5 +1,8 @@
 """The help and the options of ``compare``."""
 
+import os
+import re
+import reprlib
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Annotated
@@ -11,7 +14,11 @@ from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.flattening import Options, Usage
 from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output import answers
+from p2p_labeldp.config import epsilon_list
+from p2p_labeldp.config.common_settings import EPSILON
+from p2p_labeldp.config.reading import parsed
 from p2p_labeldp.config.uses import Use
+from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 HELP = """\
 All mechanisms of `run` are compared with DP-SGD and with no privacy, at the same epsilon. --mechanism FILE.py:NAME adds
@@ -25,6 +32,11 @@ The same epsilon does not mean the same protection. The table says against whom 
 with the command that trains the best mechanism as it was scored. --json also says who sees the true labels, and what is
 released.
 
+--epsilons draws the accuracy against epsilon, and with two classes also the AUC. Each point is what --epsilon gives
+with the same seed. The figure has resampling, flipping alone with its best fit, masked counts and DP-SGD, and says how
+their guarantees differ. --mechanism draws another one in place of masked counts. --out saves the figure as compare.png,
+and the means of all mechanisms with their intervals as compare.csv.
+
 The options are those of `run`. No setting depends on labels, but the accuracies do: they are computed from the true
 labels of all rows. Only compare on data that you may see, and do not publish the accuracies as private results.
 With --dask, the workers get your table with its labels.
@@ -32,6 +44,7 @@ With --dask, the workers get your table with its labels.
 Examples:
 
 \b
+    p2p-labeldp compare digits-10 --epsilons 0.25,0.5,1,2,4 --out curves
     p2p-labeldp compare --csv patients.csv --label diagnosis --epsilon 1
     p2p-labeldp compare digits --epsilon 0.5 --trials 20 --json
 """
@@ -53,6 +66,12 @@ class CompareOptions(Options):
     configuration: data_source.Configuration = None
     table: ComparedTable
     settings: _Settings
+    epsilons: Annotated[
+        str | None, typer.Option(metavar="E,E,...", help="Several epsilons, to draw the accuracy against them.")
+    ] = None
+    out: Annotated[
+        str | None, typer.Option(metavar="DIR", help="Save the figure and CSV file of --epsilons there.")
+    ] = None
     trials: Annotated[int, typer.Option(metavar="N", help="Runs of each mechanism, 2 to 1000.")] = 10
     seed: data_source.Seed = None
     overrides: data_source.Overrides = None
@@ -64,13 +83,49 @@ class CompareOptions(Options):
     verbose: answers.Verbose = False
 
     @cached_property
+    def epsilon_list(self) -> list[float]:
+        """The distinct values of ``--epsilons`` in increasing order; empty without that option."""
+        if self.epsilons is None:
+            return []
+        try:
+            values = [float(word) for word in self.epsilons.split(",")]
+        except ValueError as exc:
+            problem = f"{reprlib.repr(self.epsilons)} given; numbers separated by commas are needed, such as 0.5,1,2"
+            raise ConfigurationError(problem, field="--epsilons") from exc
+        if 0 in values[:-1]:  # as in 0,5
+            problem = f"{reprlib.repr(self.epsilons)} given; each must be above 0, and the decimal sign is a point"
+            raise ConfigurationError(problem, field="--epsilons")
+        with renaming_field({"epsilons": "--epsilons"}):
+            return epsilon_list.checked(values)
+
+    @cached_property
     def source(self) -> data_source.Subject:
-        """The configuration or table, with the settings of all options."""
-        shortcuts = self.settings.shortcuts(self.overrides)
+        """The configuration or table, with the settings of all options. Of ``--epsilons``, it has the smallest."""
+        smallest = {EPSILON.key: ("--epsilons", min(self.epsilon_list, default=None))}
+        shortcuts = {**self.settings.shortcuts(self.overrides), **smallest}
         return self.table.subject(self.configuration, seed=self.seed, overrides=self.overrides, shortcuts=shortcuts)
 
     def check(self) -> None:
+        if self.epsilons is not None:
+            self._refuse_single_epsilon()
+            self._refuse_stray_number()
+        elif self.out is not None:
+            problem = "given without --epsilons, whose figure it saves; add --epsilons 0.25,0.5,1,2,4, or use --json"
+            raise ConfigurationError(problem, field="--out")
         self.source.check_keys(Use("compare"))
+
+    def _refuse_single_epsilon(self) -> None:
+        is_set = dict(map(parsed, self.overrides or ())).get(EPSILON.key) is not None
+        if is_set or self.table.epsilon is not None:
+            other = f"--set {EPSILON.key}" if is_set else EPSILON.option
+            raise ConfigurationError(f"given together with {other}; give all values in --epsilons", field="--epsilons")
+
+    def _refuse_stray_number(self) -> None:
+        """Refuses ``--epsilons 0.5 1``, whose second value has become the name of the configuration."""
+        name = self.configuration or ""
+        if re.fullmatch(r"[\d.,]+", name) and not os.path.exists(name):
+            problem = f"followed by {name}; separate the values by commas without spaces, as in 0.5,1,2"
+            raise ConfigurationError(problem, field="--epsilons")
 
 
 USAGE = Usage(
@@ -79,11 +134,11 @@ USAGE = Usage(
     help=HELP,
     layout=Layout(
         headings={
-            "The comparison": "--epsilon --trials --mechanism --seed --dask",
+            "The comparison": "--epsilon --epsilons --trials --mechanism --seed --dask",
             "The round": "--peers --cluster-size --clusters --adversary --model --set --data-dir",
             "Your own table": f"--label --csv --classes {data_source.READING_OPTIONS}",
-            "Output": "--json --quiet --verbose",
+            "Output": "--out --json --quiet --verbose",
         },
-        common="--label --epsilon --peers --cluster-size --adversary --model --trials",
+        common="--label --epsilon --epsilons --out --peers --cluster-size --adversary --model --trials",
     ),
 )

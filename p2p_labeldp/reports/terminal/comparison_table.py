@@ -17,6 +17,8 @@ from p2p_labeldp.results.verdict import hardly_beats
 Record = Mapping[str, Any]
 
 CENTRAL = "inf: a trusted party sees the true labels"
+CLAIMED = " (claimed)"
+WITHOUT_STRONG_FIT = "Flipping alone may do better with the default model and method."
 _MAJORITY = "majority"
 _BY_AUC = "compare by the AUC, because finding a rare class can lower the accuracy"
 _NAMES = {kinds.RESAMPLING: "resampling", uniform_rr.KIND.key: "flipping alone"}  # the JSON has the paper's names
@@ -84,13 +86,13 @@ def _all_scores(record: Record, title: str) -> list[Part]:
 def _short_verdict(record: Record) -> str:
     if not record.get("against_flipping"):
         return verdict(record)
-    return "\n".join([*_against_constant(record), record["against_flipping"]["summary"]])
+    return "\n".join([*against_constant(record), record["against_flipping"]["summary"]])
 
 
-def _against_constant(record: Record) -> list[str]:
+def against_constant(record: Record) -> list[str]:
     """Says so if no mechanism with a proof has a clearly higher score than the best constant."""
     key, name = _metric(record)
-    constant = next((row[key] for row in record["rows"] if row["key"] == _MAJORITY), None)
+    constant = _constant_score(record)
     best = max(row[key] for row in _proved_rows(record))
     if constant is None or not hardly_beats(best, constant):
         return []
@@ -99,8 +101,19 @@ def _against_constant(record: Record) -> list[str]:
     return [f"{judgement} always predicting the most frequent class, whose {name} is {constant:.3f}."]
 
 
+def hardly_beats_constant(record: Record, key: str) -> bool:
+    """Returns whether the row with this key has no clearly higher score than the best constant."""
+    constant = _constant_score(record)
+    score = next(row[_metric(record)[0]] for row in record["rows"] if row["key"] == key)
+    return constant is not None and hardly_beats(score, constant)
+
+
+def _constant_score(record: Record) -> float | None:
+    return next((row[_metric(record)[0]] for row in record["rows"] if row["key"] == _MAJORITY), None)
+
+
 def _tone(record: Record) -> Tone:
-    if _against_constant(record):
+    if against_constant(record):
         return Tone.BAD
     difference = record.get("against_flipping")
     return Tone.WARNING if difference and difference["within_noise"] else Tone.GOOD
@@ -110,7 +123,7 @@ def verdict(record: Record) -> str:
     """Says whether resampling beats randomized response, and which mechanism with a proof has the highest score."""
     key, metric_name = _metric(record)
     scores = {row["key"]: row[key] for row in record["rows"]}
-    lines = _against_constant(record)
+    lines = against_constant(record)
     if difference := record.get("against_flipping"):
         lines.append(difference["summary"])
         scores[uniform_rr.KIND.key] = scores[kinds.RESAMPLING] - difference["mean"]  # that of its best fit
@@ -140,7 +153,7 @@ def score_cells(record: Record) -> list[Sequence[str]]:
 def name_of(row: Record) -> str:
     """Returns the printed name of a row's mechanism."""
     name: str = _NAMES.get(row["key"]) or row["name"]
-    return f"{name} (claimed)" if row["key"] == kinds.OWN else name
+    return name + CLAIMED if row["key"] == kinds.OWN else name
 
 
 def _trust_cells(record: Record) -> list[Sequence[str]]:
