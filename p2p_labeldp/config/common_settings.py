@@ -31,7 +31,7 @@ class Setting:
     @property
     def options(self) -> list[str]:
         """All its names on the command line."""
-        return ["--" + name.replace("_", "-") for name in (self.name, self.long_name) if name]
+        return ["--" + name.replace("_", "-") for name in self.names]
 
 
 PEERS = Setting("peers", "data.peers")

@@ -81,7 +81,7 @@ class RoundSettings(Settings):
     peers: Annotated[
         int | None,
         typer.Option(
-            metavar="N", help="Peers to wait for. The round begins when they have joined, which may take ten minutes."
+            metavar="N", help="Peers to wait for, at least ten minutes. The round begins as soon as they have joined."
         ),
     ]
     loss: None
