@@ -15,8 +15,7 @@ import p2p_labeldp as package
 from p2p_labeldp import ConfigurationError, LabelDPClassifier
 from p2p_labeldp.api import audits, comparing
 from p2p_labeldp.cli import app, main
-from p2p_labeldp.config import uses
-from p2p_labeldp.config.common_settings import (
+from p2p_labeldp.common_settings import (
     ADVERSARY,
     CLUSTER_SIZE,
     CLUSTERS,
@@ -28,6 +27,7 @@ from p2p_labeldp.config.common_settings import (
     QUORUM,
     SETTINGS,
 )
+from p2p_labeldp.config import uses
 from p2p_labeldp.config.scopes import SCOPES
 
 X = np.random.default_rng(0).normal(size=(90, 2))

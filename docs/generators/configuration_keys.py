@@ -14,8 +14,8 @@ from pathlib import Path
 import msgspec
 
 from generators import docstrings
+from p2p_labeldp.common_settings import SETTINGS
 from p2p_labeldp.config import Config, Section, uses
-from p2p_labeldp.config.common_settings import SETTINGS
 from p2p_labeldp.config.fields import OneOf, Real, Rule, Whole, fields
 from p2p_labeldp.config.scopes import SCOPES, Scope
 

@@ -13,9 +13,9 @@ from numbers import Integral, Real
 from typing import Any, ParamSpec, TypeVar
 
 from p2p_labeldp import config
+from p2p_labeldp.common_settings import EPSILON, LOSS, PEERS, SETTINGS
 from p2p_labeldp.config import hints, unused_keys, uses
 from p2p_labeldp.config.clusters import check_minimum, check_one_of
-from p2p_labeldp.config.common_settings import EPSILON, LOSS, PEERS, SETTINGS
 from p2p_labeldp.config.fields import dotted, fields
 from p2p_labeldp.config.given import KEYS, Given
 from p2p_labeldp.config.scopes import SCOPES

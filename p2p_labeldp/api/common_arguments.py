@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Any, TypeVar, get_args
 
 from p2p_labeldp.api.arguments import ARGUMENTS, conditions_of, dotted_settings, is_given, overrides_of
+from p2p_labeldp.common_settings import EPSILON, FLIP, LOSS, SETTINGS
 from p2p_labeldp.config import Config, reading, unused_keys
-from p2p_labeldp.config.common_settings import EPSILON, FLIP, LOSS, SETTINGS
 from p2p_labeldp.config.given import KEYS, Given
 from p2p_labeldp.config.sections import ModelName
 from p2p_labeldp.config.uses import Use

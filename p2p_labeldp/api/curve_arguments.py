@@ -8,8 +8,8 @@ from typing import Any, ParamSpec, Protocol, cast, overload
 from p2p_labeldp.api import python_defaults
 from p2p_labeldp.api.arguments import dotted_settings, is_given
 from p2p_labeldp.api.comparing import Comparison, Curves, curves
+from p2p_labeldp.common_settings import EPSILON
 from p2p_labeldp.config import Config, epsilon_list
-from p2p_labeldp.config.common_settings import EPSILON
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
 

@@ -42,7 +42,7 @@ from p2p_labeldp.api.simulation import Engine as Engine
 from p2p_labeldp.api.simulation import Simulated as Simulated
 from p2p_labeldp.api.simulation import simulate as simulate
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS
-from p2p_labeldp.config.common_settings import CLUSTERS
+from p2p_labeldp.common_settings import CLUSTERS
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE

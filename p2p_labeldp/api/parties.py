@@ -16,7 +16,7 @@ import numpy.typing as npt
 from p2p_labeldp import durable_files
 from p2p_labeldp.api import array_warnings
 from p2p_labeldp.api.frames import feature_matrix
-from p2p_labeldp.config.common_settings import LOSS, QUORUM, SETTINGS
+from p2p_labeldp.common_settings import LOSS, QUORUM, SETTINGS
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Event

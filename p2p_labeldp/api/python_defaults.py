@@ -12,15 +12,15 @@ from typing import Any
 
 import msgspec
 
-from p2p_labeldp import experiment
+from p2p_labeldp import common_settings, experiment
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.api.arguments import ARGUMENTS, Default, DefaultShare, DefaultText, check_keys
 from p2p_labeldp.api.chosen_data import DataArguments
 from p2p_labeldp.api.common_arguments import CallerSettings
-from p2p_labeldp.config import Config, common_settings, tolerated_loss
+from p2p_labeldp.common_settings import CLUSTERS, FLIP
+from p2p_labeldp.config import Config, tolerated_loss
 from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
-from p2p_labeldp.config.common_settings import CLUSTERS, FLIP
 from p2p_labeldp.config.given import Given, value_of
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.user_tables import UserTable

@@ -22,8 +22,8 @@ from p2p_labeldp.api.common_arguments import CallerSettings, caller_settings, en
 from p2p_labeldp.api.groups import BESIDE_GROUPS, as_clusters, with_groups
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.api.simulated import Simulated as Simulated
+from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS
 from p2p_labeldp.config import Conditions, Config
-from p2p_labeldp.config.common_settings import CLUSTER_SIZE, CLUSTERS
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError

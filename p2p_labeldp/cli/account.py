@@ -13,7 +13,7 @@ from p2p_labeldp.cli.optional import account_federated, account_reconstruction
 from p2p_labeldp.cli.options.accounted_round import Adversary, ToleratedLoss, completed
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.cli.output.answers import EVERYONE, Json, refusing, state
-from p2p_labeldp.config.common_settings import FLIP
+from p2p_labeldp.common_settings import FLIP
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition, check_integer
 
 if TYPE_CHECKING:

@@ -13,7 +13,7 @@ from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.options import measuring, settings
 from p2p_labeldp.cli.options.data_source import Mechanism, warn_of_keys
 from p2p_labeldp.cli.output.answers import Json, Quiet, Verbose, answer, refusing
-from p2p_labeldp.config.common_settings import FLIP
+from p2p_labeldp.common_settings import FLIP
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE

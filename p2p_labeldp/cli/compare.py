@@ -204,9 +204,8 @@ def _training_words(options: CompareOptions, config: Config, *, mechanism: str, 
     source = options.source
     trained = replace(config, mechanism=replace(config.mechanism, kind=mechanism))
     words = run_command.of_data(source, options.table)
-    words += (
-        [] if source.fixed and config.clusters == source.config.clusters else ["--clusters", str(config.clusters.count)]
-    )
+    has_own_clusters = source.fixed and config.clusters == source.config.clusters
+    words += [] if has_own_clusters else ["--clusters", str(config.clusters.count)]
     words += run_command.settings(source, trained, engine="population", without="learner.method")
     words += [] if options.data_dir is None else ["--data-dir", options.data_dir]
     words += ["--mechanism", mechanism, "--set", f"learner.method={method}", "--engine", "population"]

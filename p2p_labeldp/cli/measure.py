@@ -26,8 +26,8 @@ from p2p_labeldp.api.measuring.row import Row, plain
 from p2p_labeldp.cli.options import data_source, size_sweep
 from p2p_labeldp.cli.output import answers, next_commands, progress, run_command, table_notes
 from p2p_labeldp.cli.usage.measure import MeasureOptions
-from p2p_labeldp.config.common_settings import as_options
 from p2p_labeldp.config.given import Given
+from p2p_labeldp.config.overrides import as_options
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.reports.rounding import places_up

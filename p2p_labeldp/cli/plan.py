@@ -18,7 +18,7 @@ from p2p_labeldp.cli.output.answers import (
     delta_of,
     refusing,
 )
-from p2p_labeldp.config.common_settings import FLIP
+from p2p_labeldp.common_settings import FLIP
 from p2p_labeldp.errors import ConfigurationError
 
 HELP = """\

@@ -12,7 +12,7 @@ import difflib
 from collections.abc import Mapping
 from typing import Any
 
-from p2p_labeldp.config import common_settings
+from p2p_labeldp import common_settings
 from p2p_labeldp.config.conditions import Conditions
 from p2p_labeldp.config.fields import dotted, fields, walk
 from p2p_labeldp.config.sections import Config

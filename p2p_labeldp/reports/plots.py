@@ -123,9 +123,8 @@ def new_figure(size: tuple[float, float], style: Mapping[str, Any]) -> Iterator[
         from matplotlib.figure import Figure
 
         figure = Figure(figsize=size, layout="constrained")
-        vars(figure)["_repr_png_"] = partial(
-            as_png, figure
-        )  # otherwise a notebook shows it only after importing pyplot
+        # Otherwise a notebook shows it only after importing pyplot.
+        vars(figure)["_repr_png_"] = partial(as_png, figure)
         vars(figure)["savefig"] = partial(_save_on_own_ground, figure)
         yield figure
         _create_ticks(figure)

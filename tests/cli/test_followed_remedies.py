@@ -23,6 +23,7 @@ def _in_an_empty_directory(tmp_path, monkeypatch):
         ("run --random-state 4", "use --seed"),
         ("deploy compose --loss 0.1", "only `run` and `audit` simulate lost messages"),
         ("plan --loss 0.1", "use --tolerated-loss"),
+        ("run --epsilons 1,2", "`compare --epsilons` tries several values"),
         ("compare --flip 0.1", "use --epsilon"),
         ("compare --repeats 10", "use --trials"),
         ("learner --quorum 60", "use --peers"),

@@ -6,7 +6,7 @@ import pytest
 import typer
 
 from p2p_labeldp.cli.app import app, main
-from p2p_labeldp.config.common_settings import SETTINGS
+from p2p_labeldp.common_settings import SETTINGS
 
 
 def walk(command, path=""):

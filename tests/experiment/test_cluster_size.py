@@ -60,7 +60,7 @@ def test_a_run_with_a_size_is_saved_and_verified(capsys):
         ("run --cluster-size 0", "--cluster-size: 0 given; it must be a whole number from 2"),
         ("learner updates --cluster-size 20", "--cluster-size: given, but private updates have no clusters"),
         ("learner a.public.json --cluster-size 20", "--cluster-size: given, but 'a.public.json' is not a table"),
-        ("measure --cluster-size 20 --out m", "use --sizes"),
+        ("measure --cluster-size 20 --sizes 30 --out m", "give all sizes in --sizes"),
     ],
 )
 def test_a_size_that_cannot_be_had_gets_one_line(capsys, command, message):

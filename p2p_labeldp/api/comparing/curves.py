@@ -14,8 +14,8 @@ from p2p_labeldp.api.comparing.one_trial import Trial, TrialData
 from p2p_labeldp.api.comparing.row import Comparison
 from p2p_labeldp.api.comparing.trials import TRIALS, check, run_trials
 from p2p_labeldp.api.data_name import data_name
+from p2p_labeldp.common_settings import EPSILON
 from p2p_labeldp.config import Config
-from p2p_labeldp.config.common_settings import EPSILON
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import check_number, renaming_field
 from p2p_labeldp.mechanisms import kinds, masked_counts, no_privacy, uniform_rr

@@ -6,11 +6,19 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from p2p_labeldp.cli.options.settings import Adversary as Adversary
+from p2p_labeldp.common_settings import ADVERSARY
 
 if TYPE_CHECKING:
     from p2p_labeldp.accounting.rule import Rule
 
+Adversary = Annotated[
+    str | None,
+    typer.Option(
+        *ADVERSARY.options,
+        metavar="curious|malicious",
+        help="Whether the learner follows the protocol (curious) or may break it (malicious).",
+    ),
+]
 ToleratedLoss = Annotated[
     float | None,
     typer.Option(

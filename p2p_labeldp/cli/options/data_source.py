@@ -11,9 +11,9 @@ import typer
 from p2p_labeldp.cli.options import configured_table, saved_source
 from p2p_labeldp.cli.options.settings import Shortcuts, as_overrides, refuse_flip_with_epsilon, refuse_other_value
 from p2p_labeldp.cli.output.answers import options_of, refuse_given
+from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON
 from p2p_labeldp.config import Config, from_mapping, load, unused_keys
 from p2p_labeldp.config.clusters import check_one_of
-from p2p_labeldp.config.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON
 from p2p_labeldp.config.data import TABLE_SUFFIXES
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.reading import saved_settings
@@ -248,9 +248,8 @@ class TableOptions:
     def typed_settings(self, shortcuts: Shortcuts, overrides: Sequence[str]) -> Shortcuts:
         """Returns the given options that set a key: those of this group, and those among ``shortcuts``."""
         own = {one.key: (one.option, getattr(self, one.name)) for one in (CLUSTERS, CLUSTER_SIZE, EPSILON)}
-        typed = {
-            key: (option, value) for key, (option, value) in (*shortcuts.items(), *own.items()) if value is not None
-        }
+        options = (*shortcuts.items(), *own.items())  # both can have a key, as with --epsilons and --epsilon
+        typed = {key: (option, value) for key, (option, value) in options if value is not None}
         refuse_other_value(CLUSTER_SIZE, self.cluster_size, overrides)
         refuse_flip_with_epsilon(typed, overrides)
         return typed

@@ -12,8 +12,8 @@ from msgspec import structs
 
 from p2p_labeldp.cli.options.data_source import Subject
 from p2p_labeldp.config import Config, unused_keys
-from p2p_labeldp.config.common_settings import as_options
 from p2p_labeldp.config.fields import Default
+from p2p_labeldp.config.overrides import as_options
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import fitting, sharing

@@ -8,8 +8,8 @@ import re
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 
+from p2p_labeldp.common_settings import FLIP, LOSS, PEERS, QUORUM, SETTINGS
 from p2p_labeldp.config import uses
-from p2p_labeldp.config.common_settings import FLIP, LOSS, PEERS, QUORUM, SETTINGS
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.errors import ConfigurationError
 
@@ -32,6 +32,7 @@ _MEANINGS = {
 _ELSEWHERE = {
     "--loss": "only `run` and `audit` simulate lost messages",
     "--message-loss": "only `run` and `audit` simulate lost messages",
+    "--epsilons": "`compare --epsilons` tries several values",
 }
 """Options that only other commands have."""
 

@@ -14,8 +14,8 @@ from p2p_labeldp.cli.optional import update_source
 from p2p_labeldp.cli.options import configured_table, data_source
 from p2p_labeldp.cli.options.settings import Settings, Shortcuts, as_overrides
 from p2p_labeldp.cli.output.answers import refuse_given
+from p2p_labeldp.common_settings import PEERS, QUORUM
 from p2p_labeldp.config import Config, unused_keys
-from p2p_labeldp.config.common_settings import PEERS, QUORUM
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.public_features import UPDATES_SUFFIX, not_for_labels, refuse_updates
 from p2p_labeldp.config.reading import gives_tolerated_loss

@@ -1,4 +1,4 @@
-"""The options of ``config.common_settings``. Each is a short way to ``--set`` one key."""
+"""The options of ``common_settings``. Each is a short way to ``--set`` one key."""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -7,8 +7,9 @@ from typing import Annotated, Any, TypeAlias, get_args
 
 import typer
 
+from p2p_labeldp.cli.options.accounted_round import Adversary as Adversary
+from p2p_labeldp.common_settings import ADVERSARY, EPSILON, FLIP, LOSS, MODEL, PEERS, Setting
 from p2p_labeldp.config import ModelName
-from p2p_labeldp.config.common_settings import ADVERSARY, EPSILON, FLIP, LOSS, MODEL, PEERS, Setting
 from p2p_labeldp.config.reading import parsed
 from p2p_labeldp.errors import ConfigurationError
 
@@ -20,14 +21,6 @@ Peers = Annotated[
 ]
 Flip = Annotated[
     float | None, typer.Option(*FLIP.options, metavar="F", help="Fixed flip probability, in place of --epsilon.")
-]
-Adversary = Annotated[
-    str | None,
-    typer.Option(
-        *ADVERSARY.options,
-        metavar="curious|malicious",
-        help="Whether the learner follows the protocol (curious) or may break it (malicious).",
-    ),
 ]
 Model = Annotated[
     str | None,

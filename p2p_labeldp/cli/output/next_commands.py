@@ -90,7 +90,7 @@ def with_configuration(
     The measurement always has a fixed flip probability, because epsilon falls with the cluster size only then. It is
     that of the user's configuration if they wrote or changed one, and otherwise the quick one.
     """
-    from p2p_labeldp.config.common_settings import as_options
+    from p2p_labeldp.config.overrides import as_options
     from p2p_labeldp.config.reading import known, parsed
     from p2p_labeldp.config.scopes import SCOPES
     from p2p_labeldp.config.uses import Use

@@ -14,8 +14,8 @@ from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.flattening import Options, Usage
 from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output import answers
+from p2p_labeldp.common_settings import EPSILON
 from p2p_labeldp.config import epsilon_list
-from p2p_labeldp.config.common_settings import EPSILON
 from p2p_labeldp.config.reading import parsed
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, renaming_field

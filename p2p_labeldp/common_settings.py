@@ -4,10 +4,7 @@ Any key can be set with ``--set`` or ``settings=``. These few are needed so ofte
 guesses its name from another command. The options, the arguments, and the errors that name them all come from here.
 """
 
-from collections.abc import Iterable
 from dataclasses import dataclass
-
-from p2p_labeldp.config.overrides import EXCLUSIVE, key_and_value
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,17 +43,3 @@ MODEL = Setting("model", "learner.model")
 LOSS = Setting("loss", "conditions.message_loss", long_name="message_loss")
 
 SETTINGS: tuple[Setting, ...] = (PEERS, CLUSTERS, CLUSTER_SIZE, EPSILON, FLIP, ADVERSARY, MODEL, LOSS)
-
-
-def as_options(overrides: Iterable[str]) -> list[str]:
-    """Returns the words of a command that has these values of ``--set``, with the option of each common setting."""
-    options = {setting.key: setting.option for setting in SETTINGS}
-    excluded = {**EXCLUSIVE, CLUSTERS.key: CLUSTER_SIZE.key, CLUSTER_SIZE.key: CLUSTERS.key}
-    words: dict[str, list[str]] = {}
-    for override in overrides:
-        key, value = key_and_value(override)
-        words.pop(key, None)  # a later value replaces an earlier one, and as options the two would be refused
-        if value is not None:
-            words.pop(excluded.get(key, ""), None)
-        words[key] = [options[key], str(value)] if key in options and value is not None else ["--set", override]
-    return [word for setting in words.values() for word in setting]
