@@ -20,7 +20,7 @@ _WORDS = {
     "cluster_size": "size members group_size cluster_sizes",
     "clusters": "cluster k",
     "epsilon": "eps ε target_epsilon privacy_budget",
-    "flip": "flip_probability flip_prob flip_rate flips noise f p",
+    "flip": "flip_probability flip_prob flip_rate flips noise noise_multiplier f p",
     "adversary": "threat_model threat attacker",
     "model": "estimator base_estimator classifier clf",
     "loss": "message_loss packet_loss loss_rate drop_rate",
@@ -35,6 +35,8 @@ _WORDS = {
     "delay": "latency",
     "settings": "set overrides options",
     "out": "output out_dir output_dir directory save save_to",
+    "delta": "δ target_delta",
+    "rounds": "round epochs",
 }
 """Each meaning, with the other words that callers use for it."""
 _MEANINGS = {word: meaning for meaning, words in _WORDS.items() for word in (meaning, *words.split())}
@@ -60,7 +62,11 @@ _KEYS = {"test_size": "test_share", "loss": "message_loss", "flip": "flip_probab
 
 _SAVE_TABLE = "call frame().to_csv(FILE) on the result to save it"
 _EVERY_ROW = "every row is a peer, so give as many rows as you want peers"
+_WITH_CLUSTERS = ("simulate", "compare", "measure", "open_round", "release_labels", "LabelDPClassifier")
+_ONE_ROUND = "there is one round, because each label is released once; `federate` trains in several"
 _REMEDIES = {
+    **{(name, "delta"): "delta is 1/s^2 in a cluster of s members, so give cluster_size=" for name in _WITH_CLUSTERS},
+    **{(name, "rounds"): _ONE_ROUND for name in _WITH_CLUSTERS},
     ("simulate", "out"): "save the result's model with joblib.dump(run.as_classifier(), FILE), and its table with"
     " run.frame().to_csv(FILE); the command `run` saves a whole run",
     ("federate", "out"): "call save(DIRECTORY) on the result",
@@ -77,6 +83,12 @@ _REMEDIES = {
     ("take_part", "seed"): "a real peer has no seed, because a seed would reveal its flip",
 }
 """What to do where no argument has the meaning, or where the argument of that name means something else."""
+
+
+def meaning_of(name: str) -> str:
+    """Returns our word for a name that another library uses, such as ``peers`` for ``num_clients``."""
+    word = _COUNT.sub("", name.lower())
+    return _MEANINGS.get(word, word)
 
 
 def check_call(
@@ -150,7 +162,7 @@ def _remedy(title: str, unknown: str, names: Sequence[str], keys: Sequence[str])
 
 def _by_meaning(title: str, unknown: str, names: Sequence[str], keys: Sequence[str]) -> str | None:
     word = _COUNT.sub("", unknown.lower())
-    meaning = _MEANINGS.get(word, word)
+    meaning = meaning_of(unknown)
     if (title, meaning) in _REMEDIES:
         return _REMEDIES[title, meaning]
     if meaning == "epsilons" and "epsilons" not in names:

@@ -212,8 +212,9 @@ class Simulated(Tabular, ResultWithModel):
         text = f"{peers} peers" if bad_network else f"{reported} of {peers} peers reported"
         if result.views:
             sizes = [cluster.size for cluster in result.clusters]
+            size_range = f"{min(sizes)} to {max(sizes)}" if len(sizes) > 1 else sizes[0]
             text += (
-                f", in {counted(len(sizes), 'cluster')} of {min(sizes)} to {max(sizes)}\n"
+                f", in {counted(len(sizes), 'cluster')} of {size_range}\n"
                 f"epsilon {places_up(self.epsilon)} at delta {digits_up(self.delta)} against the learner,"
                 f" {places_up(self.local_epsilon)} with all members"
             )
@@ -223,6 +224,8 @@ class Simulated(Tabular, ResultWithModel):
         lines = [*bad_network, *summary.question(result), text]
         if self._remark:
             lines.append(f"Note: {self._remark}.")
+        elif result.shares and result.verdict is not None:  # only a simulation with a single cluster has both
+            lines.append("Note: with a single cluster, the model cannot use the features; cluster_size= gives more.")
         claims = privacy_answer.decided(result)
         if claims.rule is not None:
             lines.append(" ".join([f"{claims.rule}", *claims.caveats]))

@@ -127,6 +127,14 @@ class _Grouped(Group):
         for name in COMMANDS:  # commands that are not set up, for `-h` and the suggestions for a misspelt name
             self.commands.setdefault(name, TyperCommand(name, help=_SUMMARIES.get(name), hidden=name in _RENAMED))
 
+    def resolve_command(self, ctx: Any, args: list[str]) -> Any:
+        if args[0] not in self.commands:
+            from p2p_labeldp.cli.options import misplaced
+
+            if meant := misplaced.command_for(args[0]):
+                ctx.fail(f"No such command {args[0]!r}; use `{meant}`")
+        return super().resolve_command(ctx, args)
+
     def format_commands(self, ctx: Any, formatter: Any) -> None:
         """Lists each command with the first line of its help. A narrow terminal wraps the line, and cuts nothing."""
         width = max(map(len, COMMANDS))
@@ -272,14 +280,14 @@ def _usage(error: Exception) -> str:
 
 
 def _misplaced_option(error: Any) -> str | None:
-    """Returns the text for an unknown option that the command has under another name; None for any other error."""
+    """Returns the text for an unknown option, with what it can mean; None for any other error."""
     if type(error).__name__ != "NoSuchOption" or error.ctx is None or error.ctx.parent is None:
         return None
     from p2p_labeldp.cli.options import misplaced
 
     options = [option for parameter in error.ctx.command.params for option in parameter.opts]
     advice = misplaced.advice_for(error.option_name, command=error.ctx.command_path.split()[1], options=options)
-    return advice and f"No such option: {error.option_name}; {advice}"
+    return f"No such option: {error.option_name}" + ("" if advice is None else f"; {advice}")
 
 
 def _message(error: Any) -> str:

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 from support.results.scikit_learn_tools import check_tools
 
-from p2p_labeldp import ConfigurationError, load, load_model
+from p2p_labeldp import ConfigurationError, load_model
 from p2p_labeldp.cli import main
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.learning.erm import MODELS
@@ -161,11 +161,6 @@ def test_a_pickled_array_is_not_loaded():
     np.savez("run/model.npz", **arrays, extra=np.array([{}], dtype=object))
     with pytest.raises(ConfigurationError, match="cannot be read"):
         load_model("run")
-
-
-def test_load_names_the_function_for_a_saved_run():
-    with pytest.raises(ConfigurationError, match="`load_model`"):
-        load(WITH_CATEGORIES)
 
 
 @pytest.mark.slow

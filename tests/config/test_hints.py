@@ -78,3 +78,12 @@ def test_seed_in_a_file_is_not_reported_as_a_fault_of_the_option(tmp_path, capsy
     (tmp_path / "mine.toml").write_text('seed = 3\n[data]\nname = "iris"\n')
     assert main(["run", str(tmp_path / "mine.toml")]) == 2
     assert capsys.readouterr().err.endswith(": configuration: seed is no key; `run` takes it as the option --seed\n")
+
+
+def test_one_error_names_all_unknown_keys():
+    guessed = {"dataset": "iris", "peers": 60, "seed": 1, "zzz": 1, "mechanism": {"epsilon": 0.5}}
+    others = (
+        r"peers \(use data.peers\), seed \(not a key, but an option\), zzz, mechanism.epsilon \(use mechanism.target_"
+    )
+    with pytest.raises(ConfigurationError, match=rf"^dataset: no such key; did you mean data.name.* unknown: {others}"):
+        from_mapping(guessed)

@@ -83,7 +83,7 @@ EXCEPTIONS = {
         ("config.unused_keys._reason", "--engine engine=", ANYONE),
         (
             "unknown_arguments.",
-            "conditions= epsilon= flip= label= overrides= peers= settings= tolerated_loss= y=",
+            "cluster_size= conditions= epsilon= flip= label= overrides= peers= settings= tolerated_loss= y=",
             ANYONE,
         ),
     ],

@@ -82,7 +82,7 @@ def options() -> Iterator[str]:
                 f"{path} {word}"
                 for one in command.params
                 for word in [*one.opts, *one.secondary_opts]
-                if word[0] == "-"
+                if word[0] == "-" and word != "-h"
             )
 
     return walk(typer.main.get_command(app), "p2p-labeldp")

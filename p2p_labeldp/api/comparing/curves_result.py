@@ -13,7 +13,7 @@ from p2p_labeldp.reports import curves_plot
 from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.terminal import curves_table, layout
 
-_NEXT = layout.TextSection("Next", ["plot() draws the curves, and frame() has all mechanisms."])
+_NEXT = layout.TextSection("Next", ["plot() draws the accuracy, figure() all scores, and frame() has all mechanisms."])
 _WIDTH = 80
 
 
@@ -104,22 +104,22 @@ class Curves(Tabular):
         names = {row.name: None for one in self.comparisons for row in one.rows if not row.converged}
         return convergence.in_some_trials("; ".join(names)) if names else ""
 
-    def plot(self, ax: Any = None, *, metric: Literal["accuracy", "auc"] | None = None) -> Any:
+    def plot(self, ax: Any = None, *, metric: Literal["accuracy", "auc"] = "accuracy") -> Any:
         """Draws one score against epsilon, and returns the Matplotlib axes.
 
         Args:
             ax: Axes to draw on. They keep your style, and their legend says against whom each epsilon holds. The
                 default is a new figure of ``pyplot``, which has the guarantees in a table below the axes.
-            metric: The score. Default: the one by which the verdict judges.
+            metric: The score. With two classes there is also ``auc``, which suits a rare class better.
 
         Raises:
             ConfigurationError: The data do not have this score.
         """
         possible = dict.fromkeys(("accuracy", self.metric))
-        if metric is not None and metric not in possible:
+        if metric not in possible:
             problem = f"{metric!r} given; these data have {' and '.join(map(repr, possible))}"
             raise ConfigurationError(problem, field="metric")
-        return curves_plot.panel(plain(self), metric or self.metric, axes=ax)
+        return curves_plot.panel(plain(self), metric, axes=ax)
 
     def figure(self) -> Any:
         """Returns the Matplotlib figure that the command saves. With two classes it has the accuracy and the AUC."""

@@ -7,50 +7,81 @@ only expect a setting under another name, or as an option when it is a key of th
 import re
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
+from difflib import get_close_matches
 
-from p2p_labeldp.common_settings import FLIP, LOSS, PEERS, QUORUM, SETTINGS
+from p2p_labeldp.common_settings import LOSS, PEERS, QUORUM, SETTINGS
 from p2p_labeldp.config import uses
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.unknown_arguments import meaning_of
 
 _READING_OPTION = re.compile(r"--(classes|decimal|encoding|keep|leave-out|read|separator|sheet)\b")
 _MEANINGS = {
-    "--delta": ("updates.delta",),  # in resampling it follows from the size of a cluster
-    "--latency": ("conditions.delay",),
-    "--mechanism": ("mechanism.kind",),
-    "--topology": ("topology.kind",),
-    "--test-size": ("data.test_share",),
-    "--cluster-size": ("--size",),
-    "--size": ("--cluster-size",),
-    "--sizes": ("--cluster-size",),
-    "--eps": ("--epsilon",),
-    "--random-state": ("--seed",),
-    **dict.fromkeys(("--repeats", "--repetitions", "--runs"), ("--trials",)),
-    **dict.fromkeys(("--users", "--nodes", "--clients", "--participants"), ("--peers",)),
+    "delta": ("updates.delta",),
+    "mechanism": ("mechanism.kind",),
+    "topology": ("topology.kind",),
+    "test_size": ("data.test_share",),
+    "cluster_size": ("--cluster-size", "--size"),
+    "sizes": ("--cluster-size",),
+    "nodes": ("--peers",),
+    **dict.fromkeys(("host", "port", "address"), ("--listen",)),
+    **dict.fromkeys(("server", "server_address"), ("--learner", "--listen")),
 }
-"""The keys and options that an unknown option can mean. Any other option can mean the keys of its own name."""
+"""The keys and options that a word can mean. Any other word can mean the option or the keys of its own name."""
 _ELSEWHERE = {
-    "--loss": "only `run` and `audit` simulate lost messages",
-    "--message-loss": "only `run` and `audit` simulate lost messages",
-    "--epsilons": "`compare --epsilons` tries several values",
+    "loss": "only `run` and `audit` simulate lost messages",
+    "epsilons": "`compare --epsilons` tries several values",
 }
 """Options that only other commands have."""
+_WITH_DATA = ("run", "compare", "measure", "deploy", "learner", "federate", "look", "examples")
+_IN_COMMANDS = {
+    **{(command, "data"): "give it as the first argument, without an option" for command in _WITH_DATA},
+    **{
+        (command, "delta"): "delta is 1/S^2 in a cluster of S members, so use --cluster-size"
+        for command in ("run", "compare", "measure", "deploy", "learner")
+    },
+    ("run", "rounds"): "there is one round, because each label is released once; `federate` trains in several",
+    ("compare", "flip"): "all mechanisms are compared at the same epsilon, so use --epsilon",
+    **dict.fromkeys(
+        [("peer", "X"), ("peer", "label"), ("peer", "data")],
+        "features and label are in a JSON file, which is the first argument; `p2p-labeldp examples` writes such files",
+    ),
+}
+"""What to do in some commands, where no option has the meaning."""
+_COMMANDS = {
+    **dict.fromkeys(("train", "fit", "start"), "run"),
+    **dict.fromkeys(("server", "serve"), "learner"),
+    **dict.fromkeys(("client", "node"), "peer"),
+    **dict.fromkeys(("plot", "sweep"), "compare --epsilons"),
+}
+"""Our command for the usual words of other programs."""
+_LIKENESS = 0.75  # as of "sed" and "seed"; Typer's own limit would suggest --out for --rounds
 
 
 def advice_for(unknown: str, *, command: str, options: Collection[str]) -> str | None:
     """Returns what to do in place of an ``unknown`` option of a command with these ``options``, if that is known."""
-    if unknown in LOSS.options and "--tolerated-loss" in options:
-        return f"{_ELSEWHERE[unknown]}; for members that fail, use --tolerated-loss"
-    if unknown in FLIP.options and command == "compare":
-        return "all mechanisms are compared at the same epsilon, so use --epsilon"
-    meant = _meant_by(unknown, command=command, options=options)
-    return _ELSEWHERE.get(unknown) if meant is None else f"use {meant}"
-
-
-def _meant_by(unknown: str, *, command: str, options: Collection[str]) -> str | None:
-    """Returns the first meaning of an option that has an effect on the command."""
     name = unknown.removeprefix("--").replace("-", "_")
-    meanings = _MEANINGS.get(unknown) or [key for key in SCOPES if name in (key, key.rpartition(".")[2])]
+    word = meaning_of(name)
+    if word == LOSS.name and "--tolerated-loss" in options:
+        return f"{_ELSEWHERE[word]}; for members that fail, use --tolerated-loss"
+    if advice := _ELSEWHERE.get(name) or _IN_COMMANDS.get((command, word)):
+        return advice
+    meant = _meant_by(name, command=command, options=options) or _meant_by(word, command=command, options=options)
+    if meant is not None:
+        return f"use {meant}"
+    similar = get_close_matches(unknown.lstrip("-"), [one.lstrip("-") for one in options], n=1, cutoff=_LIKENESS)
+    return f"the most similar one is --{similar[0]}" if similar and len(similar[0]) > 1 else _ELSEWHERE.get(word)
+
+
+def command_for(word: str) -> str | None:
+    """Returns the command that is meant by one of another program, such as ``train``."""
+    return _COMMANDS.get(word)
+
+
+def _meant_by(word: str, *, command: str, options: Collection[str]) -> str | None:
+    """Returns the first meaning of a word that has an effect on the command."""
+    keys = [key for key in SCOPES if word in (key, key.rpartition(".")[2])]
+    meanings = _MEANINGS.get(word) or [f"--{word.replace('_', '-')}", *keys]
     settings = SETTINGS
     if command in ("learner", "manifest"):  # the peers of their round are not rows of the data
         command = "learner"

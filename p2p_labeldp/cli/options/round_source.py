@@ -80,9 +80,7 @@ class RoundSettings(Settings):
 
     peers: Annotated[
         int | None,
-        typer.Option(
-            metavar="N", help="Peers to wait for, at least ten minutes. The round begins as soon as they have joined."
-        ),
+        typer.Option(metavar="N", help="Number of peers to wait for. They get at least ten minutes to join."),
     ]
     loss: None
 

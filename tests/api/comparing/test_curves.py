@@ -80,7 +80,7 @@ def test_a_trial_fits_its_clusters_and_its_model_without_privacy_once(monkeypatc
 
 
 def test_the_line_of_flipping_alone_is_the_fit_of_the_verdict(curves):
-    lines = {line.get_label(): line for line in curves.plot(Figure().subplots()).lines}
+    lines = {line.get_label(): line for line in curves.plot(Figure().subplots(), metric="auc").lines}
     resampled = lines["resampling"].get_ydata()
     flipped = lines["flipping alone, best fit"].get_ydata()
     assert resampled - flipped == pytest.approx([one.against_flipping.mean for one in curves.comparisons])
@@ -93,7 +93,7 @@ def test_the_line_of_flipping_alone_is_the_fit_of_the_verdict(curves):
 
 def test_every_figure_names_its_data_and_the_guarantees(curves):
     own = Figure().subplots()
-    assert curves.plot(own, metric="accuracy") is own
+    assert curves.plot(own) is own
     assert own.get_ylabel() == "held-out accuracy"
     new = curves.plot()
     assert pyplot.gca() is new
