@@ -159,7 +159,8 @@ def test_in_a_round_without_mail_it_keeps_its_label_and_names_both_remedies():
         async with learner(mail=None) as opened:
             ended = await peer(opened.address, 0)
         assert (ended.outcome, ended.spent) == ("refused", False)
-        assert ended.cause.endswith("give listen, or ask the learner's operator to set exchange.mail")
+        assert "give listen HOST:PORT" in ended.cause
+        assert ended.cause.endswith("or ask the learner's operator to set exchange.mail")
 
     run(play)
 

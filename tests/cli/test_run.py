@@ -125,8 +125,8 @@ def test_the_next_commands_work_as_printed(capsys, tmp_path, monkeypatch, saved)
     commands = next_commands(told(capsys, "--epsilon", "2", "--set", "learner.method=means", *saved).out)
     assert len(commands) == 2
     for words in commands:
-        assert ("mechanism.target_epsilon=2.0" in words) == (words[0] == "deploy")
-        assert ("mechanism.flip_probability=0.1" in words) == (words[0] == "measure")
+        assert ("--epsilon 2.0" in " ".join(words)) == (words[0] == "deploy")
+        assert ("--flip 0.1" in " ".join(words)) == (words[0] == "measure")
         assert main([*words, *(["--trials", "100", "--steps", "0"] if words[0] == "measure" else [])]) == 0
 
 

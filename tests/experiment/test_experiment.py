@@ -329,7 +329,7 @@ def test_an_interrupt_passes_through(monkeypatch):
             "data.peers: 5000 given; it must be from 2 to 455, the number of training rows of breast-cancer",
         ),
         (["clusters.count=61"], "clusters.count: 61 given; it must be from 1 to 60"),
-        (["clusters.minimum_size=61"], "clusters.minimum_size: 61 given; it must be from 1 to 60"),
+        (["clusters.minimum_size=61"], "data.peers: 60 is too few for clusters of at least 61; use 61 peers"),
         (["topology.kind=file", "topology.path=/nonexistent"], "topology.path: '/nonexistent' can't be read"),
         (["data.peers=56", "clusters.count=2", "topology.degree=1"], "topology.degree: 1 given for 56 peers"),
     ],

@@ -110,15 +110,14 @@ def test_a_saved_model_is_loaded_with_its_guarantees(tmp_path, y):
 
 
 @pytest.mark.medium
-def test_what_is_no_whole_model_is_refused_and_load_names_the_way(tmp_path):
+def test_what_is_no_whole_model_is_refused_and_load_gives_the_configuration(tmp_path):
     with pytest.raises(ConfigurationError, match=r"^directory: .* holds no run of private updates"):
         FederatedModel.load(tmp_path)
     federate(X=X, y=Y, settings=QUICK).save(tmp_path / "run")
     assert FederatedModel.load(tmp_path / "run", classes=["3", "7"]).classes_.tolist() == ["3", "7"]
     with pytest.raises(ConfigurationError, match=r"^classes: .*3, 7"):
         FederatedModel.load(tmp_path / "run", classes=[7, 3])
-    with pytest.raises(ConfigurationError, match=r"FederatedModel\.load"):
-        load(tmp_path / "run")
+    assert load(tmp_path / "run").updates.rounds == QUICK["updates.rounds"]
     (tmp_path / "run" / "result.json").write_text((tmp_path / "run" / "result.json").read_text() + " ")
     with pytest.raises(ConfigurationError, match=r"^directory: .*result\.json: differs"):
         FederatedModel.load(tmp_path / "run")

@@ -29,6 +29,7 @@ DIRECTORIES = {
     "federate": "--engine population --set updates.rounds=1",
     "learner": "by-hand",
     "measure": "iris --sizes 8 --trials 20 --steps 0",
+    "compare": "iris --epsilons 1,2 --trials 2",
     "examples": "iris",
     "deploy compose": SMALL,
     "deploy k8s": SMALL,
