@@ -26,6 +26,7 @@ from p2p_labeldp.api.measuring.row import Row, plain
 from p2p_labeldp.cli.options import data_source, size_sweep
 from p2p_labeldp.cli.output import answers, next_commands, progress, run_command, table_notes
 from p2p_labeldp.cli.usage.measure import MeasureOptions
+from p2p_labeldp.config import unused_keys
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.overrides import as_options
 from p2p_labeldp.config.uses import Use
@@ -42,9 +43,11 @@ def main(options: MeasureOptions) -> None:
         engines.check_peers(options.engine, options.peers)
         if source.config.data.csv is not None:
             table_notes.read_aloud(source.config, say=not options.quiet, brief=not options.verbose)
+        use = Use("measure", engine=options.engine)
+        unused_keys.refuse_saved(source.config, use, source.given)  # first, because only this error has the remedy
         settings = _settings(options)
         source = _with_mechanism(options, settings)
-        source.check_keys(Use("measure", engine=options.engine))
+        source.check_keys(use)
         measuring.check(settings, sizes=options.cluster_sizes, jobs=options.jobs, dask=options.dask)
     directory = Path(options.out)
     with saved_rows.opened(directory) as saved, answers.refusing(**source.options):

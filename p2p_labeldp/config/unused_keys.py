@@ -27,8 +27,7 @@ def check(config: Config, use: Use, given: Given | None = None) -> list[str]:
         ConfigurationError: A key without an effect is an error in this use.
     """
     given = Given.guessed(config) if given is None else given
-    if given.is_saved:
-        _refuse_saved(config, use, given)
+    refuse_saved(config, use, given)
     refuse(config, use)
     by_reason: dict[str, list[str]] = {}
     for key in KEYS:
@@ -59,6 +58,11 @@ def refused_keys(config: Config, use: Use) -> list[str]:
     return [key for key in changed(config) if use in SCOPES[key].refused and not SCOPES[key].includes(config, use)]
 
 
+def refused_in_file(config: Config, use: Use, given: Given) -> list[str]:
+    """Returns those refused keys that stand in a file or a saved run, so that a command cannot leave them out."""
+    return [key for key in refused_keys(config, use) if key not in given.typed]
+
+
 def lost_on(engine: str, config: Config, use: Use, given: Given | None = None) -> list[str]:
     """Returns the given keys that have an effect in this use, but would have none on another ``engine``."""
     given = Given.guessed(config) if given is None else given
@@ -72,9 +76,9 @@ def needing_peers(config: Config, use: Use, given: Given | None = None) -> list[
     return lost_on("population", config, replace(use, engine="virtual"), given)
 
 
-def _refuse_saved(config: Config, use: Use, given: Given) -> None:
-    """Like ``refuse``, for the keys of a saved run, which the user cannot simply leave out."""
-    keys = [key for key in refused_keys(config, use) if key not in given.typed]
+def refuse_saved(config: Config, use: Use, given: Given) -> None:
+    """Like ``refuse``, for the keys of a saved run. The error says how to take them back."""
+    keys = refused_in_file(config, use, given) if given.is_saved else []
     if not keys:
         return
     settings = [f"{key}={'none' if default_of(key) is None else default_of(key)}" for key in keys]

@@ -6,6 +6,7 @@ import warnings
 from pathlib import Path
 
 import pytest
+from support.commands.printed_output import next_commands
 from support.inputs.table_mistakes import lines, write
 
 from p2p_labeldp import config
@@ -160,6 +161,17 @@ def test_damaged_files_give_a_configuration_or_an_error():
 def test_refused_key_of_a_saved_run_can_be_taken_back(told):
     told("run iris --engine population --flip 0.2 --out first")
     assert "--set mechanism.flip_probability=none takes it back" in told("compare first", status=2).err
+
+
+def test_run_on_a_lossy_network_suggests_no_command_that_refuses_its_file(told):
+    assert "deploy compose" in told("run iris --engine virtual --peers 24 --clusters 1 --loss 0.1").out
+    told("run iris --engine virtual --peers 24 --clusters 1 --loss 0.1 --out first")
+    Path("lossy.toml").write_text(
+        'data = {name = "iris", peers = 24}\nclusters.count = 1\nconditions.message_loss = 0.1'
+    )
+    for source in ("first", "lossy.toml"):
+        assert next_commands(told(f"run {source} --engine virtual").out) == []
+    assert "--set conditions.message_loss=0.0 takes it back" in told("measure first --out sizes", status=2).err
 
 
 @pytest.mark.parametrize(

@@ -98,7 +98,7 @@ EXCEPTIONS = {
         ("cli.options.data_source.", "--csv", "join learner look manifest predict"),
         ("cli.options.settings.refuse_", "--set", "join predict"),
         ("cli.options.saved_source.", "--csv --seed --set", "join predict"),
-        ("config.unused_keys._refuse_saved", "--set", "join predict"),
+        ("config.unused_keys.refuse_saved", "--set", "join predict"),
         ("data.user_tables.decimal_signs._by_separator", "--decimal", ANYONE),
         ("data.user_tables.decimal_signs.", "--decimal", "peer shard"),
         ("data.user_tables.number_columns._units", "--leave-out", "peer predict shard"),
