@@ -1,0 +1,42 @@
+"""A run with a chosen cluster size, and saved measurements of version 0.10.0 can be used.
+
+``stored-0.10.0/`` was written by commit 45e922a0. Never regenerate it.
+
+    ward.csv, run/                invented rows, and a seeded run on them in clusters of 24, without the column ``bed``
+    new.csv, predicted-run.csv    some rows, and what its model predicted for them
+    measure/measure.jsonl         two rows: of arrays with too few trials, and of real peers with small clusters
+"""
+
+import json
+from pathlib import Path
+
+import pandas as pd
+import pytest
+from support.rounds.stored_rounds import check_predictions, json_output, work_in_copy_of
+
+from p2p_labeldp.api.measuring.row import from_line, to_line
+from p2p_labeldp.auditing.caveats import FEW_FLIPS
+
+
+@pytest.fixture(autouse=True)
+def _stored(tmp_path, monkeypatch):
+    work_in_copy_of(Path(__file__).with_name("stored-0.10.0"), tmp_path, monkeypatch)
+
+
+@pytest.mark.slow
+def test_a_model_predicts_the_same_classes_and_scores():
+    check_predictions("run", "predicted-run.csv")
+
+
+@pytest.mark.slow
+def test_a_saved_run_is_repeated_with_the_same_reports(capsys):
+    json_output(capsys, "run run --out again")
+    pd.testing.assert_frame_equal(pd.read_csv("again/noisy.csv"), pd.read_csv("run/noisy.csv"))
+
+
+def test_saved_rows_keep_their_small_clusters_their_caveat_and_all_other_values():
+    lines = Path("measure/measure.jsonl").read_bytes().splitlines()
+    rows = [from_line(line) for line in lines]
+    assert [(row.small_clusters, row.caveat) for row in rows] == [(0, FEW_FLIPS), (48, None)]
+    for line, row in zip(lines, rows, strict=True):
+        assert json.loads(line).items() <= json.loads(to_line(row)).items()
