@@ -15,7 +15,6 @@ import numpy as np
 import numpy.typing as npt
 from sklearn.base import clone
 from sklearn.pipeline import Pipeline
-from sklearn.utils import _safe_indexing
 
 from p2p_labeldp.errors import ConfigurationError, warn_caller
 from p2p_labeldp.plain_values import plain_arguments
@@ -57,7 +56,9 @@ def _check_parameters(value: Any) -> None:
         for part in value:
             _check_parameters(part)
     elif type(value).__module__.startswith("sklearn.") and hasattr(value, "_parameter_constraints"):
-        value._validate_params()  # scikit-learn has no public way to do this without a fit
+        # scikit-learn has no public way to do this without a fit. If it drops these names, only the fit checks.
+        if hasattr(value, "_validate_params"):
+            value._validate_params()
         if not _is_search(value):  # a search replaces parameters of its estimator, so they can be placeholders
             _check_parameters(list(value.get_params(deep=False).values()))
 
@@ -70,6 +71,11 @@ def classes_of(y: Any, *, classes: Sequence[Any] | None) -> npt.NDArray[Any]:
     if not set(present.tolist()) <= set(named.tolist()):  # ``release_labels`` will say so
         return present
     return named.astype(present.dtype) if len(named) == len(present) else named
+
+
+def _rows_of(frame: Any, positions: npt.NDArray[np.int64]) -> Any:
+    """Selects rows by position. pandas and PyArrow have a method for that, and polars takes them as an index."""
+    return frame.take(positions) if hasattr(frame, "take") else frame[positions]
 
 
 def rehearse(fit: Callable[[Any, Any, Any], object], array: Any, frame: Any, classes: npt.NDArray[Any]) -> None:
@@ -90,7 +96,7 @@ def rehearse(fit: Callable[[Any, Any, Any], object], array: Any, frame: Any, cla
     try:
         with warnings.catch_warnings(action="ignore"):
             with suppress(Exception):  # whatever the user's classifier raises
-                fit(array[few], None if frame is None else _safe_indexing(frame, few), labels[few])
+                fit(array[few], None if frame is None else _rows_of(frame, few), labels[few])
                 return
             for other in others:
                 with suppress(Exception):
