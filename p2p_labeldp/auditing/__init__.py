@@ -14,6 +14,7 @@ transcripts        rounds from the events of any engine
 conformance        all distribution tests by name, with one verdict and one threshold
 peer_checks        the exact checks that only real peers allow, by name
 dummy_calls        checks the cover traffic of real peers
+eavesdropper       tries to tell real calls from dummy calls by their order, number and nonces
 seeded_choices     compares the choices of real peers with the random words that they were given
 hypothesis_tests   the individual distribution tests
 shared_randomness  tests for random choices that peers, clusters, rounds or purposes share

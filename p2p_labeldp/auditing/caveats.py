@@ -13,6 +13,8 @@ ABOVE_STATED = "the measurement is above the stated epsilon"
 MAY_BE_INFINITE = "the measurement does not rule out an infinite epsilon"
 FEW_FLIPS = "the trials show too few flips to confirm the flip probability; use more trials"
 FEW_TRIALS = "the trials are too few to refute so large an epsilon, even if the true labels were released"
+NOTHING_SEEN = "the rounds had no dummy call or no selection that could be checked; use more trials"
+NO_RARE_CASES = "no peer of the small clusters reported, so rare cases were not checked; lose fewer messages"
 _MARGIN = 100  # a test combines several p-values, and each of them is two-sided
 
 

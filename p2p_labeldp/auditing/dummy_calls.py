@@ -2,15 +2,18 @@
 
 No report shows whether these calls were made. But a learner that watches the network and sees a peer call only one
 member knows whose flipped label that peer reports. The check ``dummy_calls`` therefore reads the requests of a seeded
-round, and fails in three cases:
+round, and fails in four cases:
 
 - A peer has reported although it called too few members of its pool. Under the malicious rule it must call all of them.
   Under the curious rule, a peer that has selected itself must call ceil(log2 s) decoys.
 - The calls do not all have one length.
 - A dummy call was answered with anything but 0. A member that helps the learner could have that answer opened.
+- A call or its reply is not what the protocol prescribes, for example because it is not encrypted.
 
-A correct peer reports only after all the members of the pool that it calls have answered. So it never fails this check,
-whatever the network loses and whoever leaves.
+Only the virtual network shows the last two (``engines.opened_answers``). There an ``eavesdropper`` can fail it too.
+
+A correct peer reports only after all the members of the pool that it calls have answered. So none of these cases
+occurs, whatever the network loses and whoever leaves.
 """
 
 import math
@@ -30,10 +33,22 @@ class OpenedAnswer(Event, frozen=True):
     label: int
 
 
+class WrongTraffic(Event, frozen=True):
+    """An audit has seen a call or reply at this peer that breaks the protocol. It never saves this event either."""
+
+    problem: str
+
+
+def were_seen(round_events: Iterable[Event]) -> bool:
+    """Returns whether any peer has reported after a dummy call within its pool. Otherwise there is nothing to check."""
+    seen = _Round(round_events)
+    return any(seen.has_made_a_dummy_call(report.peer, report.cluster) for report in seen.reports)
+
+
 def are_correct(round_events: Iterable[Event], adversary: Adversary) -> bool:
     """Returns whether the dummy calls of one seeded round, and those answers that were opened, follow the rule."""
     seen = _Round(round_events)
-    if len(seen.call_lengths) > 1:
+    if seen.has_wrong_traffic or len(seen.call_lengths) > 1:
         return False
     if any(answer.label != 0 for answer in seen.answers_to_dummy_calls()):
         return False
@@ -46,6 +61,7 @@ class _Round:
     def __init__(self, round_events: Iterable[Event]) -> None:
         self.reports: list[events.Accepted] = []
         self.call_lengths: set[int] = set()
+        self.has_wrong_traffic = False
         self._answers: list[OpenedAnswer] = []
         self._ids: dict[Name, str] = {}
         self._rosters: dict[int, list[Name]] = defaultdict(list)
@@ -59,6 +75,8 @@ class _Round:
                     self.call_lengths.add(event.sent)
                 case OpenedAnswer():
                     self._answers.append(event)
+                case WrongTraffic():
+                    self.has_wrong_traffic = True
                 case events.Joined():
                     self._ids[event.peer] = event.id
                 case events.Listed():
@@ -73,16 +91,26 @@ class _Round:
     def answers_to_dummy_calls(self) -> list[OpenedAnswer]:
         return [answer for answer in self._answers if self._selected.get(answer.asker) != answer.peer]
 
+    def has_made_a_dummy_call(self, peer: Name, cluster: int) -> bool:
+        return any(member != self._selected.get(peer) for member in self._called_among(self._pool(cluster), peer))
+
     def has_called_enough(self, peer: Name, cluster: int, adversary: Adversary) -> bool:
         """Returns whether a peer has called as many members of the pool as the rule demands before a report."""
-        roster = sorted(self._rosters[cluster])
+        roster = self._rosters[cluster]
+        pool = self._pool(cluster)
+        if not pool:  # without these events, no call would seem to be due
+            return False
         if adversary == "malicious":
             due = len(roster) - 1
         elif self._selected.get(peer) == peer:
             due = math.ceil(math.log2(len(roster)))
         else:
             due = 1
-        pool = events.members_in(self._pools.get(cluster, b""), roster)
-        called = [member for member in pool if self._ids[member] in self._called_ids[peer]]
         missing_members = len(roster) - len(pool)  # a call to one of them may never end, and then has no event
-        return len(called) >= due - missing_members
+        return len(self._called_among(pool, peer)) >= due - missing_members
+
+    def _pool(self, cluster: int) -> list[Name]:
+        return events.members_in(self._pools.get(cluster, b""), sorted(self._rosters[cluster]))
+
+    def _called_among(self, members: list[Name], peer: Name) -> list[Name]:
+        return [member for member in members if self._ids[member] in self._called_ids[peer]]

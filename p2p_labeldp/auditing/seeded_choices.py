@@ -22,7 +22,7 @@ _ROUNDING = 1e-12  # a word has 64 bits and a float 53, so nothing is concluded 
 
 
 def p_values(rounds: Rounds, words: Array, *, flip_probability: float, pool: int | None = None) -> dict[str, float]:
-    """Returns the p-value of both checks: 1 if it holds, and otherwise 0.
+    """Returns the p-value of each check that has seen a choice: 1 if it holds, and otherwise 0.
 
     Args:
         rounds: True labels, selected members and reports.
@@ -31,10 +31,8 @@ def p_values(rounds: Rounds, words: Array, *, flip_probability: float, pool: int
     """
     flipped, word = revealed_flips(rounds, words)
     wrong_flips = np.where(flipped, word > flip_probability + _ROUNDING, word < flip_probability - _ROUNDING)
-    return {
-        "seeded_flips": IMPOSSIBLE if wrong_flips.any() else 1.0,
-        "seeded_selections": IMPOSSIBLE if wrong_selections(rounds, words, pool).any() else 1.0,
-    }
+    mistakes = {"seeded_flips": wrong_flips, "seeded_selections": wrong_selections(rounds, words, pool)}
+    return {name: IMPOSSIBLE if is_wrong.any() else 1.0 for name, is_wrong in mistakes.items() if is_wrong.size}
 
 
 def wrong_selections(rounds: Rounds, words: Array, pool: int | None = None) -> npt.NDArray[np.bool_]:

@@ -8,7 +8,7 @@ interface.py        the input and the result of the two engines that run real pe
 failed_rounds.py    tells a round that has failed from one in which the peers chose not to report
 
 ``table`` lists the engines. ``population_source`` and ``peer_source`` run the many rounds that an audit needs, and
-``opened_answers`` reads their encrypted answers. ``tasks`` spreads work over processes or machines.
+``opened_answers`` checks their calls and replies. ``tasks`` spreads work over processes or machines.
 
 The default deadlines of a round are in ``phase_lengths``. ``phase_clock`` measures how long its phases really took.
 """

@@ -21,7 +21,7 @@ FINDINGS = {
     "who_reports": "not exactly those members report that should",
     "seeded_selections": "a peer selected another member than its random number gives",
     "seeded_flips": "a report has another label than the selected member's flip should give",
-    "dummy_calls": "dummy calls are missing or recognisable, or their answers hold a label",
+    "dummy_calls": "dummy calls are missing or recognisable, or their answers hold a label or break the protocol",
     "shared_coins": _SHARED,
     "repeated_rounds": "the same selections occur in different rounds",
     "serial_mates": _SHARED,

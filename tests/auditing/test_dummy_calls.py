@@ -2,7 +2,7 @@
 
 import pytest
 
-from p2p_labeldp.auditing.dummy_calls import OpenedAnswer, are_correct
+from p2p_labeldp.auditing.dummy_calls import OpenedAnswer, are_correct, were_seen
 from p2p_labeldp.events import Accepted, Asked, Exchanged, Joined, Listed, Pooled
 
 SIZE = 8
@@ -46,3 +46,14 @@ def test_all_calls_must_have_one_length():
 def test_only_the_selected_member_may_answer_with_a_label(member, label, expected):
     answer = OpenedAnswer(peer=member, asker=0, label=label)
     assert are_correct([*round_of(selected=3, called=range(1, 8)), answer], "malicious") == expected
+
+
+def test_a_report_does_not_pass_if_the_events_have_no_pool():
+    events = [event for event in round_of(selected=3, called=[]) if not isinstance(event, Pooled)]
+    assert not are_correct(events, "malicious")
+
+
+def test_only_a_dummy_call_of_a_peer_that_reports_counts_as_seen():
+    assert were_seen(round_of(selected=3, called=[3, 4]))
+    assert not were_seen(round_of(selected=3, called=[3]))
+    assert not were_seen(round_of(selected=3, called=[3, 4], reports=False))

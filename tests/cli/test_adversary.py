@@ -201,7 +201,9 @@ def test_option_to_trust_the_learner_reaches_the_peer(monkeypatch, learner_id, c
 
 def test_audit_runs_the_chosen_rule(monkeypatch):
     rules, play = [], virtual.play
-    monkeypatch.setattr(virtual, "play", lambda local: rules.append(local.terms.adversary) or play(local))
+    monkeypatch.setattr(
+        virtual, "play", lambda local, **hooks: rules.append(local.terms.adversary) or play(local, **hooks)
+    )
     command = ["audit", "--cluster-size=4", "--engine=virtual", "--peers=16", "--steps=0", "--exit-status"]
     assert main([*command, "--trials=4", "--set=exchange.adversary=curious"]) == 0
     assert main([*command, "--trials=4"]) == 0

@@ -52,10 +52,10 @@ def test_rounds_of_state_machines_conform_and_missing_self_selection_is_detected
     peers = source(peers=128)
     labels = none_one_or_all(peers.whole_rounds(64), 8)
     play, rounds = virtual.play, {}
-    monkeypatch.setattr(virtual, "play", lambda local: rounds.setdefault(local.seed, play(local)))
+    monkeypatch.setattr(virtual, "play", lambda local, **hooks: rounds.setdefault(local.seed, play(local, **hooks)))
     assert audit_of_rounds(peers.draw_rounds(labels=labels), flip_probability=0.1).verdict is ConformanceVerdict.PASS
 
-    def without_oneself(local):
+    def without_oneself(local, **hooks):
         played = rounds[local.seed]
         events = [
             event.__class__(peer=event.peer, mate=event.peer // 8 * 8 + (event.peer + 1) % 8)

@@ -6,7 +6,9 @@ from pathlib import Path
 from p2p_labeldp import auditing
 from p2p_labeldp.reports import failed_checks
 
-_CHECK = re.compile(r"""(?:found\.add\(\s*|clauses\[|name = )"(\w+)"|"(\w+)": (?:p_values\.|IMPOSSIBLE|1\.0 if)""")
+_CHECK = re.compile(
+    r"""(?:found\.add\(\s*|(?:clauses|found)\[|name = )"(\w+)"|"(\w+)": (?:p_values\.|IMPOSSIBLE|wrong_|1\.0 if)"""
+)
 
 
 def test_every_check_in_the_code_has_a_finding():

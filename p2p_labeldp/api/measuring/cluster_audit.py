@@ -173,9 +173,15 @@ class ClusterAudit:
                 " messages or members",
                 field="trials",
             )
+        caveat = caveats.FEW_FLIPS if estimate.no_interval else None
         if self.small_clusters:
-            audit = _with_checks_of_peers(audit, small.observe(small_clusters.labels(self.small_clusters)))
-        return audit, estimate, caveats.FEW_FLIPS if estimate.no_interval else None
+            rare_cases = small.observe(small_clusters.labels(self.small_clusters))
+            audit = _with_checks_of_peers(audit, rare_cases)
+            if not rare_cases.has_reports:
+                caveat = caveat or caveats.NO_RARE_CASES
+        if not peer_checks.ON_ANY_NETWORK.issubset(audit.conformance.p_values):
+            caveat = caveat or caveats.NOTHING_SEEN
+        return audit, estimate, caveat
 
     def _pool_attack(self, pool: int, flip: float, delta: float) -> tuple[pools.PoolAttack, Array]:
         """Returns the best attack on a pool, and the true labels of its two data sets, shape (2, size)."""

@@ -143,3 +143,27 @@ def test_an_empty_measurement_is_unclear_in_its_answer_its_table_and_its_figures
     assert "unclear" in repr(found).split()
     assert "pass" not in repr(found).split()
     assert result_files.overview(found.rows).get_suptitle().startswith("The audit is unclear at size 8.")
+
+
+@pytest.mark.medium
+def test_the_dummy_calls_do_not_pass_if_there_were_none():
+    """With this seed no peer selects itself, so the curious rule needs no dummy call."""
+    rounds = {"engine": "virtual", "adversary": "curious", "peers": 48, "trials": 3, "seed": 50}
+    with pytest.warns(UserWarning, match="no dummy call"):
+        found = p2p_labeldp.audit(cluster_size=16, flip=0.4, **rounds)
+    assert found.caveat == caveats.NOTHING_SEEN
+    assert "dummy_calls" not in found.conformance
+
+
+@pytest.mark.slow
+def test_small_clusters_without_a_report_do_not_count_as_checked(monkeypatch):
+    run_round = NetworkSource._run_round
+
+    def lose_their_reports(source, *given):
+        events = run_round(source, *given)
+        return [event for event in events if source.cluster_size == 8 or not isinstance(event, Accepted)]
+
+    monkeypatch.setattr(NetworkSource, "_run_round", lose_their_reports)
+    with pytest.warns(UserWarning, match="rare cases were not checked"):
+        found = p2p_labeldp.audit(cluster_size=8, flip=0.25, engine="virtual", peers=48, loss=0.01)
+    assert found.caveat == caveats.NO_RARE_CASES

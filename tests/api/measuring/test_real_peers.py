@@ -189,8 +189,8 @@ def without_reports(monkeypatch, is_lost):
     """Removes some accepted reports from the events of every round."""
     run_round = peer_source.NetworkSource._run_round
 
-    def run(self, labels, number):
-        events = run_round(self, labels, number)
+    def run(self, labels, *more):
+        events = run_round(self, labels, *more)
         return [event for event in events if not (isinstance(event, Accepted) and is_lost(event.peer, labels))]
 
     monkeypatch.setattr(peer_source.NetworkSource, "_run_round", run)
