@@ -92,9 +92,9 @@ IMAGE_SETS: dict[str, ImageSet] = {
                 "ff7bcfd416de33731a308c3f266cc351222c34898ecbeaf847f06e48f7ec33f2",
             ),
             sources=(
-                "http://yann.lecun.com/exdb/mnist/",
                 "https://storage.googleapis.com/cvdf-datasets/mnist/",
                 "https://ossci-datasets.s3.amazonaws.com/mnist/",
+                "http://yann.lecun.com/exdb/mnist/",  # the original address, which is reported to be empty
             ),
             torchvision_folder="MNIST/raw",
         ),

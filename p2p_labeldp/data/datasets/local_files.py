@@ -19,10 +19,11 @@ from enum import Enum
 from pathlib import Path
 
 from p2p_labeldp import user_paths
-from p2p_labeldp.data.datasets.catalogue import DataFile, ImageSet
+from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS, DataFile, ImageSet
 from p2p_labeldp.errors import ConfigurationError
 
 VARIABLE = "P2P_LABELDP_DATA"
+_OTHER_CHECKSUM = "does not have the published checksum"
 
 
 class FileState(Enum):
@@ -65,7 +66,7 @@ def look(wanted: ImageSet, file: DataFile, directory: Path) -> Found:
     """Compares a file with the published checksum. Raises ``ConfigurationError`` if it exists and cannot be read."""
     path = find(wanted, file, directory)
     if path is None:
-        detail = f"{wanted.name}/{file.name} is missing in {str(directory)!r}: {_how_to_get(wanted, directory)}"
+        detail = _why_not_found(wanted, file, directory)
         return Found(file=file, path=None, state=FileState.MISSING, content=b"", detail=detail)
     try:
         content = read(path, most=file.size + 1)
@@ -86,7 +87,20 @@ def look(wanted: ImageSet, file: DataFile, directory: Path) -> Found:
     return Found(file=file, path=path, state=FileState.VERIFIED, content=content)
 
 
-def _how_to_get(wanted: ImageSet, directory: Path) -> str:
+def _why_not_found(wanted: ImageSet, file: DataFile, directory: Path) -> str:
+    """Names the file that was rejected and the reason, or says that there is none. Both come with advice."""
+    if rejected := _loose_files(wanted, file, directory):
+        fault = _fault_of(rejected[0], file)
+        use_anyway = f", or move it to {str(directory / wanted.name)!r} and set data.verify = false"
+        advice = _how_to_get(wanted, directory, use_anyway if fault == _OTHER_CHECKSUM else "")
+        return f"{str(rejected[0])!r} {fault}; to get the right file, {advice}"
+    problem = f"{wanted.name}/{file.name} is missing in {str(directory)!r}"
+    if os.path.isfile(directory / f"{wanted.name}.npz"):
+        problem += f", and Keras's {wanted.name}.npz has a format that is not read"
+    return f"{problem}: " + _how_to_get(wanted, directory, f", or set {VARIABLE} to its directory")
+
+
+def _how_to_get(wanted: ImageSet, directory: Path, alternative: str) -> str:
     """Returns the advice for a missing file. Its command downloads to the directory that has been searched."""
     if wanted.archive is not None and (directory / wanted.archive).is_file():
         return f"unpack {wanted.archive} there"
@@ -94,7 +108,7 @@ def _how_to_get(wanted: ImageSet, directory: Path) -> str:
     if directory != data_directory():
         path = str(directory.absolute())
         command += " --data-dir " + (f'"{path}"' if os.name == "nt" else shlex.quote(path))
-    return f"download it with `{command}`, or set {VARIABLE} to its directory"
+    return f"download it with `{command}`{alternative}"
 
 
 def find(wanted: ImageSet, file: DataFile, directory: Path) -> Path | None:
@@ -107,20 +121,37 @@ def find(wanted: ImageSet, file: DataFile, directory: Path) -> Path | None:
 
 
 def _find_elsewhere(wanted: ImageSet, file: DataFile, directory: Path) -> Path | None:
-    """Returns a file with the published content from the places where a browser or another library leaves it."""
+    return next((path for path in _loose_files(wanted, file, directory) if not _fault_of(path, file)), None)
+
+
+def _loose_files(wanted: ImageSet, file: DataFile, directory: Path) -> list[Path]:
+    """Returns the files of this name in the places where a browser or another library leaves them."""
     folders = [directory, directory / wanted.name]
     if wanted.torchvision_folder:
-        folders.append(directory / wanted.torchvision_folder)
+        folders += [directory / wanted.torchvision_folder, directory / Path(wanted.torchvision_folder).name]
     names = (file.name, f"{file.name}.gz", file.name.replace("-idx", ".idx"))
-    paths = (folder / name for folder in folders for name in names)
-    return next((path for path in paths if _has_published_content(path, file)), None)
+    return [folder / name for folder in folders for name in names if os.path.isfile(folder / name)]
 
 
-def _has_published_content(path: Path, file: DataFile) -> bool:
+def _fault_of(path: Path, file: DataFile) -> str:
+    """Returns why a file does not have the published content; empty if it has."""
     try:
-        return path.is_file() and hashlib.sha256(read(path, most=file.size + 1)).hexdigest() == file.sha256
-    except (EOFError, zlib.error, OSError):
-        return False
+        content = read(path, most=file.size + 1)
+    except (EOFError, zlib.error):
+        return "is truncated or damaged"
+    except gzip.BadGzipFile:
+        return "is not a valid gzip file, but perhaps an error page"
+    except OSError as exc:
+        return f"can't be read ({exc.strerror or exc})"
+    digest = hashlib.sha256(content).hexdigest()
+    if digest == file.sha256:
+        return ""
+    for image_set in IMAGE_SETS.values():
+        if any(other.sha256 == digest and other.name == file.name for other in image_set.files):
+            return f"belongs to {image_set.name}"
+    if len(content) < file.size:
+        return f"is truncated to {len(content)} of {file.size} bytes"
+    return _OTHER_CHECKSUM
 
 
 def read(path: Path, *, most: int) -> bytes:

@@ -53,7 +53,7 @@ def test_argument_has_priority_over_the_environment_variable(tiny, tmp_path, mon
     assert "p2p-labeldp" in local_files.data_directory().parts[-2:]  # Windows adds a folder `Cache`
 
 
-@pytest.mark.parametrize("place", ["", "MNIST/raw"])
+@pytest.mark.parametrize("place", ["", "MNIST/raw", "raw"])
 @pytest.mark.parametrize("form", ["compressed", "plain", "with a dot"])
 def test_files_are_found_where_a_browser_or_torchvision_leaves_them(tiny, tmp_path, place, form):
     folder = tmp_path / "downloads" / place
@@ -68,7 +68,30 @@ def test_files_are_found_where_a_browser_or_torchvision_leaves_them(tiny, tmp_pa
 
 @pytest.mark.parametrize("verify", [True, False])
 def test_loose_files_of_another_set_with_the_same_names_are_not_taken(tiny, verify):
-    assert " is missing in " in refusal(tiny / "mnist", "fashion-mnist", verify=verify)
+    assert " belongs to mnist; " in refusal(tiny / "mnist", "fashion-mnist", verify=verify)
+
+
+@pytest.mark.parametrize("place", ["", "MNIST/raw"])
+@pytest.mark.parametrize(
+    ("content", "reason"),
+    [
+        (gzip.compress(bytes(range(256)))[:50], "is truncated or damaged"),
+        (b"", "is truncated to 0 of"),
+        (b"<html>", "is not a valid gzip file"),
+        (gzip.compress(bytes(1_000_000)), "does not have the published checksum"),
+    ],
+    ids=["cut", "empty", "page", "altered"],
+)
+def test_rejected_file_is_named_with_the_reason(tiny, tmp_path, place, content, reason):
+    path = tmp_path / "downloads" / place / "train-images-idx3-ubyte.gz"
+    path.parent.mkdir(parents=True)
+    path.write_bytes(content)
+    assert f"{str(path)!r} {reason}" in refusal(tmp_path / "downloads", "mnist", verify=False)
+
+
+def test_file_of_keras_is_mentioned(tmp_path):
+    (tmp_path / "mnist.npz").write_bytes(b"")
+    assert "mnist.npz" in refusal(tmp_path, "mnist")
 
 
 def test_archive_that_is_not_unpacked_is_named(tiny):
