@@ -25,6 +25,10 @@ from p2p_labeldp.wording import counted
 _Forms: TypeAlias = dict[int, Number | None]
 _CODE = re.compile(r"^(\d+[eE]\d+|0\d\d+)$", re.MULTILINE)
 """Names that look like numbers: room 1E2, product 0100. Programs write a number's exponent with a sign."""
+_AMOUNT = re.compile(
+    r"(?i)(\b|\d|_)(or)?(more|plus|less|fewer|over|under|above|below|several|many|mehr)(\b|\d|_)|^\d+ ?(-|–|to) ?\d+$"
+)
+"""Texts among numbers that state an amount, and so are not missing values: 5more, several, 3-4."""
 MAX_CODES = 20  # different texts, up to which such names are categories
 DATES = (36_526, 54_789)  # 2000 to 2049, as spreadsheets count days
 MAX_DAYS = 4_400  # twelve years: incomes and postal codes of this size usually differ by more
@@ -194,7 +198,8 @@ def _question(column: Column, words: list[int]) -> Decision:
     categories = f", {column.say_read('category')}" if few else ""
     texts = sorted(column.cells.texts[code] for code in words[:MAX_CODES])
     answers = [argument for word in texts for argument in column.read_as(f"{word}=")]
-    if few and column.counts[words].sum() > _COMMON * len(column.cells) and column.choice.kind is None:
+    are_values = column.counts[words].sum() > _COMMON * len(column.cells) or any(map(_AMOUNT.search, texts))
+    if few and are_values and column.choice.kind is None:
         answers = list(column.read_as("category"))
     evidence = f"{text[:40]!r} in {column.place(words[0])}{more}"
     options = f"{column.say_read(f'{text}=')} if it is missing{categories}, or {quoted(['--leave-out', name])}"

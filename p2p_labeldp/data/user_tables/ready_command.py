@@ -9,7 +9,7 @@ from pathlib import Path
 
 from p2p_labeldp.data import class_lists
 from p2p_labeldp.data.user_tables.choices import Choices
-from p2p_labeldp.data.user_tables.disclosure_warnings import disclosures
+from p2p_labeldp.data.user_tables.disclosure_warnings import EQUAL_ROWS, disclosures
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.table import Look
 from p2p_labeldp.errors import ConfigurationError
@@ -65,6 +65,8 @@ def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
     except ConfigurationError as exc:  # for example, the answers leave no column
         why = f"the suggested answers are not enough: {exc.message}"
         return replace(first, findings=(*findings, Finding(text=why, reads_labels=True, kind="unsettled"))), None
+    # An answer can change which rows are equal, so only the count of the last pass holds.
+    findings = {one: None for one in findings if EQUAL_ROWS not in one.text or one in last.findings}
     unread = {None, *(one.column for one in first.questions)}
     findings.update(dict.fromkeys(one for one in last.findings if one.open or one.column in unread))
     if last.table is not None:

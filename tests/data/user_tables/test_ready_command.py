@@ -1,0 +1,34 @@
+"""The notes of ``look`` hold for the command that it suggests, and that command loses no values."""
+
+from itertools import product
+
+import pytest
+
+from p2p_labeldp.data import user_tables
+from p2p_labeldp.data.user_tables import Choices, ready_command
+
+
+def preview(tmp_path, header, rows):
+    lines = [f"{first},{second},{'ab'[i % 2]}" for i, (first, second) in enumerate(rows)]
+    (tmp_path / "t.csv").write_text("\n".join([f"{header},kind", *lines]))
+    look, choices = ready_command.previewed(user_tables.look(tmp_path / "t.csv", label="kind"), Choices())
+    return [finding.text for finding in look.findings], choices
+
+
+@pytest.mark.parametrize("copies", [0, 2])
+def test_equal_rows_are_counted_with_the_suggested_answers(tmp_path, copies):
+    rows = list(product("pqrst", [2, 3, 4, "5more"]))
+    notes, _ = preview(tmp_path, "make,doors", rows + rows[:copies])
+    assert [int(note.split()[0]) for note in notes if "earlier row" in note] == ([copies] if copies else [])
+
+
+@pytest.mark.parametrize("text", ["5more", "more", "5-7", "several", "refused"])
+def test_an_amount_is_not_read_as_missing(tmp_path, text):
+    _, choices = preview(tmp_path, "make,doors", product("pqrst", [2, 3, 4, text]))
+    assert choices.read == ("doors:refused=" if text == "refused" else "doors:category",)
+
+
+@pytest.mark.parametrize(("values", "warned"), [(["Yes", "No"], False), ([0, 1], False), ([55501, 55577], True)])
+def test_having_a_telephone_identifies_nobody(tmp_path, values, warned):
+    notes, _ = preview(tmp_path, "make,PhoneService", product("pqrstu", values))
+    assert any("may identify" in note for note in notes) == warned
