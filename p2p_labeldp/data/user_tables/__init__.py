@@ -5,6 +5,7 @@ The file is read as text, a conversion is chosen for each column, and the column
 - ``table_files``: a file of any kind; ``file_kinds`` unpacks it, ``csv_reader``, ``workbooks`` and ``statistics_files``
   read it, ``table_layout`` finds the header, ``other_lines`` removes totals and footnotes, ``hidden_cells`` finds
   the rows and columns that a workbook hides, ``sheet_surveys`` its size and its percentages
+- ``header_evidence``: tells a header from a person's row
 - ``encodings`` finds the encoding of a text file, and ``records`` collects its lines into ``rows``, the table as text,
   whose columns are stored as ``cells``
 - ``choices``: the user's options for reading; ``findings``: notes and questions, which ``merged_notes`` shortens

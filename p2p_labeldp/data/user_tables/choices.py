@@ -79,8 +79,11 @@ class ColumnChoice:
     texts: dict[str, str] = field(default_factory=dict)
 
 
-def check_column(name: str, rows: Rows, key: str) -> str:
-    """Returns a column's name as the table spells it. An unknown name raises an error about the option ``key``."""
+def check_column(name: str, rows: Rows, key: str, *, hint: str = "") -> str:
+    """Returns a column's name as the table spells it. An unknown name raises an error about the option ``key``.
+
+    The error suggests a similar name, unless the caller has a better ``hint``.
+    """
     if (column := rows.find(name)) is not None:
         return column
     folded_name = folded(name)[:100]
@@ -89,7 +92,9 @@ def check_column(name: str, rows: Rows, key: str) -> str:
     close_matches += sorted((other for other in names if len(folded_name) > 2 and folded_name in other), key=len)
     guess = f" did you mean {names[close_matches[0]]!r}?" if close_matches else ""
     listed = ", ".join(short(other, 60) for other in rows.names[:12]) + (", ..." if len(rows.names) > 12 else "")
-    raise ConfigurationError(f"no column {name!r};{guess} the columns are {listed}", field=key, code="no column")
+    raise ConfigurationError(
+        f"no column {name!r};{hint or guess} the columns are {listed}", field=key, code="no column"
+    )
 
 
 def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:

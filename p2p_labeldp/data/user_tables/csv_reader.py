@@ -133,7 +133,8 @@ def body_of(data: bytes, *, encoding: str | None, separator: str | None, label: 
         check_size(len(records), len(header))
     line = int(ends[0])
     written = _with_leading_spaces(header, lines, chosen, line=line)
-    return Body(header=header, line=line, records=records, separator=chosen, written_header=written)
+    above = [_widest([text], [chosen])[1] for text in lines[:start]]
+    return Body(header=header, line=line, records=records, separator=chosen, written_header=written, above=above)
 
 
 def _widest(lines: list[str], separators: Sequence[str]) -> tuple[str, Record]:

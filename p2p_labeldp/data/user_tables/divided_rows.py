@@ -21,10 +21,19 @@ from p2p_labeldp.data.user_tables import csv_reader
 from p2p_labeldp.data.user_tables.choices import Choices, chosen_rows
 from p2p_labeldp.data.user_tables.file_kinds import Content, content
 from p2p_labeldp.data.user_tables.findings import UnsettledTable, table_error
+from p2p_labeldp.data.user_tables.label_column import checked_name
 from p2p_labeldp.data.user_tables.records import Body, Record, collected
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import MIN_ROWS
-from p2p_labeldp.data.user_tables.table_layout import SAMPLE, header_of, table_of, unique
+from p2p_labeldp.data.user_tables.table_layout import (
+    NO_HEADER,
+    SAMPLE,
+    checked_header_place,
+    header_of,
+    table_of,
+    texts_of,
+    unique,
+)
 from p2p_labeldp.errors import ConfigurationError
 
 _Positions: TypeAlias = npt.NDArray[np.int64]
@@ -100,8 +109,10 @@ def _of_body(body: Body, *, label: str, choices: Choices, share: float, words: W
     # Records are counted, not lines, because a line break within a protected cell would change the later numbers.
     lines = held_out + body.line + 1
     records = [body.records[i] for i in held_out.tolist()]
+    if records:
+        _check_header(body, records[:SAMPLE], label)
     sample = [(body.line, body.header), *zip(lines[:SAMPLE].tolist(), records, strict=False)]
-    header = header_of(sample, len(body.header), label, place=0)
+    header = header_of(sample, len(body.header), place=0)
     names, _ = unique([name or f"column {place + 1}" for place, name in enumerate(header.names)])
 
     held_out_rows = None
@@ -125,6 +136,20 @@ def _of_body(body: Body, *, label: str, choices: Choices, share: float, words: W
     return Divided(
         held_out=held_out_rows, protected=Rows(names=names, columns=columns, separator=body.separator, notes=[])
     )
+
+
+def _check_header(body: Body, held_out: list[Record], label: str) -> None:
+    """Raises an error if the line that names the label is a person's row. The error neither quotes nor locates it."""
+    cells = texts_of([*body.above, body.header, *held_out])
+    place = checked_header_place(cells, len(body.above), len(body.header), None)
+    if place == len(body.above):
+        return
+    if place is not None:
+        names, _ = unique(cells[place])
+        records = [_fit_to_width(record, len(names)) for record in held_out]
+        columns = collected([(records, np.arange(len(records)))], len(names)).columns
+        checked_name(label, Rows(names=names, columns=columns, separator=body.separator, notes=[]))
+    raise table_error(NO_HEADER)
 
 
 def _participating_positions(body: Body, present: _Positions, choices: Choices) -> _Positions:

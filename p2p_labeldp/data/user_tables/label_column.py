@@ -7,6 +7,7 @@ every further class needs more noise for all labels.
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
@@ -18,11 +19,14 @@ from p2p_labeldp.data.class_lists import HOW_TO_NAME_A_COMMA
 from p2p_labeldp.data.labels import MAX_CLASSES, LabelSpace
 from p2p_labeldp.data.user_tables import spellings
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.choices import ColumnChoice
+from p2p_labeldp.data.user_tables.choices import ColumnChoice, check_column
 from p2p_labeldp.data.user_tables.column_readings import MISSING
-from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes, short
+from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes, short, table_error
+from p2p_labeldp.data.user_tables.header_evidence import evidence_of
 from p2p_labeldp.data.user_tables.printed_names import class_places
+from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import folded, normalised
+from p2p_labeldp.data.user_tables.table_layout import NO_HEADER, SAMPLE
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.remedies import Wording, remedy
 
@@ -48,6 +52,46 @@ class Labels:
     space: LabelSpace | None
     missing: int
     findings: list[Finding] = field(default_factory=list)
+
+
+def checked_name(label: str, rows: Rows) -> str:
+    """Returns the name of the label column as the table spells it, or raises ``ConfigurationError``.
+
+    The error depends on the cells, so ``rows`` must not be the protected rows of private updates.
+    """
+    hint = ""
+    if rows.find(label) is None:
+        holders = [repr(short(name, 60)) for name in rows.names if _rows_with(label, rows.column(name))]
+        more = " and others" if holders[3:] else ""
+        hint = f" it is a value of {' and '.join(holders[:3])}{more}, so name its column;" if holders else ""
+    name = check_column(label, rows, FIELD, hint=hint)
+    refuse_row_as_names(rows, label=name)
+    return name
+
+
+def refuse_row_as_names(rows: Rows, *, label: str) -> None:
+    """Raises an error if the label column is named like one of its values, and the other names are values too.
+
+    That happens to a data frame or a Parquet file that was made from a file without a header. It also finds a class
+    that is too rare for the lines by which a header is chosen.
+    """
+    same_class = _rows_with(label, rows.column(label))
+    has_default_names = label == "y" or set(rows.names) == set(map(str, range(len(rows.names))))
+    if not same_class or (has_default_names and rows.lines is None):
+        return
+    stems = [re.sub(r"(?<=\D)[ .]\d+$", "", name) for name in rows.names]  # a second 'yes' has become 'yes.1'
+    line = [stem if rows.find(stem) else name for stem, name in zip(stems, rows.names, strict=True)]
+    sample = {*range(min(SAMPLE, len(rows))), *same_class[:SAMPLE]}
+    evidence = evidence_of(line, [[column[row] for column in rows.columns] for row in sample])
+    if evidence.is_row and evidence.values > 1:
+        raise table_error(NO_HEADER)
+
+
+def _rows_with(value: str, cells: Cells) -> list[int]:
+    """Returns the rows that have this value. Of a measurement or of free text, only the first values are compared."""
+    wanted = normalised(value)
+    codes = [code for code, text in enumerate(cells.texts[:MAX_CLASSES]) if normalised(text) == wanted]
+    return np.flatnonzero(np.isin(cells.codes, codes)).tolist()
 
 
 def labels(

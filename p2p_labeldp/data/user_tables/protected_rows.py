@@ -27,7 +27,7 @@ from p2p_labeldp.data.user_tables.choices import (
 from p2p_labeldp.data.user_tables.column_readings import UNKNOWN, CategoryColumn, ColumnReading, Floats, NumberColumn
 from p2p_labeldp.data.user_tables.dates import same_dates
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, about_several_rows, quoted, saved_notes
-from p2p_labeldp.data.user_tables.label_column import FIELD, MAX_MISSING, labelled_rows
+from p2p_labeldp.data.user_tables.label_column import FIELD, MAX_MISSING, checked_name, labelled_rows
 from p2p_labeldp.data.user_tables.number_columns import like_an_identifier
 from p2p_labeldp.data.user_tables.printed_names import class_places
 from p2p_labeldp.data.user_tables.records import check_features
@@ -74,7 +74,7 @@ def examined(
     Raises:
         ConfigurationError: The rows are ambiguous (``UnsettledTable``), or have no column of this name.
     """
-    label = check_column(label, rows, FIELD)
+    label = checked_name(label, rows)
     choice_of_column = column_choices(choices.read, rows, absent=True)
     numbering = [name for name in _row_numbers(rows) if name != label and name not in choices.keep]
     for_these = {

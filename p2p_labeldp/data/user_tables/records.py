@@ -43,7 +43,8 @@ class Body:
     """The header of a file, the ``line`` on which it ends, and all records below it, none of which was examined.
 
     ``hidden_rows`` are indices of ``records``, and ``hidden_columns`` are places in the header.
-    ``written_header`` is the header of a text file with the spaces after its separators.
+    ``written_header`` is the header of a text file with the spaces after its separators. ``above`` has the
+    lines above the header.
     """
 
     header: Record
@@ -53,6 +54,7 @@ class Body:
     hidden_rows: Sequence[int] = ()
     hidden_columns: Sequence[int] = ()
     written_header: Record = ()
+    above: Sequence[Record] = ()
 
 
 def collected(parts: Iterable[Part], width: int) -> Records:

@@ -30,7 +30,6 @@ from p2p_labeldp.data.user_tables.choices import (
     UNLABELLED_ROWS,
     Choices,
     ColumnChoice,
-    check_column,
     chosen_rows,
     column_choices,
 )
@@ -196,7 +195,7 @@ def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
         features = feature_columns.examine(chosen, label="", choices=choices)
         findings = (*notes, *features.findings)
         return Look(rows=chosen, label=None, columns=tuple(features.summaries), findings=findings, all_rows=rows)
-    label = check_column(label, rows, label_column.FIELD)
+    label = label_column.checked_name(label, rows)
     return replace(_examine(chosen, chosen.column(label), label=label, choices=choices, notes=notes), all_rows=rows)
 
 
@@ -289,6 +288,8 @@ def from_arrays(
     with renaming_field({FIELD: "X", READ: "X", label_column.FIELD: "y", label_column.CLASSES: "y"}):
         if rows is not None:
             label = unique([*rows.names, label])[0][-1]  # a feature can be called y
+            labelled_table = replace(rows, names=[*rows.names, label], columns=[*rows.columns, Cells.of(cells)])
+            label_column.refuse_row_as_names(labelled_table, label=label)
             choices = Choices(classes=classes, decimal=".", read=category_options(features))
             return _require_settled_table(_examine(rows, Cells.of(cells), label=label, choices=choices))
         indices, label_space, findings = label_column.settled(cells, name="y", classes=classes)

@@ -14,6 +14,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells, cleaned, plain
 from p2p_labeldp.data.user_tables.findings import FIELD, table_error
+from p2p_labeldp.data.user_tables.header_evidence import Evidence, evidence_of
 from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, is_numbered, may_be_identifier
 from p2p_labeldp.data.user_tables.number_formats import number
 from p2p_labeldp.data.user_tables.other_lines import real_rows
@@ -23,8 +24,13 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.wording import counted
 
 NO_ROWS = "no rows"  # code of the error
+NO_HEADER = (
+    "the table has no header, because its first line looks like the rows below it; add a header line, with names that"
+    " differ from the values"
+)
 SAMPLE = 200  # lines by which separator and header are found
 MOST_ABOVE = 20  # records above the header, at most
+_COMPARED_CELLS = 200_000  # the header of a very wide table is compared with fewer rows, to save time
 ROW_NAMES = "row name"
 _PROSE = re.compile(r"\w:? \w|^```")
 Known: TypeAlias = str | Sequence[str] | None
@@ -36,7 +42,7 @@ class Header:
     """The header of a table: the number of records above it, the line on which it ends, and its names.
 
     ``longer_rows`` says whether most rows have one field more than the header in the file. ``written`` has the fields
-    of the header before their spaces were tidied.
+    of the header before their spaces were tidied. ``is_row`` says that there is no header, but only a person's row.
     """
 
     place: int
@@ -45,6 +51,7 @@ class Header:
     notes: list[str] = field(default_factory=list)
     longer_rows: bool = False
     written: Record = ()
+    is_row: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -82,11 +89,16 @@ def header_of(
 
     Only the records with the most names of ``label`` count. The header is the first that looks like column names,
     unless a fuller one follows: then the first is a title. If none looks like names, it is the first of them. A
-    caller that knows which record is the header gives its ``place``.
+    caller that knows which record is the header gives its ``place``. Either choice is then compared with the rows.
     """
     check_size(0, width)
-    cells = [[" ".join(_text(cell).split()) for cell in record] for _, record in records[: MOST_ABOVE + 1]]
-    place = _header_place(cells, width, label) if place is None else place
+    compared_lines = max(2 * MOST_ABOVE, _COMPARED_CELLS // max(width, 1))
+    cells = texts_of(record for _, record in records[:compared_lines])
+    if place is None:
+        place = _header_place(cells[: MOST_ABOVE + 1], width, label)
+    checked_place = checked_header_place(cells, place, width, label)
+    if checked_place is not None:
+        place = checked_place
     names = cells[place]
     if names and all(number(name, "") for name in names if name):
         raise table_error(f"the first line holds numbers ({', '.join(names[:3])}, ...) and no names; add a header line")
@@ -103,7 +115,44 @@ def header_of(
     if longer and any(_text(cell) for record in below for cell in record[width:]):
         names = [ROW_NAMES, *names]  # otherwise a separator ends each row
     line, written = records[place]
-    return Header(place=place, line=line, names=names, notes=notes, longer_rows=longer, written=written)
+    is_row = checked_place is None
+    return Header(place=place, line=line, names=names, notes=notes, longer_rows=longer, written=written, is_row=is_row)
+
+
+def texts_of(records: Iterable[Record]) -> list[list[str]]:
+    """Returns the cells of records as texts with tidy spaces."""
+    return [[" ".join(_text(cell).split()) for cell in record] for record in records]
+
+
+def checked_header_place(cells: list[list[str]], place: int, width: int, known: Known) -> int | None:
+    """Returns ``place`` if that line can be the header, otherwise the place of the true one, or None without any.
+
+    The search by name finds the wrong line if the user gives a class in place of the label's column.
+    """
+    line = cells[place]
+    has_all_names = known and not isinstance(known, str) and names_found(line, known) == len(known)
+    if has_all_names or width < 2:
+        return place
+    own = _evidence(cells, place)
+    # A title can name a class too, as in "Result:,positive,,".
+    lacks_names = any(sum(map(bool, row[1:])) > sum(map(bool, line[1:])) for row in cells if len(row) == len(line))
+    may_be_title = isinstance(known, str) and lacks_names and sum(names_found(row, known) for row in cells) > 2
+    other_lines = cells[:MOST_ABOVE] if may_be_title else cells[:place]
+    others = {i: _evidence(cells, i) for i, other in enumerate(other_lines) if _can_be_header(other, width, first=True)}
+    better = [i for i, other in others.items() if other.names > own.names and not other.is_row]
+    is_below_row = any(other.is_row for i, other in others.items() if i < place)
+    is_doubtful = own.possible_values >= own.names or may_be_title or not _can_be_header(line, width, first=True)
+    if better and is_doubtful:
+        return max(better, key=lambda i: others[i].names)
+    return None if own.is_row or (is_below_row and is_doubtful) else place
+
+
+def _evidence(cells: list[list[str]], place: int) -> Evidence:
+    """Compares a line with the rows below it, which can begin with a row name or end with a separator."""
+    width = len(cells[place])
+    below = [row for row in cells[place + 1 :] if len(row) in (width, width + 1)]
+    has_row_names = any(row[-1] for row in below if len(row) > width)
+    return evidence_of(cells[place], [row[-width:] if has_row_names else row[:width] for row in below])
 
 
 def names_found(record: Record, known: Known) -> int:
@@ -145,6 +194,8 @@ def table_of(parts: Iterable[Part], header: Header, *, separator: str = "", clas
     ``parts`` are all records of the file, with the header. ``separator`` is the name of the field separator, for error
     messages. The user's ``classes`` are neither missing values nor marks of a row of totals.
     """
+    if header.is_row:
+        raise table_error(NO_HEADER)
     notes = list(header.notes)
     body = collected(_below(parts, header.line), len(header.names))
     if body.ragged:

@@ -25,6 +25,7 @@ from p2p_labeldp.data.user_tables.encodings import shows_encoding, text_of
 from p2p_labeldp.data.user_tables.file_kinds import SHEET, Content, content
 from p2p_labeldp.data.user_tables.findings import FIELD, UnsettledTable, as_key, quoted
 from p2p_labeldp.data.user_tables.label_column import FIELD as LABEL
+from p2p_labeldp.data.user_tables.label_column import checked_name
 from p2p_labeldp.data.user_tables.printed_names import visible_form
 from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.data.user_tables.rows import Rows
@@ -129,7 +130,7 @@ def _read_public(path: str, options: Choices, *, label: str) -> Table:
         file = content(path, member=options.sheet)
         fitting = _fitting(file, options, label, encoding=None if _is_unicode(file) else options.encoding)
         rows = table_files.read(path, choices=fitting, label=label)
-        check_column(label, rows, LABEL)
+        checked_name(label, rows)
     return Table(name=name, rows=rows, choices=fitting)
 
 

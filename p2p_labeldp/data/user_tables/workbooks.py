@@ -59,6 +59,7 @@ def body_of(content: Content, *, sheet: str | None, label: str) -> Body:
         header=records[place],
         line=place + 1,
         records=records[place + 1 :],
+        above=records[:place],
         hidden_rows=() if hidden is None else np.flatnonzero(hidden.rows[place + 1 :]).tolist(),
         hidden_columns=() if hidden is None else np.flatnonzero(hidden.columns[first:]).tolist(),
     )
