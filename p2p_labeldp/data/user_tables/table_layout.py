@@ -13,6 +13,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells, cleaned, plain
+from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
 from p2p_labeldp.data.user_tables.findings import FIELD, table_error
 from p2p_labeldp.data.user_tables.header_evidence import Evidence, evidence_of
 from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, is_numbered, may_be_identifier
@@ -194,7 +195,7 @@ def table_of(parts: Iterable[Part], header: Header, *, separator: str = "", clas
     ``parts`` are all records of the file, with the header. ``separator`` is the name of the field separator, for error
     messages. The user's ``classes`` are neither missing values nor marks of a row of totals.
     """
-    if header.is_row:
+    if header.is_row and not EARLIER_RULES.get():
         raise table_error(NO_HEADER)
     notes = list(header.notes)
     body = collected(_below(parts, header.line), len(header.names))
