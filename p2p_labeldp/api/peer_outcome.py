@@ -63,7 +63,7 @@ class PeerOutcome:
         >>> async def main():  # the peer expects other classes than the round has
         ...     async with open_round(rows, classes=[0, 1], epsilon=1.0, listen=listen) as learner:
         ...         own = {"classes": ["no", "yes"], "key": "peer.key", "listen": listen}
-        ...         return await take_part([45], "yes", learner=learner.address, **own)
+        ...         return await take_part([45], "yes", learner=learner.address, max_epsilon=1.0, **own)
         >>> ended = asyncio.run(main())
         >>> print(ended.outcome, ended.reason, ended.spent)
         refused policy False

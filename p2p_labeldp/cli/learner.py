@@ -29,7 +29,7 @@ from p2p_labeldp.cli.usage.learner import LearnerOptions
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import PreparedRun, Run, deployed_learner, learner_start
+from p2p_labeldp.experiment import PreparedRun, Run, deployed_learner, learner_start, promised_flips
 from p2p_labeldp.experiment.organiser import Organiser
 from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.network.learner import Farewell, LearnerSetup, pending_manifest_envelope, signed_manifest
@@ -171,6 +171,9 @@ def _lead_round(
     Returns the run, and a ``Farewell`` for the next step if some peers may not know that the round is over.
     """
     farewells: list[Farewell] = []  # gets at most one
+    if options.source.has_owners(learner.plan):
+        promising_setup = replace(learner.setup, least_flip=promised_flips.least_flip(prepared))
+        learner = replace(learner, setup=promising_setup)
     announce = partial(_announce_round, options, learner, prepared, warnings)  # called once the learner listens
     setup = replace(learner.setup, announce=announce, on_missing=farewells.append)
     done = _collect_and_train(options, replace(learner, setup=setup), prepared)
@@ -217,7 +220,8 @@ def _announce_round(
     lines = [f"warning: {warning}" for warning in warnings]
     lines.append(_signal_notice(options, "round"))
     if options.source.has_owners(learner.plan):
-        lines += owner_instructions.for_labels(prepared, address, has_tls=learner.setup.tls is not None)
+        has_tls = learner.setup.tls is not None
+        lines += owner_instructions.for_labels(prepared, address, has_tls=has_tls, least_flip=learner.setup.least_flip)
         if options.source.hurries_owners(prepared):
             lines.append("note: to give people more time, start a new round with --peers N")
     for line in lines:

@@ -40,6 +40,7 @@ The learner of a real round:
 - ``learner_status``: its lines of progress; ``waiting_lines`` says what the waiting clusters will do
 - ``result_so_far``: saves a result while some clusters still wait
 - ``tolerated_colluders``, ``needed_members``: how many malicious members a masked sum tolerates, and how many must come
+- ``promised_flips``: the fewest flips that the learner will sign, so that owners can limit their local epsilon
 """
 
 from p2p_labeldp.experiment.config_checks import ENGINES, MAX_PROCESSES, check_engine, with_kind

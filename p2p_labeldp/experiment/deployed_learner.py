@@ -211,7 +211,7 @@ class _Listener:
         self._remember(event)
         self.progress.happened(event)
         if isinstance(event, Signed):
-            _warn_of_older_members(event, self.parameters)
+            _warn_of_older_members(event, self.parameters, self.setup.least_flip)
         if self.setup.sink is not None:
             self.setup.sink(event)
         elif isinstance(event, SumEnded) and event.failure is not None:
@@ -229,9 +229,10 @@ def _warn_of_unlikely_rows(prepared: PreparedRun, collected: Collected, done: Ru
         )
 
 
-def _warn_of_older_members(roster: Signed, parameters: RoundParameters) -> None:
+def _warn_of_older_members(roster: Signed, parameters: RoundParameters, least_flip: float) -> None:
     """Tells the operator if a cluster's members have made its roster differ from the configured one."""
     flip = roster.flip_probability
+    can_be_negotiated = len(parameters.classes) > 2 and flip > least_flip
     if roster.adversary is None and parameters.adversary is not None:
         _log.warning(
             "cluster %d uses the rule of version 0.2.0, because some of its members run that version or an earlier"
@@ -239,7 +240,7 @@ def _warn_of_older_members(roster: Signed, parameters: RoundParameters) -> None:
             " may refuse it unless they have --trust-learner",
             roster.cluster,
         )
-    elif len(parameters.classes) > 2 and flip > (enough := plan_for(roster.size, parameters).flip_probability):
+    elif can_be_negotiated and flip > (enough := plan_for(roster.size, parameters).flip_probability):
         _log.warning(
             "cluster %d has the flip probability %g instead of %g, because a member runs version 0.5.0 or an earlier"
             " one, or has a limit that needs more flips; the model will be less accurate",

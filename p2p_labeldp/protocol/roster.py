@@ -141,10 +141,12 @@ def make(
     adversary: Adversary | None = None,
     states: bytes = b"",
     limits: Collection[FlipLimits | None] = (),
+    least_flip: float = 0.0,
 ) -> tuple[bytes, planning.RosterPlan]:
     """Computes a cluster's privacy parameters and signs its roster. Sort ``members`` by ``PeerRecord.sort_key``.
 
-    ``limits`` has what the members have sent about the flips that they accept (``flip_limits``).
+    ``limits`` has what the members have sent about the flips that they accept (``flip_limits``). With a target epsilon,
+    the flip probability is at least ``least_flip``.
 
     Raises:
         ClusterTooSmall: The cluster has only one member.
@@ -155,7 +157,7 @@ def make(
     target_epsilon = opened.manifest.target_epsilon
     if target_epsilon is not None:
         flip_probability = flip_limits.choose_flip_probability(plan, target_epsilon, limits)
-        plan = replace(plan, flip_probability=flip_probability)
+        plan = replace(plan, flip_probability=max(flip_probability, least_flip))
     roster = Roster(
         round_id=opened.round_id,
         cluster=cluster,

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from p2p_labeldp.cli import main
-from p2p_labeldp.cli.output import owner_instructions
+from p2p_labeldp.cli.output import owner_instructions, owner_limits
 from p2p_labeldp.cli.peer import label_space_of
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.experiment import public_round
@@ -35,7 +35,8 @@ def instructions(classes, host="host"):
     """Returns the printed command of a peer, and the lines after it."""
     reading = public_round.numbers(["age"], LabelSpace(classes=classes))
     learner = Address(bytes(32), host, 7800)
-    lines = owner_instructions.lines(owner_instructions.Joining(reading=reading, learner=learner, limits=[]))
+    limits = owner_limits.AnnouncedLimits([], [])
+    lines = owner_instructions.lines(owner_instructions.Joining(reading=reading, learner=learner, limits=limits))
     return lines[next(i for i, line in enumerate(lines) if "p2p-labeldp peer" in line) :]
 
 

@@ -73,7 +73,7 @@ EXCEPTIONS = {
         ("cli.dialogue.limits.missing_settings", "--epsilon --set", "peer"),
         ("cli.output.owner_instructions.", "--enrolment --learner", "learner"),
         ("cli.output.owner_limits.", "--colluders --max-colluder-epsilon --max-epsilon --max-local-epsilon", "learner"),
-        ("cli.output.owner_limits.", "--mechanism --minimum-size --trust-learner", "learner"),
+        ("cli.output.owner_limits.", "--max-delta --mechanism --minimum-size --trust-learner", "learner"),
         ("experiment.deployed_learner._warn_of_older_members", "--trust-learner", DEPLOYING),
         ("experiment.tolerated_colluders.announcement", "--colluders", DEPLOYING),
         ("results.masked_rounds._ONLY_IF_DEMANDED", "--colluders", ANYONE),

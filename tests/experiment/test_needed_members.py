@@ -53,9 +53,10 @@ def test_a_quorum_that_is_too_small_for_the_cheats_is_named():
 )
 def test_owners_are_told_to_demand_the_number_that_every_group_tolerates(settings, colluders):
     parameters = parameters_of(*settings, "mechanism.target_epsilon=0.5")
-    assert f"holds against {colluders} malicious members" in " ".join(owner_limits.of_labels(parameters))
+    assert f"holds against {colluders} malicious members" in " ".join(owner_limits.of_labels(parameters, 0).sentences)
     assert f"up to {colluders} with --colluders" in tolerated_colluders.announcement(parameters)
 
 
 def test_owners_are_not_told_to_demand_zero():
-    assert "--colluders" not in " ".join(owner_limits.of_labels(parameters_of("mechanism.colluding_share=0")))
+    limits = owner_limits.of_labels(parameters_of("mechanism.colluding_share=0"), 0)
+    assert "--colluders" not in " ".join([*limits.options, *limits.sentences])

@@ -2,6 +2,8 @@
 
 This is not an error, since a script may append an option to replace an earlier one. But two spellings of an option,
 such as ``--flip`` and ``--flip-probability``, must agree, because the user has probably taken them for two settings.
+
+The printed command of a peer has limits, and its owner may append stricter ones. That needs no warning.
 """
 
 from collections import Counter
@@ -10,20 +12,29 @@ from typing import Any
 
 from p2p_labeldp.errors import ConfigurationError, warn_caller
 
+_STRICTEST_LIMIT = {
+    "--max-epsilon": min,
+    "--max-local-epsilon": min,
+    "--max-colluder-epsilon": min,
+    "--max-delta": min,
+    "--colluders": max,
+}
+
 
 def warn_for(command: Any) -> None:
     """Makes a command of typer, or each command of a group, warn of its repeated options."""
     for part in getattr(command, "commands", {}).values():
         warn_for(part)
     make_parser = command.make_parser
-    command.make_parser = lambda context: _WarningParser(make_parser(context))
+    command.make_parser = lambda context: _WarningParser(make_parser(context), is_peer=command.name == "peer")
 
 
 class _WarningParser:
     """Wraps typer's parser, which alone knows whether a word is an option or a value."""
 
-    def __init__(self, parser: Any) -> None:
+    def __init__(self, parser: Any, *, is_peer: bool) -> None:
         self._parser = parser
+        self._is_peer = is_peer
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._parser, name)
@@ -34,7 +45,10 @@ class _WarningParser:
         for option, count in Counter(occurrences).items():
             if count == 1 or option.multiple or option.is_flag:
                 continue
-            spellings = _last_values(option.opts, words)
+            given = _given_values(option.opts, words)
+            if self._is_peer and _keeps_limit(option.opts[0], [value for _, value in given]):
+                continue
+            spellings = dict(given)  # the last value of each
             if len(spellings) > 1:
                 _check_equal(spellings)
             else:
@@ -43,14 +57,27 @@ class _WarningParser:
         return values, remaining, occurrences
 
 
-def _last_values(names: list[str], words: list[str]) -> dict[str, str]:
-    """Returns the last value of each of these spellings of an option."""
-    values = {}
+def _given_values(names: list[str], words: list[str]) -> list[tuple[str, str]]:
+    """Returns the spelling and the value of each use of an option that has these names."""
+    values = []
     for word, following in pairwise([*words, ""]):
         name, equals, value = word.partition("=")
         if name in names:
-            values[name] = value if equals else following
+            values.append((name, value if equals else following))
     return values
+
+
+def _keeps_limit(name: str, values: list[str]) -> bool:
+    """Whether this option is a peer's limit, and its last value is at least as strict as the earlier ones."""
+    if name == "--mechanism":
+        return len(set(values)) == 1
+    if name not in _STRICTEST_LIMIT:
+        return False
+    try:
+        limits = [float(value) for value in values]
+    except ValueError:
+        return False
+    return limits[-1] == _STRICTEST_LIMIT[name](limits)
 
 
 def _check_equal(spellings: dict[str, str]) -> None:

@@ -1,8 +1,7 @@
 """What a learner prints so that owners can start their peers: the files that they need, and the peer's command.
 
-The command never has an option that sets or loosens a limit, because people paste it without reading it. Limits are
-the owner's choice, so ``owner_limits`` only describes them. Nor does it have a label id: with a new one, an owner who
-has answered the question before would release a second flip.
+The command has the limits of ``owner_limits``. It has no label id: with a new one, an owner who has answered the
+question before would release a second flip.
 
 The example of a table has only the names of the columns. A row would disclose a person, and would be accepted if
 somebody forgot to change it.
@@ -50,14 +49,14 @@ class Joining:
     Args:
         reading: The classes and the columns.
         learner: The learner's address.
-        limits: Sentences about what the round offers, and about the limits that the owner can choose.
+        limits: What the round offers, and the options that hold the learner to it.
         data_set: The name of the bundled data whose rows the peers are to hold; None for a user's table.
         peers: The number of expected peers.
     """
 
     reading: TableReading
     learner: Address
-    limits: list[str]
+    limits: owner_limits.AnnouncedLimits
     data_set: str | None = None
     peers: int = 0
     needs_port: bool = False
@@ -76,13 +75,13 @@ class Joining:
         return self.learner.port + 1 if self.is_local and self.learner.port < 65_000 else _USUAL_PORT
 
 
-def for_labels(prepared: PreparedRun, learner: Address, *, has_tls: bool) -> list[str]:
+def for_labels(prepared: PreparedRun, learner: Address, *, has_tls: bool, least_flip: float) -> list[str]:
     """Returns the lines for a round of labels: for owners with a file, and with a table also for the dialogue."""
     parameters = prepared.deployed_terms
     joining = Joining(
         reading=public_round.reading_of(prepared),
         learner=learner,
-        limits=owner_limits.of_labels(parameters),
+        limits=owner_limits.of_labels(parameters, least_flip),
         data_set=prepared.split.name if prepared.split.name in datasets.known() else None,
         peers=parameters.quorum or int(prepared.sizes.sum()),
         needs_port=not parameters.mail,
@@ -108,7 +107,7 @@ def _for_bundled_data(joining: Joining) -> Iterator[str]:
     """Yields the steps for a person who tries a round, and so starts all its peers."""
     yield "to try this round, first write an example for each peer:"
     yield _command(joining, f"examples {joining.data_set} --peers {max(joining.peers, 2)} --out people")
-    yield from (f"  {sentence}" for sentence in joining.limits)
+    yield from (f"  {sentence}" for sentence in joining.limits.sentences)
     yield "  Create a key for the first peer, and start it in another terminal:"
     yield from _key_and_command(joining, example="people/0.json", name="0")
     port = f" and the port {joining.first_port + 1}" if joining.needs_port else ""
@@ -119,7 +118,7 @@ def _for_a_table(joining: Joining) -> Iterator[str]:
     """Yields the steps that the organiser sends to the owners."""
     yield "send the following to every owner who takes part with a file:"
     yield from _example(joining.reading)
-    yield from (f"  {sentence}" for sentence in joining.limits)
+    yield from (f"  {sentence}" for sentence in joining.limits.sentences)
     if not (joining.needs_enrolment or joining.is_updates):
         yield f"  {owner_limits.OF_AN_OPEN_ROUND}"
     if joining.is_local:
@@ -164,6 +163,7 @@ def _key_and_command(joining: Joining, *, example: str, name: str) -> Iterator[s
     preparations = []
     if joining.is_updates:
         words.append("--updates")
+    words += joining.limits.options
     if joining.needs_enrolment:
         words.append(f"--enrolment {name}.enrolment")
         preparations.append(
@@ -185,7 +185,7 @@ def _key_and_command(joining: Joining, *, example: str, name: str) -> Iterator[s
     yield _command(joining, f"keygen {name}.key")
     yield from (f"  {sentence}" for sentence in preparations)
     if joining.data_set is None or preparations:
-        yield "  Then run this command, with your limit added:"
+        yield "  Then run this command:"
     yield _command(joining, " ".join(words))
     yield from _lines_for_windows(classes)
 

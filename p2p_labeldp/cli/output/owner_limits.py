@@ -1,59 +1,97 @@
-"""Tells owners what a round offers, so that they can choose their own limits.
+"""The limits in the printed command of a peer, and the sentences that explain them.
 
-The learner is the party against which these limits protect. So it names each option in a sentence that says what the
-option means, and puts none of them into a command.
+People paste that command without reading it, so it must hold the learner to what it has announced. It never has an
+option that loosens a check, such as ``--trust-learner``. That is the owner's decision, and only a sentence names it.
 """
 
 import math
+from dataclasses import dataclass
 
+from p2p_labeldp.accounting.planning import roster_delta
 from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
 from p2p_labeldp.experiment import tolerated_colluders
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.reports.chances import about_guessing
 from p2p_labeldp.reports.epsilon_scale import STRONG_UP_TO
-from p2p_labeldp.wording import counted
+from p2p_labeldp.wording import counted, rounded_up
 
 OF_AN_OPEN_ROUND = "The learner could add members of its own, and only --max-local-epsilon E holds against them."
-_WITHOUT_A_LIMIT = "Without a limit, your peer warns and accepts any round."
-_TRUST = (
-    "That epsilon holds only if the learner follows the protocol and does not watch the network; otherwise it can learn"
-    " much more. Your limit therefore applies to the local epsilon, unless you decide to add --trust-learner."
-)
-_NO_FLIPS = "This round flips no labels, so it can reveal yours, and it meets no limit."
+_STRICTER = "The limits in the command below hold the learner to that, and you may make them stricter."
+_TRUST = "A limit with --max-epsilon also applies to the local epsilon, unless you decide to add --trust-learner."
+_NO_FLIPS = "This round flips no labels, so it can reveal yours. It meets no limit, and the command below refuses it."
 
 
-def of_labels(parameters: RoundParameters) -> list[str]:
-    """Returns the sentences for a round of labels."""
-    epsilon = parameters.target_epsilon
-    if epsilon is None:
-        sentences = [_about_fixed_flips(parameters)]
-    else:
-        delta = 1 / parameters.minimum_size**2 if parameters.masking is None else 0.0
-        sentences = [f"{_choose('--max-epsilon E')} This round offers {_explained('epsilon', epsilon, delta)}."]
-        if parameters.masking is None and parameters.adversary != "malicious":
-            sentences.append(_TRUST)
-    if parameters.masking is not None:
-        sentences.append(_about_masked_sums(parameters))
-    if parameters.minimum_size < DEFAULT_MINIMUM_SIZE:
-        sentences.append(
-            f"A cluster can have only {parameters.minimum_size} members, and each then knows whose label the other one"
-            f" reports. Your peer refuses that, unless you decide to add --minimum-size {parameters.minimum_size}."
-        )
-    return sentences
+@dataclass(frozen=True, slots=True)
+class AnnouncedLimits:
+    """The ``options`` of a peer's command, each with its value, and the ``sentences`` about what the round offers."""
+
+    options: list[str]
+    sentences: list[str]
 
 
-def of_updates(*, report_epsilon: float, total_epsilon: float) -> list[str]:
-    """Returns the sentences for private updates, with these local epsilons for one report and for the whole run."""
-    return [
-        "Choose your own limits, and add them as --max-epsilon E for one report and --max-local-epsilon E for all."
-        f" {_WITHOUT_A_LIMIT} This run offers a local epsilon of {report_epsilon:.12g} for one report, and for all"
+def of_labels(parameters: RoundParameters, least_flip: float) -> AnnouncedLimits:
+    """Returns the limits for a round of labels. ``least_flip`` is the one of ``promised_flips``."""
+    limits = _of_resampling(parameters, least_flip) if parameters.masking is None else _of_masked_sums(parameters)
+    if parameters.minimum_size >= DEFAULT_MINIMUM_SIZE:
+        return limits
+    about_pairs = (
+        f"A cluster can have only {parameters.minimum_size} members, and each then knows whose label the other one"
+        f" reports. Your peer refuses that, unless you decide to add --minimum-size {parameters.minimum_size}."
+    )
+    return AnnouncedLimits(limits.options, [*limits.sentences, about_pairs])
+
+
+def of_updates(*, report_epsilon: float, total_epsilon: float) -> AnnouncedLimits:
+    """Returns the limits for private updates, with these local epsilons for one report and for the whole run."""
+    # With 15 digits, 1.1 + 2.2 is printed as 3.3, and the peer's ledger tolerates the difference.
+    options = [f"--max-epsilon {report_epsilon:.15g}", f"--max-local-epsilon {total_epsilon:.15g}"]
+    offer = (
+        f"This run offers a local epsilon of {report_epsilon:.12g} for one report, and for all"
         f" {_explained('at most', total_epsilon, 0.0)}."
-    ]
+    )
+    return AnnouncedLimits(options, [offer, _STRICTER, "The limit for all reports also counts your earlier runs."])
 
 
-def _choose(option: str) -> str:
-    return f"Choose your own limit, and add it as {option}. {_WITHOUT_A_LIMIT}"
+def _of_resampling(parameters: RoundParameters, least_flip: float) -> AnnouncedLimits:
+    epsilon = parameters.target_epsilon
+    delta = roster_delta(parameters.minimum_size)
+    # A masked sum with the same epsilon can reveal much more to members that help the learner.
+    options = ["--mechanism resampling"]
+    if parameters.minimum_size > DEFAULT_MINIMUM_SIZE:  # otherwise the peer's own minimum size limits delta
+        options.insert(0, f"--max-delta {rounded_up(delta)}")
+
+    if epsilon is not None and parameters.adversary == "malicious":
+        offer = f"This round offers {_explained('epsilon', epsilon, delta)}."
+        return AnnouncedLimits([f"--max-epsilon {_exactly(epsilon)}", *options], [offer, _STRICTER])
+
+    local = local_epsilon(least_flip, len(parameters.classes))
+    if not math.isfinite(local):
+        return AnnouncedLimits([f"--max-epsilon {STRONG_UP_TO:g}", *options], [_NO_FLIPS])
+
+    local_limit = math.floor(100 * local + 1) / 100  # strictly above, because another computer can round differently
+    sentences = [f"This round offers {_explained('local epsilon', local_limit, 0.0)}.", _STRICTER]
+    if epsilon is not None:
+        condition = "holds only if the learner follows the protocol and does not watch the network"
+        sentences.append(f"The round's epsilon of {epsilon:.12g} {condition}. {_TRUST}")
+    return AnnouncedLimits([f"--max-local-epsilon {local_limit:g}", *options], sentences)
+
+
+def _of_masked_sums(parameters: RoundParameters) -> AnnouncedLimits:
+    epsilon = parameters.target_epsilon
+    assert epsilon is not None  # a masked sum has no flip probability
+    options = [f"--max-epsilon {_exactly(epsilon)}"]
+    offer = f"This round is a masked sum, and offers {_explained('epsilon', epsilon, 0.0)}."
+    colluders = tolerated_colluders.of_every_group(parameters)
+    if colluders:
+        options += [f"--colluders {colluders}", f"--max-colluder-epsilon {_exactly(epsilon)}"]
+        offer += f" That epsilon also holds against {counted(colluders, 'malicious member')}."
+    return AnnouncedLimits([*options, "--mechanism masked_counts"], [offer, _STRICTER])
+
+
+def _exactly(epsilon: float) -> str:
+    """Returns all digits, because a peer whose limit was rounded down would refuse the round."""
+    return repr(epsilon).removesuffix(".0")
 
 
 def _explained(name: str, epsilon: float, delta: float) -> str:
@@ -62,22 +100,3 @@ def _explained(name: str, epsilon: float, delta: float) -> str:
     if epsilon <= STRONG_UP_TO:
         return value
     return f"{value}, which is weaker than {STRONG_UP_TO:g}: {about_guessing(epsilon, delta)}"
-
-
-def _about_fixed_flips(parameters: RoundParameters) -> str:
-    local = local_epsilon(parameters.flip_probability or 0.0, len(parameters.classes))
-    if not math.isfinite(local):
-        return f"{_choose('--max-local-epsilon E')} {_NO_FLIPS}"
-    rounded_up = math.floor(100 * local + 1) / 100
-    return f"{_choose('--max-local-epsilon E')} This round offers {_explained('local epsilon', rounded_up, 0.0)}."
-
-
-def _about_masked_sums(parameters: RoundParameters) -> str:
-    only_sums = "With --mechanism masked_counts, your peer takes part only in a masked sum."
-    colluders = tolerated_colluders.of_every_group(parameters)
-    if not colluders:
-        return only_sums
-    return (
-        f"That epsilon also holds against {counted(colluders, 'malicious member')}. You can rely on this only if you"
-        f" demand it, with --colluders T --max-colluder-epsilon E. {only_sums}"
-    )

@@ -31,10 +31,9 @@ Exit status:
     5    refused by this site's limits, ledger or checks
     143  stopped by a signal; the same command continues
 
-Examples:
+Example:
 
 \b
-    p2p-labeldp join heart.invite patients.csv --site Graz
     p2p-labeldp join heart.invite patients.csv --site Graz --max-epsilon 1
 """
 HIDDEN = "'hidden rows'"

@@ -27,7 +27,8 @@ of noise, and can set it to none.
 
 So give a limit, such as --max-epsilon 1. The peer computes the guarantee of the round itself and takes no part if a
 limit is exceeded. Without a limit it warns, and accepts even a round that reveals its true label. When it accepts a
-roster, it prints each epsilon and whom it holds against.
+roster, it prints each epsilon and whom it holds against. The command that a learner prints has the limits of the round
+that it announces. If you append a limit again, the last value applies.
 
 The learner chooses the rule of each roster. Only a roster against a malicious learner has its epsilon if the learner
 breaks the protocol. For a curious roster, or under the older rule 0.2.0, the limits therefore apply to the local

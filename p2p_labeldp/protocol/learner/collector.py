@@ -84,6 +84,7 @@ class Collector(StateMachine):
         fan_out: Number of gossip partners in each period, which it tells the peers. With 0 it does not wait for gossip.
         ends_joining: Whether it stops waiting for the expected number of peers once nobody has joined for a long time.
         flawless_network: Whether the clock is simulated, and no message is lost or slow.
+        least_flip: Smallest flip probability of a roster, which the learner has promised to the owners.
     """
 
     def __init__(
@@ -99,6 +100,7 @@ class Collector(StateMachine):
         fan_out: int = 0,
         ends_joining: bool = False,
         flawless_network: bool = False,
+        least_flip: float = 0.0,
     ) -> None:
         super().__init__()
         self.state = CollectorState.GATHERING
@@ -134,6 +136,7 @@ class Collector(StateMachine):
             opened=opened,
             keys=keys,
             flawless_network=flawless_network,
+            least_flip=least_flip,
             on_timetable=self._on_timetable,
             on_refusal=self._on_refusal,
             screen_roster_request=self._screen_roster_request,

@@ -23,3 +23,23 @@ def test_the_last_value_is_still_used(capsys):
 def test_lists_flags_and_values_that_look_like_options_get_no_warning(words, capsys):
     assert main(["run", *words.split(), "--help"]) == 0
     assert capsys.readouterr().err == ""
+
+
+@pytest.mark.parametrize(
+    ("words", "warns"),
+    [
+        ("peer --max-epsilon 1 --max-epsilon=0.5", False),
+        ("peer --max-local-epsilon 2 --max-local-epsilon 2.0", False),
+        ("peer --colluders 2 --colluders 3", False),
+        ("peer --mechanism resampling --mechanism resampling", False),
+        ("peer --max-epsilon 0.5 --max-epsilon 1", True),
+        ("peer --max-epsilon E --max-epsilon 1", True),
+        ("peer --colluders 3 --colluders 2", True),
+        ("peer --mechanism resampling --mechanism masked_counts", True),
+        ("peer --key a --key b", True),
+        ("plan --colluders 2 --colluders 3", True),
+    ],
+)
+def test_an_owner_can_append_a_stricter_limit_without_a_warning(words, warns, capsys):
+    assert main([*words.split(), "--help"]) == 0
+    assert ("given 2 times" in capsys.readouterr().err) is warns

@@ -1,5 +1,6 @@
-"""Every learner prints a peer's command and the steps before it. The command leaves all limits to the owner."""
+"""Every learner prints a peer's command and the steps before it. The command has the limits of the announced round."""
 
+import re
 import shlex
 from pathlib import Path
 
@@ -14,20 +15,21 @@ from p2p_labeldp.cli.output.owner_instructions import Joining
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.events import Ended, Outcome, Reason
-from p2p_labeldp.experiment import deployed_learner
+from p2p_labeldp.experiment import deployed_learner, promised_flips
 from p2p_labeldp.optional.updates import deployed_learner as update_learner
 from p2p_labeldp.runtime.address import Address
 
 READING = TableReading(label="ill", classes=("no", "yes"), columns=(AGE,))
 REMOTE = Address(LEARNER_ADDRESS.peer_id, "learner.example", 7800)
 LOCAL = Address(LEARNER_ADDRESS.peer_id, "127.0.0.1", 7900)
-NO_LIMITS = {"--key", "--classes", "--listen", "--learner", "--updates"}
+NO_LIMITS = owner_limits.AnnouncedLimits([], [])
+RESAMPLING = "--mechanism resampling"
 TABLE = "t.csv --classes no,yes"
 UPDATES = "--set updates.rounds=2 --peers 3"
 
 
 def instructions(learner=REMOTE, reading=READING, **more):
-    return owner_instructions.lines(Joining(reading=reading, learner=learner, limits=[], **more))
+    return owner_instructions.lines(Joining(reading=reading, learner=learner, limits=NO_LIMITS, **more))
 
 
 class Announced(Exception):
@@ -64,29 +66,47 @@ def peer_command(lines):
     return command[command.index("peer") :]
 
 
+def limits_in(lines):
+    """Returns all options of the command but those that every peer needs."""
+    options = " ".join(peer_command(lines)[2:])
+    return re.sub(r"--(key|classes|listen|learner) \S+", "", options).strip()
+
+
 @pytest.mark.medium
 @pytest.mark.parametrize(
-    "arguments",
+    ("arguments", "limits"),
     [
-        "by-hand",
-        "by-hand --adversary curious --set clusters.minimum_size=2 --set policy.minimum_size=2",
-        "by-hand --set mechanism.kind=masked_counts --set mechanism.colluders=2 --peers 10",
-        f"{TABLE} --epsilon 8",
-        f"{TABLE} --flip 0.1",
-        f"{TABLE} {UPDATES}",
-        f"updates {UPDATES}",
+        ("by-hand", f"--max-epsilon 1 {RESAMPLING}"),
+        ("by-hand --epsilon 0.3333333333333333", f"--max-epsilon 0.3333333333333333 {RESAMPLING}"),
+        (f"{TABLE} --set clusters.minimum_size=7", f"--max-epsilon 1 --max-delta 0.0205 {RESAMPLING}"),
+        ("by-hand --adversary curious --peers 100", f"--max-local-epsilon 3.58 {RESAMPLING}"),
+        (
+            "by-hand --adversary curious --peers 3 --set clusters.minimum_size=2 --set policy.minimum_size=2",
+            f"--max-local-epsilon 2.11 {RESAMPLING}",
+        ),
+        (
+            "by-hand --set mechanism.kind=masked_counts --set mechanism.colluders=2 --peers 10",
+            "--max-epsilon 1 --colluders 2 --max-colluder-epsilon 1 --mechanism masked_counts",
+        ),
+        (f"{TABLE} --epsilon 8", f"--max-epsilon 8 --max-delta 0.0025 {RESAMPLING}"),
+        (f"{TABLE} --flip 0.1", f"--max-local-epsilon 2.2 --max-delta 0.0025 {RESAMPLING}"),
+        (f"{TABLE} {UPDATES}", "--updates --max-epsilon 6 --max-local-epsilon 12"),
+        (f"updates {UPDATES}", "--updates --max-epsilon 6 --max-local-epsilon 12"),
     ],
 )
-def test_every_learner_prints_a_command_without_limits_and_asks_for_one(opening, arguments):
+def test_every_learner_prints_a_command_with_its_limits_and_no_other_option(opening, arguments, limits):
     lines = opening(arguments)
-    command = peer_command(lines)
-    assert {word for word in command if word.startswith("--")} <= NO_LIMITS
-    assert command[-1] == str(LOCAL)
-    assert sum("Choose your own limit" in line and "offers" in line for line in lines) == 1
+    assert limits_in(lines) == limits
+    assert peer_command(lines)[-1] == str(LOCAL)
+    assert sum("you may make them stricter" in line for line in lines) == 1
+
+
+def test_the_command_for_a_round_without_flips_refuses_it(opening):
+    assert limits_in(opening("by-hand --flip 0")) == f"--max-epsilon 1 {RESAMPLING}"
 
 
 @pytest.mark.medium
-def test_the_printed_commands_of_a_trial_start_a_peer_that_warns(opening, monkeypatch, capsys):
+def test_the_printed_commands_of_a_trial_start_a_peer_with_a_limit(opening, monkeypatch, capsys):
     started = []
     monkeypatch.setattr("p2p_labeldp.cli.peer.take_part", lambda peers, **_: started.extend(peers))
     for line in opening("by-hand --peers 5"):
@@ -96,7 +116,7 @@ def test_the_printed_commands_of_a_trial_start_a_peer_that_warns(opening, monkey
     assert len(list(Path("people").iterdir())) == 5
     said = capsys.readouterr().err
     assert "@127.0.0.1:7901" in said
-    assert "warning: no limit on epsilon is set" in said
+    assert "warning: no limit on epsilon is set" not in said
 
 
 @pytest.mark.medium
@@ -163,7 +183,7 @@ def test_a_terminal_gets_wrapped_sentences_and_a_whole_command(monkeypatch):
 def test_what_weakens_the_protection_is_explained(settings, words):
     def sentences(*changes):
         prepared = experiment.prepare(config.load("by-hand", changes), engine="processes", seed=None)
-        return " ".join(owner_limits.of_labels(prepared.deployed_terms))
+        return " ".join(owner_limits.of_labels(prepared.deployed_terms, promised_flips.least_flip(prepared)).sentences)
 
     assert words in sentences(*settings.split())
     assert words not in sentences()
