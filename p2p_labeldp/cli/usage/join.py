@@ -31,10 +31,11 @@ Exit status:
     5    refused by this site's limits, ledger or checks
     143  stopped by a signal; the same command continues
 
-Example:
+Examples:
 
 \b
     p2p-labeldp join heart.invite patients.csv --site Graz --max-epsilon 1
+    p2p-labeldp join heart.invite patients.csv --site Graz --max-local-epsilon 4
 """
 HIDDEN = "'hidden rows'"
 UNLABELLED = "'rows without a label'"
