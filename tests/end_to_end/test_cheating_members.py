@@ -70,8 +70,7 @@ def test_a_peer_that_demands_more_cheats_keeps_its_label_and_all_others_are_coun
         assert "Epsilon is proved against the learner with up to 2 malicious members" in learner.output()
     assert "Label free" in peers[0].said()
     assert "cannot rely" not in peers[1].said()
-    assert (
-        f"also holds against {CHEATS} malicious members. You can rely on this only if you demand it" in learner.said()
-    )
+    assert f"also holds against {CHEATS} malicious members" in learner.said()
+    assert f"--colluders {CHEATS} --max-colluder-epsilon 1 " in learner.said()
     assert "at least 5 peers must come, and at most 512 can take part; 2 of 8 may leave" in learner.said()
     assert main(["verify", "results", "--learner-key", learner_id, "--receipt", "1.key.state"]) == 0
