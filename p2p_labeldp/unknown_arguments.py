@@ -11,54 +11,45 @@ import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any, TypeVar, cast
 
+from p2p_labeldp.common_settings import SETTINGS
+
 F = TypeVar("F", bound=Callable[..., Any])
 _Class = TypeVar("_Class", bound=type)
 
 _COUNT = re.compile(r"^(n|num|number_of)_|_count$")
 _WORDS = {
-    "peers": "clients participants people users parties samples rows quorum",
-    "cluster_size": "size members group_size cluster_sizes",
+    "peers": "nodes clients participants people users parties samples rows quorum",
+    "cluster_size": "size sizes members group_size cluster_sizes",
     "clusters": "cluster k",
-    "epsilon": "eps ε target_epsilon privacy_budget",
+    "epsilon": "eps ε target_epsilon privacy_budget max_epsilon",
     "flip": "flip_probability flip_prob flip_rate flips noise noise_multiplier f p",
-    "adversary": "threat_model threat attacker",
+    "adversary": "threat_model threat attacker rule trust_learner",
     "model": "estimator base_estimator classifier clf",
-    "loss": "message_loss packet_loss loss_rate drop_rate",
-    "seed": "random_state random_seed rng",
-    "data": "dataset data_set csv file filename path table frame df dataframe config configuration name",
+    "loss": "message_loss packet_loss loss_rate drop_rate drop lost",
+    "seed": "random_state random_seed rng seeds",
+    "data": "dataset data_set csv file filename path table frame df dataframe config configuration name name_or_path",
     "X": "x features",
-    "label": "labels target label_column target_column column",
+    "label": "y labels target label_column target_column column",
     "test_size": "test_share test_fraction holdout",
     "minimum_size": "min_size min_cluster_size minimum_cluster_size",
     "trials": "repeats repetitions runs",
-    "tolerated_loss": "dropout",
-    "delay": "latency",
+    "tolerated_loss": "dropout drop_out",
+    "leaving": "leave churn crash",
+    "outage_share": "outage offline",
+    "delay": "latency jitter rtt",
+    "listen": "host port address server server_address",
     "settings": "set overrides options",
     "out": "output out_dir output_dir directory save save_to",
     "delta": "δ target_delta",
     "rounds": "round epochs",
 }
-"""Each meaning, with the other words that callers use for it."""
-_MEANINGS = {word: meaning for meaning, words in _WORDS.items() for word in (meaning, *words.split())}
-_ARGUMENTS = {
-    "peers": "peers nodes cluster_size size",
-    "cluster_size": "cluster_size size",
-    "clusters": "clusters sizes cluster_size",
-    "epsilon": "epsilon target_epsilon max_epsilon budget",
-    "flip": "flip flip_probability",
-    "adversary": "adversary rule trust_learner",
-    "model": "model estimator",
-    "seed": "seed random_state seeds",
-    "data": "data X features name_or_path config directory",
-    "X": "X features",
-    "label": "label y",
-    "delay": "latency",
-    "settings": "settings overrides",
-    "out": "out directory",
-}
-"""The arguments that can have a meaning, the closest first. Any other meaning is the name of its argument."""
-_KEYS = {"test_size": "test_share", "loss": "message_loss", "flip": "flip_probability"}
-"""The last word of a meaning's key, where the two differ."""
+"""Each meaning, with the other words that users try for it. The hints for arguments, options and keys all use it."""
+MEANINGS = {word: meaning for meaning, words in _WORDS.items() for word in (meaning, *words.split())}
+KEY_OF = {"test_size": "data.test_share", "mechanism": "mechanism.kind", "topology": "topology.kind"}
+"""The key of the configuration for a meaning. Any other meaning is the last word of its key, if it has one."""
+KEY_OF |= {setting.name: setting.key for setting in SETTINGS}
+_RELATED = {"peers": "nodes cluster_size size", "clusters": "sizes cluster_size", "data": "X features config directory"}
+"""The arguments that serve the same purpose in a function that lacks the one of this name, the closest first."""
 
 _SAVE_TABLE = "call frame().to_csv(FILE) on the result to save it"
 _EVERY_ROW = "every row is a peer, so give as many rows as you want peers"
@@ -78,6 +69,7 @@ _REMEDIES = {
     ("release_labels", "model"): "it trains no model; fit yours to X and y of the result, or use LabelDPClassifier",
     ("compare", "flip"): "all mechanisms are compared at the same target, so give epsilon=",
     ("plan", "flip"): "it finds the flip probability for epsilon=; `account` takes one, and finds its epsilon",
+    ("Accountant", "epsilon"): "give budget=",
     ("account", "epsilon"): "it finds the epsilon of flip=; `plan` takes an epsilon, and finds its flip probability",
     ("open_round", "seed"): "a real round has no seed, because a seed would reveal every flip",
     ("take_part", "seed"): "a real peer has no seed, because a seed would reveal its flip",
@@ -88,7 +80,7 @@ _REMEDIES = {
 def meaning_of(name: str) -> str:
     """Returns our word for a name that another library uses, such as ``peers`` for ``num_clients``."""
     word = _COUNT.sub("", name.lower())
-    return _MEANINGS.get(word, word)
+    return MEANINGS.get(word, word)
 
 
 def check_call(
@@ -150,7 +142,7 @@ def _remedy(title: str, unknown: str, names: Sequence[str], keys: Sequence[str])
         return remedy
     if similar := get_close_matches(unknown, names, n=1, cutoff=0.75):
         return f"did you mean {similar[0]}=?"
-    known_words = [*_MEANINGS, *(key.rpartition(".")[2] for key in keys)]
+    known_words = [*MEANINGS, *(key.rpartition(".")[2] for key in keys)]
     for word in get_close_matches(unknown, known_words, cutoff=0.85):
         if remedy := _by_meaning(title, word, names, keys):
             return remedy
@@ -169,14 +161,15 @@ def _by_meaning(title: str, unknown: str, names: Sequence[str], keys: Sequence[s
         return "`compare(epsilons=[...])` tries several values"
     if meaning == "label" and {"y", "label"} <= set(names):
         return "give the labels as y=, or the name of their column as label="
-    for name in (f"num_{word}", word, *_ARGUMENTS.get(meaning, meaning).split()):
+    for name in (f"num_{word}", word, meaning, *_RELATED.get(meaning, "").split(), *_WORDS.get(meaning, "").split()):
         if name in names:
             return f"give {name}="
+    meant_key = KEY_OF.get(meaning, meaning)
     for key in keys if "settings" in names else ():
-        if unknown in (key, key.replace(".", "_")) or key.rpartition(".")[2] in (word, _KEYS.get(meaning, meaning)):
+        if unknown in (key, key.replace(".", "_")) or key == meant_key or key.rpartition(".")[2] in (word, meaning):
             return f"give settings={{{key!r}: ...}}"
     if meaning in ("loss", "delay") and "conditions" in names:
-        return f"give conditions={{{_KEYS.get(meaning, meaning)!r}: ...}}"
+        return f"give conditions={{{meant_key.removeprefix('conditions.')!r}: ...}}"
     if meaning == "loss" and "tolerated_loss" in names:
         return "it simulates no lost messages; for members that may be missing, give tolerated_loss="
     if meaning == "loss" and "settings" in names:

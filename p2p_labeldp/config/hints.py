@@ -9,6 +9,7 @@ command needs another key.
 """
 
 import difflib
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -17,13 +18,14 @@ from p2p_labeldp.config.conditions import Conditions
 from p2p_labeldp.config.fields import dotted, fields, walk
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.remedies import Wording, remedy
+from p2p_labeldp.unknown_arguments import KEY_OF, MEANINGS, meaning_of
 
 _FIELDS = dict(walk(Config))
 _KEYS = [name for name, field in _FIELDS.items() if field.section is None]
 _SAME_SECTION_LIKENESS = 0.72  # as of "joining" and "join"
 _LIKENESS = 0.8
-_VAGUE_NAMES = ("kind", "name", "method")
-"""Keys whose meaning depends on their section, so that another section's key of this name is not what is meant."""
+_VAGUE_NAMES = ("kind", "name", "method", "k", "p", "f")
+"""Words whose meaning depends on their section, so that another section's key of this name is not what is meant."""
 
 
 def _each(names: str, meaning: str) -> dict[str, str]:
@@ -31,50 +33,33 @@ def _each(names: str, meaning: str) -> dict[str, str]:
 
 
 _MEANINGS = {
-    **{setting.name: setting.key for setting in common_settings.SETTINGS},
-    **{setting.long_name: setting.key for setting in common_settings.SETTINGS if setting.long_name},
-    **_each("eps privacy_budget", "mechanism.target_epsilon"),
-    **_each("n_clusters num_clusters cluster_count", "clusters.count"),
-    **_each("n_peers num_peers", "data.peers"),
-    **_each("path file filename table", "data.csv"),
+    **KEY_OF,
+    **{name: f"--{name}" for name in ("seed", "out", "engine")},
+    **_each("data path", "data.csv"),
     **_each("dataset data_set", "data.name"),
-    **_each("target label_column", "data.label"),
-    **_each("seed random_state random_seed", "--seed"),
-    **_each("out out_dir output_dir", "--out"),
-    "engine": "--engine",
-    "test_size": "data.test_share",
     "max_epsilon": "policy.epsilon",
-    "latency": "conditions.delay",
-    # A section that is given a single value:
-    "mechanism": "mechanism.kind",
-    "topology": "topology.kind",
     "learner": "learner.model",
-    "data": "data.csv",
-    "output": "--out",
 }
-"""The key or the option that a word means in any section."""
+"""The key or the option that a word means in any section. Its synonyms are in ``unknown_arguments``."""
 _MEANINGS_IN_SECTION = {
-    "data": _each("size count rows", "data.peers"),
+    "data": _each("size count", "data.peers"),
     "clusters": _each("k n number", "clusters.count"),
     "mechanism": {
         **_each("name type", "mechanism.kind"),
         **_each("path file", "--mechanism"),
+        **_each("p f", "mechanism.flip_probability"),
         "loss": "mechanism.tolerated_loss",
         "target": "mechanism.target_epsilon",
     },
     "topology": {**_each("name type", "topology.kind"), "file": "topology.path"},
     "learner": _each("name kind type", "learner.model"),
-    "output": _each("path file dir directory", "--out"),
-    "updates": {"epsilon": "updates.central_epsilon", "table": "updates.public_table"},
+    "output": _each("path file dir", "--out"),
+    "updates": _each("epsilon noise noise_multiplier", "updates.central_epsilon"),
+    **dict.fromkeys(("network", Conditions.PATH), _each("dropout drop_out", "conditions.leaving")),
 }
 """Words that mean something else in one section."""
-_CONDITION_WORDS = {
-    "conditions.leaving": ("leav", "churn", "dropout", "drop_out", "crash"),
-    "conditions.message_loss": ("drop", "loss", "lost"),
-    "conditions.delay": ("delay", "latency", "jitter", "rtt"),
-    "conditions.outage_share": ("outage", "offline"),
-}
-"""Parts of the names that other simulators use for a fault of the network, by the key that has this effect."""
+_FAULTS = ("leaving", "tolerated_loss", "loss", "delay", "outage_share")
+"""The meanings that are faults of the network. Other simulators use their words within longer names."""
 _OPTIONS = {setting.key: setting.option for setting in common_settings.SETTINGS} | {"mechanism.kind": "--mechanism"}
 _OTHER_CASES = {
     "data.csv": "For a built-in data set it is data.name",
@@ -143,7 +128,7 @@ def _meant_section(section: str, word: str, content: Mapping[str, Any]) -> str |
     if similar := difflib.get_close_matches(word, sections, n=1, cutoff=_SAME_SECTION_LIKENESS):
         return sections[similar[0]]
     by_key = (meaning(section, str(key)) for key in content if key not in _VAGUE_NAMES)
-    return next(filter(None, by_key), None) or _MEANINGS.get(word)
+    return next(filter(None, by_key), None) or _MEANINGS.get(word) or _MEANINGS.get(meaning_of(word))
 
 
 def _known(section: str, word: str) -> str | None:
@@ -151,7 +136,10 @@ def _known(section: str, word: str) -> str | None:
     name = dotted(section, word)
     if name in _KEYS:
         return name
-    return _MEANINGS_IN_SECTION.get(section, {}).get(word) or _MEANINGS.get(word) or _by_name(section, word)
+    meant = _MEANINGS_IN_SECTION.get(section, {}).get(word) or _MEANINGS.get(word) or _by_name(section, word)
+    if meant or word in _VAGUE_NAMES or meaning_of(word) == word:
+        return meant
+    return _known(section, meaning_of(word))
 
 
 def _by_name(section: str, word: str) -> str | None:
@@ -171,10 +159,10 @@ def _by_spelling(section: str, word: str) -> str | None:
     if similar := difflib.get_close_matches(word, own_names, n=1, cutoff=_LIKENESS):
         return _known(section, similar[0])
     if section in ("network", Conditions.PATH):
-        faults = [key for key, parts in _CONDITION_WORDS.items() if any(part in word for part in parts)]
-        if faults:
-            return faults[0]
-    all_words = [*_MEANINGS, *(key.rpartition(".")[2] for key in _KEYS)]
-    similar = difflib.get_close_matches(word, all_words, n=1, cutoff=_LIKENESS)
+        parts = [part for fault in _FAULTS for part in MEANINGS if MEANINGS[part] == fault and part in word]
+        if parts:
+            return _known(section, parts[0])
+    all_words = [*_MEANINGS, *MEANINGS, *(key.rpartition(".")[2] for key in _KEYS)]
+    similar = difflib.get_close_matches(re.sub("^(n|num)_", "", word), all_words, n=1, cutoff=_LIKENESS)
     similar = similar or difflib.get_close_matches(word, own_names, n=1, cutoff=_SAME_SECTION_LIKENESS)
     return _known(section, similar[0]) if similar else None

@@ -78,6 +78,13 @@ def test_a_command_without_options_for_tables_advises_to_change_the_table(capsys
     assert "make the change in a copy of the table" in capsys.readouterr().err
 
 
+@pytest.mark.parametrize("source", [["--csv", "a--keep.csv", "--label", "ill"], ["mnist"], ["iris", "--peers", "999"]])
+def test_other_errors_do_not_advise_to_change_the_table(source, capsys, monkeypatch):
+    monkeypatch.setenv("P2P_LABELDP_DATA", "empty")
+    assert main(["examples", *source]) == 2
+    assert "copy of the table" not in capsys.readouterr().err
+
+
 def test_a_caller_without_new_state_is_told_to_use_a_new_key():
     key_state.open_beside(Path("a.key"), peer_id="ab" * 32).close()
     Path("a.key.state").unlink()

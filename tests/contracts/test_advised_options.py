@@ -84,7 +84,7 @@ EXCEPTIONS = {
         ("config.unused_keys._reason", "--engine engine=", ANYONE),
         (
             "unknown_arguments.",
-            "cluster_size= conditions= epsilon= flip= label= overrides= peers= settings= tolerated_loss= y=",
+            "budget= cluster_size= conditions= epsilon= flip= label= overrides= peers= settings= tolerated_loss= y=",
             ANYONE,
         ),
     ],

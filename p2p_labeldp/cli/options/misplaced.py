@@ -4,7 +4,6 @@ Typer suggests the option with the most similar spelling, such as --read for --r
 only expect a setting under another name, or as an option when it is a key of the configuration.
 """
 
-import re
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from difflib import get_close_matches
@@ -13,18 +12,12 @@ from p2p_labeldp.common_settings import LOSS, PEERS, QUORUM, SETTINGS
 from p2p_labeldp.config import uses
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.unknown_arguments import meaning_of
+from p2p_labeldp.remedies import Wording
+from p2p_labeldp.unknown_arguments import KEY_OF, meaning_of
 
-_READING_OPTION = re.compile(r"--(classes|decimal|encoding|keep|leave-out|read|separator|sheet)\b")
 _MEANINGS = {
     "delta": ("updates.delta",),
-    "mechanism": ("mechanism.kind",),
-    "topology": ("topology.kind",),
-    "test_size": ("data.test_share",),
     "cluster_size": ("--cluster-size", "--size"),
-    "sizes": ("--cluster-size",),
-    "nodes": ("--peers",),
-    **dict.fromkeys(("host", "port", "address"), ("--listen",)),
     **dict.fromkeys(("server", "server_address"), ("--learner", "--listen")),
 }
 """The keys and options that a word can mean. Any other word can mean the option or the keys of its own name."""
@@ -80,7 +73,7 @@ def command_for(word: str) -> str | None:
 
 def _meant_by(word: str, *, command: str, options: Collection[str]) -> str | None:
     """Returns the first meaning of a word that has an effect on the command."""
-    keys = [key for key in SCOPES if word in (key, key.rpartition(".")[2])]
+    keys = [key for key in SCOPES if word in (key, key.rpartition(".")[2]) or key == KEY_OF.get(word)]
     meanings = _MEANINGS.get(word) or [f"--{word.replace('_', '-')}", *keys]
     settings = SETTINGS
     if command in ("learner", "manifest"):  # the peers of their round are not rows of the data
@@ -102,7 +95,7 @@ def without_reading_options() -> Iterator[None]:
     try:
         yield
     except ConfigurationError as exc:
-        if not _READING_OPTION.search(str(exc)):
+        if not isinstance(exc.wording, Wording):  # only a text that names an option has other words for Python
             raise
         remedy = "such options belong to `look` and `run`, so for this command make the change in a copy of the table"
         raise ConfigurationError(f"{exc.message}; {remedy}", field=exc.field, code=exc.code) from exc
