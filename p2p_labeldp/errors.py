@@ -22,7 +22,9 @@ LabelDPError
 PrivacyWarning               a warning: the data or the arguments reveal more than epsilon says
 """
 
+import json
 import math
+import os
 import sys
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -35,6 +37,7 @@ from p2p_labeldp.remedies import worded, wordings_of
 
 TOO_LARGE_FOR_PEERS = "too large for peers"
 """Code of a ``ConfigurationError`` for a size that the protocol cannot carry, but the population engine can."""
+BACKSLASH_REMEDY = "in double quotes a backslash begins an escape, so write a path with /, or in TOML's single quotes"
 
 
 class LabelDPError(Exception):
@@ -110,7 +113,20 @@ def refusing_path(path: object, verb: str, *, field: str, if_missing: str = "") 
     except (OSError, ValueError) as exc:  # ValueError: a null character in the path, for example
         reason = exc.strerror if isinstance(exc, OSError) else exc
         remedy = f"; {if_missing}" if if_missing and isinstance(exc, FileNotFoundError) else ""
+        remedy = about_backslashes(str(path)) or remedy
         raise ConfigurationError(f"{str(path)!r} can't be {verb}: {reason}{remedy}", field=field) from exc
+
+
+def about_backslashes(path: str) -> str:
+    r"""Returns the end of the error for a missing file, if it seems to be a path of Windows in double quotes.
+
+    TOML reads the ``\t`` of ``"data\train.csv"`` as a tab. An error prints that as ``\t`` again, so it looks right.
+    """
+    has_control_character = any(character in path for character in "\b\t\n\f\r\x1b")
+    has_kept_quotes = path.startswith('"') and "\\" in path  # as an override does if it is not valid TOML
+    exists_as_typed = os.path.lexists(json.dumps(path)[1:-1])  # data\u2024.csv gives an ordinary character
+    is_misread = has_control_character or has_kept_quotes or exists_as_typed
+    return f"; {BACKSLASH_REMEDY}" if is_misread and not os.path.lexists(path) else ""
 
 
 class PrivacyError(LabelDPError):

@@ -7,10 +7,12 @@ import tomllib
 from pathlib import Path
 from typing import Any
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import BACKSLASH_REMEDY, ConfigurationError, about_backslashes
 
 _DEEP = re.compile(r"""(?:\.[ \t]*+(?:[\w-]++|"(?:[^"\\\n]|\\.)*+"|'[^'\n]*+')[ \t]*+){32}""")
 """A key of so many parts. The time and memory of ``tomllib`` grow with the square of their number."""
+_PATH_BACKSLASH = re.compile(r'\\(?!"[^"\n]*+")')
+"""Any backslash but one that escapes a quote in the middle of a string."""
 
 
 def read(file: str | Path, *, field: str, most: int = 1 << 20) -> str:
@@ -22,7 +24,9 @@ def read(file: str | Path, *, field: str, most: int = 1 << 20) -> str:
                 text = opened.read(most + 1)
     except (OSError, ValueError) as exc:
         why = getattr(exc, "strerror", "no UTF-8 text")
-        raise ConfigurationError(f"{str(file)!r} can't be read: {why}", field=field) from exc
+        raise ConfigurationError(
+            f"{str(file)!r} can't be read: {why}{about_backslashes(str(file))}", field=field
+        ) from exc
     if len(text) > most:
         raise ConfigurationError(f"{str(file)!r} is too long; the maximum is {most} characters", field=field)
     return text
@@ -34,6 +38,19 @@ def toml(text: str) -> dict[str, Any]:
         line = text.count("\n", 0, deep_key.start()) + 1
         raise ValueError(f"the key in line {line} has more than 32 parts")
     try:
-        return tomllib.loads(text)
+        return _explaining_backslashes(text)
     except RecursionError:
         raise ValueError("its brackets are nested too deeply") from None
+
+
+def _explaining_backslashes(text: str) -> dict[str, Any]:
+    """Parses TOML. A backslash is blamed for a fault that disappears with ``/`` in its place."""
+    try:
+        return tomllib.loads(text)
+    except tomllib.TOMLDecodeError as fault:
+        try:
+            tomllib.loads(_PATH_BACKSLASH.sub("/", text))
+        except tomllib.TOMLDecodeError as remaining:
+            if remaining.args == fault.args:
+                raise
+        raise ValueError(f"{fault}; {BACKSLASH_REMEDY}") from fault

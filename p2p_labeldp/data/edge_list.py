@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from p2p_labeldp import user_paths
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, refusing_path
 
 _NUMBER = re.compile(r"\+?[0-9]{1,15}(?:[.,][0-9]{0,20})?(?:[eE][+-]?[0-9]{1,2})?")  # NumPy writes 23 as 2.3e+01
 _COLUMNS = (("source", "target"), ("from", "to"), ("src", "dst"), ("u", "v"))
@@ -46,10 +46,8 @@ def links(path: str, size: int) -> tuple[list[tuple[int, int]], list[int]]:
 
 def _lines(path: str) -> list[_Line]:
     """Returns the lines that have cells. Comments, and the attributes that networkx writes in braces, are cut off."""
-    try:
+    with refusing_path(path, "read", field="topology.path"):
         raw = Path(user_paths.resolved(path, field="topology.path")).read_bytes()
-    except (OSError, ValueError) as exc:
-        raise _error(f"{path!r} can't be read: {getattr(exc, 'strerror', None) or exc}") from exc
     wide = raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     text = raw.decode("utf-16" if wide else "utf-8-sig", errors="replace")  # only titles can have other letters
     if "\0" in text:
