@@ -8,7 +8,7 @@
   whether groups reveal more than the public features do
 - ``frames``: converts from and to pandas; ``data_name``: what an answer or a figure calls its data
 - ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``; ``inner_classifier`` finds
-  mistakes in the user's classifier before a label is released
+  mistakes in the user's classifier before a label is released, and ``given_parameters`` which parameters were given
 - ``saved_classifier``: ``load_model``; ``fitted_classifier`` and ``class_values`` adapt models to scikit-learn's tools
 - ``new_rows`` and ``encoded_arrays``: how every model reads the rows that it is to score
 - ``planning``: ``plan``; ``audits``: ``audit``; ``accountant``: ``Accountant``

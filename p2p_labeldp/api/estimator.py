@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import inspect
 import re
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any
+from typing import Any, Self
 
 import numpy as np
 import numpy.typing as npt
@@ -19,10 +20,9 @@ from sklearn.utils.multiclass import check_classification_targets
 from sklearn.utils.validation import check_is_fitted, validate_data
 
 from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER
-from p2p_labeldp.api import array_warnings, inner_classifier
+from p2p_labeldp.api import array_warnings, given_parameters, inner_classifier
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.arguments import warn_of_unused
-from p2p_labeldp.api.released_labels import EPSILON, MINIMUM_SIZE, release_labels
+from p2p_labeldp.api.released_labels import EPSILON, MINIMUM_SIZE, EpsilonLimit, UnusedEpsilon, release_labels
 from p2p_labeldp.api.seeds import Seed
 from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.data.user_tables import vector_advice
@@ -95,17 +95,18 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         estimator: The classifier to train. Default: logistic regression on standardised features.
         epsilon: Target of each fit against the learner, at delta = 1/s^2 for a cluster of s rows.
         flip: For resampling, the flip probability of every cluster, in place of ``epsilon``. ``fit`` warns if it gives
-            more than the default of ``epsilon``.
+            more than the default of ``epsilon``, and refuses that if you have given ``epsilon`` too.
         flip_probability: Another name of ``flip``.
         mechanism: Key of the mechanism that randomizes the labels, or your own class; see ``release_labels``.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         clusters: Number of public clusters of the features. Default: a number that suits the number of rows.
         cluster_size: Clusters of this many rows or a few more, in place of ``clusters``.
-        minimum_size: Clusters with fewer rows are merged. A smaller ``cluster_size`` lowers the value 20.
+        minimum_size: Clusters with fewer rows are merged. A smaller ``cluster_size`` lowers only the default.
         tolerated_loss: Fraction of a cluster that may fail to answer in a real round of this ``rule``.
         accountant: Records the releases. Default: a new one, shared by all clones.
         random_state: None uses randomness of the operating system. With a seed, the fit is repeatable and not private.
-        adversary: ``malicious`` or ``curious`` for the flips that a real round would need.
+        adversary: ``malicious`` or ``curious`` for the flips that a real round with this ``tolerated_loss`` would need.
+            By default a real round tolerates 0.25, so give that too.
         rule: The threat model, in place of ``adversary``; see ``release_labels``.
 
     After ``fit``: ``classes_``, ``estimator_``, ``labels_`` (as released), ``clusters_``, ``flip_probability_``,
@@ -130,8 +131,10 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     flip: float | None = None
     flip_probability: float | None = None
     adversary: Adversary | None = None
+    _given_names: frozenset[str] = frozenset()
 
     @explains_arguments
+    @given_parameters.recorded
     def __init__(
         self,
         estimator: Any = None,
@@ -152,18 +155,35 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     ) -> None:
         self.estimator = estimator
         self.epsilon = epsilon
-        self.flip = flip
-        self.flip_probability = flip_probability
         self.mechanism = mechanism
         self.classes = classes
         self.clusters = clusters
-        self.cluster_size = cluster_size
         self.minimum_size = minimum_size
         self.tolerated_loss = tolerated_loss
         self.accountant = accountant
         self.random_state = random_state
-        self.adversary = adversary
         self.rule = rule
+        for name, value in zip(given_parameters.ADDED, (flip, flip_probability, cluster_size, adversary), strict=True):
+            if value is not None or inspect.getattr_static(self, name) is None:  # a subclass may use the name
+                setattr(self, name, value)
+
+    def get_params(self, deep: bool = True) -> dict[str, Any]:
+        """Returns the parameters, as in scikit-learn. An attribute of a subclass is not taken for one of them."""
+        hidden = given_parameters.foreign(self) - given_parameters.of_subclass(self)
+        return {name: None if name in hidden else value for name, value in super().get_params(deep).items()}
+
+    @classmethod
+    def _get_param_names(cls) -> list[str]:
+        """Leaves out the inherited parameters whose name a subclass has given to a method or a property."""
+        methods = [name for name in given_parameters.ADDED if hasattr(getattr(cls, name), "__get__")]
+        is_inherited = cls.__init__ is LabelDPClassifier.__init__
+        return [name for name in super()._get_param_names() if not (is_inherited and name in methods)]
+
+    def set_params(self, **params: Any) -> Self:
+        """Sets parameters, as in scikit-learn. They count as given, like those of the constructor."""
+        super().set_params(**params)
+        self._given_names |= given_parameters.chosen(self, params)
+        return self
 
     @property
     def accountant_(self) -> Accountant:
@@ -207,26 +227,26 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
                 )
         if self.random_state is not None:
             array_warnings.warn([_SEEDED])
-        # scikit-learn allows only plain numbers as defaults, so a given epsilon of 1 looks like none.
-        has_flip = self.flip is not None or self.flip_probability is not None
+        added = given_parameters.added_values(self)
+        epsilon = self.epsilon
+        if added.keys() & {"flip", "flip_probability"} and epsilon == EPSILON:
+            epsilon = EpsilonLimit(epsilon) if "epsilon" in self._given_names else UnusedEpsilon(epsilon)
+        has_minimum = "minimum_size" in self._given_names or self.minimum_size != MINIMUM_SIZE
         released = release_labels(
             X if frame is None else frame,
             y,
-            epsilon=EPSILON if has_flip and self.epsilon == EPSILON else self.epsilon,
-            flip=self.flip,
-            flip_probability=self.flip_probability,
+            epsilon=epsilon,
             mechanism=self.mechanism,
             classes=self.classes,
             groups=groups,
             clusters=self.clusters,
-            cluster_size=self.cluster_size,
-            minimum_size=MINIMUM_SIZE if self.minimum_size == MINIMUM_SIZE else self.minimum_size,
+            minimum_size=self.minimum_size if has_minimum else MINIMUM_SIZE,
             tolerated_loss=self.tolerated_loss,
             accountant=self.accountant_,
             peers=peers,
             random_state=self.random_state,
-            adversary=self.adversary,
             rule=self.rule,
+            **added,
         )
         self.classes_ = released.classes
         self.labels_ = released.y
@@ -236,8 +256,6 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         self.delta_ = released.delta
         self.epsilon_ = released.release.epsilon(LEARNER, self.delta_)
         self.local_epsilon_ = released.release.epsilon(EVERYBODY, 0.0)
-        if has_flip and self.epsilon_ > self.epsilon:
-            warn_of_unused(f"beside a flip probability, which gives {self.epsilon_:.3g}", epsilon=self.epsilon)
         if self.estimator is None and np.unique(released.y).size > 1:
             self.estimator_ = self._fit_default(X)
             self._takes_frames = False
@@ -291,6 +309,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
 
     def __sklearn_clone__(self) -> LabelDPClassifier:
         copy: LabelDPClassifier = super().__sklearn_clone__()
+        copy._given_names |= self._given_names
         if self.accountant is None:
             copy._shared_accountant = self.accountant_
         return copy
@@ -298,6 +317,11 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     def __getstate__(self) -> dict[str, Any]:
         """Creates the accountant before the classifier is copied, so that the copy does not start its own."""
         return {**super().__getstate__(), **({} if self.accountant else {"_shared_accountant": self.accountant_})}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        """Lets a classifier that version 0.10.0 has pickled keep its parameters. No earlier one has all these."""
+        added = frozenset(given_parameters.ADDED)
+        super().__setstate__({"_given_names": added, **state} if added <= state.keys() else state)
 
     def __sklearn_tags__(self) -> Any:
         tags = super().__sklearn_tags__()

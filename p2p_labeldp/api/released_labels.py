@@ -20,7 +20,7 @@ from p2p_labeldp import config
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.ledger.history import check_peers
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
-from p2p_labeldp.accounting.ledger.releases import MaskedSums, PureRelease
+from p2p_labeldp.accounting.ledger.releases import LEARNER, MaskedSums, PureRelease
 from p2p_labeldp.accounting.ranges import check_count, check_target, usual_delta
 from p2p_labeldp.accounting.roster_cases import equivalent_roster_rule
 from p2p_labeldp.accounting.rule import Rule
@@ -43,7 +43,9 @@ from p2p_labeldp.experiment import PUBLIC_SEED, central_release
 from p2p_labeldp.experiment.suggested_clusters import count_for
 from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
-from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
+from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
+from p2p_labeldp.remedies import for_python
+from p2p_labeldp.reports import early_warnings, epsilon_scale
 from p2p_labeldp.results import central_mechanisms
 from p2p_labeldp.unknown_arguments import explains_fields
 
@@ -52,6 +54,14 @@ Floats: TypeAlias = npt.NDArray[np.float64]
 MINIMUM_SIZE = Default(USUAL_MINIMUM_SIZE)
 EPSILON = DefaultShare(1.0)
 MECHANISMS = tuple(key for key in kinds.table() if key != no_privacy.KIND.key)
+
+
+class UnusedEpsilon(DefaultShare):
+    """The classifier's default epsilon beside a flip probability. A flip that exceeds it gets a warning."""
+
+
+class EpsilonLimit(UnusedEpsilon):
+    """The same value if the user has given it. A flip that exceeds it is refused."""
 
 
 @explains_fields
@@ -163,7 +173,8 @@ def release_labels(
 
     The result keeps the order of the rows, so that order must not depend on the labels. The function issues a
     ``PrivacyWarning`` if the rows seem to be sorted by their label, if a column of ``X`` or the ``groups`` reveal the
-    label, or if rows are equal and ``peers`` does not show that they belong to different people.
+    label, or if rows are equal and ``peers`` does not show that they belong to different people. It also warns of
+    a weak epsilon or a large delta, as the command ``run`` does. All this happens before the release.
 
     Args:
         X: Public features, shape (n, d), an array or a frame.
@@ -185,7 +196,8 @@ def release_labels(
         random_state: None uses randomness of the operating system. With a seed, the release is repeatable and not
             private.
         seed: Another name of ``random_state``.
-        adversary: ``malicious`` or ``curious`` for the flips that a real round would need.
+        adversary: ``malicious`` or ``curious`` for the flips that a real round with this ``tolerated_loss`` would need.
+            By default a real round tolerates 0.25, so give that too.
         rule: The threat model as a ``Rule``, in place of ``adversary``. Default: ``all_answer``, or with a tolerated
             loss ``0.2.0`` and a ``FutureWarning``.
 
@@ -205,6 +217,7 @@ def release_labels(
         True
     """
     kind = own_mechanism.kind_of(mechanism)
+    flip_name = "flip_probability" if flip is None else "flip"
     flip = one_value(flip=flip, flip_probability=flip_probability)
     check_flip_or_epsilon(flip=flip, epsilon=epsilon)
     check_target(epsilon, "epsilon")
@@ -227,6 +240,8 @@ def release_labels(
         cluster = _clusters_of_size(_features(X, labels.size), cluster_size)
     elif groups is None:
         size_floor = min(check_count(minimum_size, "minimum_size"), labels.size)
+        if minimum_size > max(labels.size, MINIMUM_SIZE):  # below the default, the warning about delta says it
+            array_warnings.warn([f"minimum_size is {minimum_size}, but there are only {labels.size} rows; use more"])
         if clusters is None:
             clusters = count_for(labels.size, size_floor, len(values), kind=kind.key, target_epsilon=epsilon)
         cluster = _assign_clusters(_features(X, labels.size), clusters, size_floor, seed)
@@ -257,6 +272,7 @@ def release_labels(
         members = (Members(size=size, flip_probability=one) for size, one in zip(sizes, flips, strict=True))
         target = epsilon if flip is None else None
         release = LabelRounds(clusters=distinct_clusters(members), num_classes=len(values), target_epsilon=target)
+        _check_protection(release, epsilon, flip_name=flip_name, rows=labels.size, has_groups=groups is not None)
         account.record(release, peers=peers, seeded=seed is not None)
         released = population.play(labels, cluster, flips, seed=seed, num_classes=len(values)).reports.astype(np.int64)
     else:
@@ -269,6 +285,7 @@ def release_labels(
             raise ConfigurationError(
                 f"{kind.key!r} given; it must be one of {', '.join(MECHANISMS)}", field="mechanism"
             )
+        array_warnings.warn(map(for_python, early_warnings.about_weak_epsilon(epsilon)))
         account.record(release, peers=peers, seeded=seed is not None)
         released = central_release.play(chosen, labels, cluster, seed=seed, features=features).labels
         flips = [getattr(chosen, "flip_probability", np.nan)] * len(sizes)
@@ -284,6 +301,32 @@ def release_labels(
         sums_delta=delta,
         rule=rule,
     )
+
+
+def _check_protection(release: LabelRounds, epsilon: float, *, flip_name: str, rows: int, has_groups: bool) -> None:
+    """Gives the early warnings for resampling, and refuses a flip probability that exceeds an ``EpsilonLimit``."""
+    if release.target_epsilon is None:
+        of_epsilon = early_warnings.about_weak_epsilon(_checked_epsilon_of_flip(release, epsilon), flip_name=flip_name)
+    else:
+        of_epsilon = early_warnings.about_weak_epsilon(epsilon)
+    of_delta = early_warnings.about_smallest_cluster(release.smallest, peers=rows, has_groups=has_groups)
+    array_warnings.warn(map(for_python, [*of_epsilon, *of_delta]))
+
+
+def _checked_epsilon_of_flip(release: LabelRounds, wanted: float) -> float:
+    """Returns epsilon in the smallest cluster. That takes time, so the local one is returned if it is small enough."""
+    smallest = min(release.clusters, key=lambda members: members.size)
+    epsilon = local_epsilon(smallest.flip_probability, release.num_classes)
+    if smallest.size > 1 and (isinstance(wanted, UnusedEpsilon) or epsilon_scale.is_weak(epsilon)):
+        clusters = release.clusters if isinstance(wanted, EpsilonLimit) else (smallest,)  # a limit must hold in all
+        checked = LabelRounds(clusters=clusters, num_classes=release.num_classes)
+        epsilon = checked.epsilon(LEARNER, usual_delta(smallest.size))
+    if isinstance(wanted, UnusedEpsilon) and epsilon > wanted:
+        beside = f"beside a flip probability, which gives {epsilon:.3g}"
+        if isinstance(wanted, EpsilonLimit):
+            raise ConfigurationError(f"{wanted:g} given {beside}; leave one of them out", field="epsilon")
+        warn_of_unused(beside, epsilon=float(wanted))
+    return epsilon
 
 
 def _refuse_arguments_of_resampling(**arguments: object) -> None:

@@ -61,17 +61,19 @@ def about_delta(config: Config, sizes: Sequence[int], *, peers: int | None = Non
         return [f"delta will be {delta:g}, {too_large}; leave out mechanism.delta"]
     if config.mechanism.kind != kinds.RESAMPLING:
         return []
+    return about_smallest_cluster(_smallest_roster(config, sizes), peers=peers)
 
-    smallest = _smallest_roster(config, sizes)
+
+def about_smallest_cluster(smallest: int, *, peers: int, has_groups: bool = False) -> list[str]:
+    """Returns the warning for the delta of resampling, if it is due. Groups are clusters that the caller has given."""
     needed = SMALL_CLUSTER
     if smallest >= needed:
         return []
     problem = f"delta will be 1/{smallest**2:,} in a cluster of {smallest}, which is too large for strong protection"
     if peers < needed:
         return [f"{problem}; that needs {needed} peers or more"]
-    options = (
-        Wording(f"--cluster-size {needed}", python=f"cluster_size={needed}") + " as the only setting of the clusters"
-    )
+    size = Wording(f"--cluster-size {needed}", python=f"cluster_size={needed}")
+    options = f"groups of at least {needed} rows" if has_groups else size + " as the only setting of the clusters"
     if peers < 2 * needed:
         single = ", although that leaves a single cluster, from which no model can be learned"
         return [f"{problem}; use more peers, or " + options + single]
@@ -109,10 +111,15 @@ def _about_epsilon(prepared: PreparedRun, sizes: Sequence[int]) -> Iterator[str]
         yield "the labels will not be changed, so they have no privacy; use another mechanism for real labels"
         return
     epsilon = mechanism.target_epsilon or _epsilon_of_fixed_flip(prepared, sizes)
+    yield from about_weak_epsilon(epsilon, flip_name="" if mechanism.target_epsilon else "mechanism.flip_probability")
+
+
+def about_weak_epsilon(epsilon: float, *, flip_name: str = "") -> Iterator[str]:
+    """Yields the warning for a weak epsilon, if it is due. ``flip_name`` is the setting that has fixed the flips."""
     if epsilon_scale.is_weak(epsilon):
         strong = epsilon_scale.STRONG_UP_TO
         option = Wording(f"--epsilon {strong:g}", python=f"epsilon={strong:g}")
-        instead = "" if mechanism.target_epsilon else " in place of mechanism.flip_probability"
+        instead = f" in place of {flip_name}" if flip_name else ""
         protection = "no" if math.isinf(epsilon) else "weak"
         problem = f"epsilon against the learner will be {places_up(epsilon)}, which is {protection} protection"
         yield f"{problem}; use " + option + f"{instead}, although that costs accuracy"
