@@ -5,6 +5,7 @@ inputs/      tables, messages and events, both valid and damaged
 rounds/      rounds to run, or to drive step by step
 network/     ports, clocks, certificates, raw HTTP and lossy networks
 commands/    ways to run the commands
+settings/    calls of every entry point that stop before their work
 results/     saved runs, and a browser for their pages
 manual/      the blocks and links of the manual, and a shell for its commands
 bugs/        planted bugs, which show that a check can fail
