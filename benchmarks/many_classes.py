@@ -37,11 +37,12 @@ import pandas as pd
 from sklearn import datasets
 
 from p2p_labeldp import experiment
-from p2p_labeldp.api.chosen_data import chosen_data
-from p2p_labeldp.api.python_defaults import with_suggested_clusters
+from p2p_labeldp.config import from_mapping
+from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.datasets.split import Split
 from p2p_labeldp.errors import PrivacyWarning
 from p2p_labeldp.experiment import PreparedRun, preparation, run_round, training
+from p2p_labeldp.experiment.default_count import with_suggested
 from p2p_labeldp.mechanisms import kinds
 
 TARGETS = {
@@ -84,8 +85,9 @@ def prepare(features: Any, labels: Any, mechanism: str, epsilon: float, seed: in
     kind = kinds.named(mechanism)
     loss = 0.25 if mechanism == kinds.RESAMPLING else 0.0
     overrides = [f"mechanism.target_epsilon={epsilon}", f"mechanism.tolerated_loss={loss}"]
-    base, table = chosen_data(features, labels, None, np.unique(labels).tolist(), overrides)
-    config = with_suggested_clusters(experiment.with_kind(base, kind), table, seed=seed)
+    base = from_mapping({"data": {"name": user_tables.NAME}}, overrides)
+    table = user_tables.from_arrays(features, labels, classes=tuple(map(str, np.unique(labels))))
+    config = with_suggested(experiment.with_kind(base, kind), engine="population", seed=seed, table=table)
     config = preparation.with_deployed_adversary(config)  # only now, so that it changes the flips but not the clusters
     return experiment.prepare(config, engine="population", seed=seed, table=table, kind=kind)
 

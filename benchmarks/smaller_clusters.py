@@ -23,13 +23,13 @@ from many_classes import rows_of
 from sklearn.metrics import roc_auc_score
 
 from p2p_labeldp import experiment
-from p2p_labeldp.api.chosen_data import chosen_data
-from p2p_labeldp.api.python_defaults import with_suggested_clusters
-from p2p_labeldp.config import Config
+from p2p_labeldp.config import Config, from_mapping
+from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines.phase_lengths import calls_among
 from p2p_labeldp.errors import PrivacyWarning
 from p2p_labeldp.experiment import preparation, run_round, training
+from p2p_labeldp.experiment.default_count import with_suggested
 
 LARGEST_LOSS = 0.005
 
@@ -49,15 +49,17 @@ def read(data: str) -> tuple[Config, UserTable]:
         labels = rows[label].astype(str).to_numpy()
     else:
         features, labels = rows_of(file)
-    base, table = chosen_data(features, labels, None, np.unique(labels).tolist(), [])
-    assert table is not None
+    base = from_mapping({"data": {"name": user_tables.NAME}})
+    table = user_tables.from_arrays(features, labels, classes=tuple(map(str, np.unique(labels))))
     return base, table
 
 
 def suggested(base: Config, table: UserTable, epsilon: float, seed: int) -> Config:
     """Returns the configuration that ``simulate`` would choose, with the tolerated loss of a deployment."""
     mechanism = msgspec.structs.replace(base.mechanism, target_epsilon=epsilon, tolerated_loss=0.25)
-    return with_suggested_clusters(msgspec.structs.replace(base, mechanism=mechanism), table, seed=seed)
+    return with_suggested(
+        msgspec.structs.replace(base, mechanism=mechanism), engine="population", seed=seed, table=table
+    )
 
 
 def play(config: Config, table: UserTable, seed: int) -> Figures:

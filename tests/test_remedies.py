@@ -34,6 +34,10 @@ ONLY_FOR_COMMANDS = (
 UNMARKED = {
     # Advice for the commands `audit` and `deploy`.
     "config/scopes.py": ["--flip", "--shards"],
+    # Only a command takes a saved seed, and the resolver knows whether a command has called it.
+    "config/repeats.py": ["--seed", "--csv", "--seed"],
+    "config/resolver.py": ["--set", "--set"],
+    "experiment/repeat_check.py": ["--csv", "--seed"],
     # Part of the whole command `data fetch`, for which Python has no function.
     "data/datasets/local_files.py": ["--data-dir"],
     # Advice that a result stores as the commands print it.

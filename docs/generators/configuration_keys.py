@@ -59,9 +59,23 @@ the same name, such as `cluster_size`. An option or argument replaces the value 
 
 {common}
 In `learner`, `manifest create` and `open_round`, the number of peers is the number that the learner waits for
-(`exchange.quorum`). In `measure` and `audit`, it is the number of real peers in one round. Two spellings of a setting
-with different values are an error. Only `--epsilon`, `--clusters` and the `--peers` of `deploy` replace a value of
-`--set` instead, with a warning.
+(`exchange.quorum`). In `measure` and `audit`, it is the number of real peers in one round.
+
+Two spellings of a setting with different values are an error. `none` or `None` never replaces an option or argument,
+and these cases get only a warning:
+
+- `--epsilon`, `--clusters`, `--mechanism`, `--public-table` and the `--peers` of `deploy` replace `--set`. That
+  replaces the options of a table, and an earlier `--set`.
+- In Python, `settings` gives way to `epsilon`, `flip_probability` and `mechanism` in `measure`, and to `classes` in
+  `compare` and `federate`.
+- It replaces `epsilon`, `peers`, `clusters` and `adversary` in `open_round`, and `data` and `label` in `federate`.
+
+All columns that you type for `data.leave_out` are left out. `--leave-out` also adds to the list of a file, whereas
+`--set` and `settings` replace that list, and warn of each column that returns.
+
+A round of labels publishes the features. So on your own data and without a seed, it refuses keys of `[updates]`, unless
+they stand in a file that also has `[mechanism]`, `[clusters]` or `[learner]`. Private updates likewise refuse a file
+without `[updates]` that has a flip probability or an ε below their own default, until you give them an ε too.
 """
 
 

@@ -2,7 +2,7 @@
 
 - ``simulation``: the function ``simulate``, with ``groups`` for a user's own clusters; ``simulated``: its result
 - ``arguments``: checks of arguments, and errors that name them; ``chosen_data`` reads those that give the data,
-  ``common_arguments`` those that stand for keys, and ``python_defaults`` fills in what the caller has left open
+  ``common_arguments`` those that stand for keys, and ``python_defaults`` has the defaults that replace a file
 - ``seeds`` reads ``seed`` and ``random_state``, and ``curve_arguments`` the ``epsilons`` of ``compare``
 - ``array_warnings``: warns of features, groups and orders of rows that reveal labels; ``explained_groups`` decides
   whether groups reveal more than the public features do

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import functools
 import inspect
-import json
-import re
 import reprlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from decimal import Decimal
@@ -14,10 +12,10 @@ from typing import Any, ParamSpec, TypeVar
 
 from p2p_labeldp import config
 from p2p_labeldp.common_settings import EPSILON, LOSS, PEERS, SETTINGS
-from p2p_labeldp.config import hints, unused_keys, uses
-from p2p_labeldp.config.clusters import check_minimum, check_one_of
+from p2p_labeldp.config import hints, protection, uses
 from p2p_labeldp.config.fields import dotted, fields
-from p2p_labeldp.config.given import KEYS, Given
+from p2p_labeldp.config.origins import KEYS
+from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, TransportError, check_integer, warn_caller
@@ -98,27 +96,11 @@ def _advice_for_key(word: str) -> str:
 
 def _flattened(section: Mapping[str, Any], path: str) -> Iterator[tuple[str, Any]]:
     for name, value in section.items():
-        key = dotted(path, str(name))
+        key = dotted(path, str(name).strip())
         if isinstance(value, Mapping) and key not in KEYS and key.count(".") < _MOST_NESTED:
             yield from _flattened(value, key)
         elif not (value is None and key in fields(config.Config)):  # YAML gives None for an empty section
             yield key, value
-
-
-def overrides_of(settings: Mapping[str, Any] | None) -> list[str]:
-    """Converts values of a configuration, by their keys, to the texts that ``--set`` takes."""
-    return [f"{key}={_as_text(key, value)}" for key, value in dotted_settings(settings).items()]
-
-
-def _as_text(key: str, value: object) -> str:
-    if isinstance(value, float):
-        return repr(float(value))  # JSON has other words than TOML for infinity and NaN
-    try:
-        return "none" if value is None else json.dumps(value, ensure_ascii=False)
-    except (TypeError, ValueError) as exc:
-        raise ConfigurationError(
-            f"{reprlib.repr(value)} given for {key}; a number, a text, a path or a list is needed", field="settings"
-        ) from exc
 
 
 def is_given(value: object) -> bool:
@@ -126,15 +108,15 @@ def is_given(value: object) -> bool:
     return value is not None and not isinstance(value, Default | DefaultShare | DefaultText)
 
 
-def check_keys(chosen: config.Config, use: Use, given: Given, arguments: Mapping[str, str] | None = None) -> None:
-    """Warns the caller of the given keys that have no effect, or refuses them.
+def warn(sentence: str) -> None:
+    """Warns the caller, with arguments in place of options."""
+    warn_caller([for_python(sentence)], UserWarning)
 
-    ``arguments`` has the name of each argument that stands for a given key, by this key.
-    """
-    for sentence in map(for_python, unused_keys.check(chosen, use, given)):
-        keys, verb, reason = sentence.partition(" no effect")
-        named = re.sub(r"[\w.]+", lambda key: (arguments or {}).get(key[0], key[0]), keys)
-        warn_caller([named + verb + reason], UserWarning)
+
+def check_keys(resolved: Resolved, use: Use) -> None:
+    """Warns the caller of the given keys that have no effect, or refuses them."""
+    for sentence in protection.check(resolved, use):
+        warn(sentence)
 
 
 def warn_of_unused(reason: str, **arguments: object) -> None:
@@ -142,29 +124,10 @@ def warn_of_unused(reason: str, **arguments: object) -> None:
     warn_caller((f"{name} has no effect {reason}" for name, value in arguments.items() if is_given(value)), UserWarning)
 
 
-def check_cluster_arguments(*, clusters: int | None, cluster_size: int | None, minimum_size: int = 0) -> None:
-    """Refuses a size of the clusters together with their number, or with a larger minimum that the caller gave."""
-    check_one_of(cluster_size, clusters, count_name="clusters")
-    if is_given(minimum_size):
-        check_minimum(cluster_size, minimum_size)
-
-
 def check_audited_rounds(cluster_size: int, trials: int) -> None:
     """Refuses an audit that is too small or too large, before anything slow is imported."""
     check_integer(cluster_size, "cluster_size", least=1, most=MAX_AUDITED_SIZE)
     check_integer(trials, "trials", least=2, most=MAX_TRIALS)
-
-
-def conditions_of(given: Mapping[str, float]) -> config.Conditions:
-    """Checks the argument ``conditions`` like the section of a configuration."""
-    if not isinstance(given, Mapping):
-        raise ConfigurationError(f"{reprlib.repr(given)} given; use {{'message_loss': 0.1}}, say", field="conditions")
-    for name, value in given.items():
-        _check_number(f"conditions.{name}", value, "float")
-    section: dict[str, float] = {str(name): float(value) for name, value in given.items()}
-    if section.get("regions", 0.5).is_integer():
-        section["regions"] = int(section["regions"])
-    return config.from_mapping({"data": {"name": "iris"}, "conditions": section}).conditions
 
 
 def own_errors(function: Callable[P, T]) -> Callable[P, T]:
@@ -180,7 +143,7 @@ def own_errors(function: Callable[P, T]) -> Callable[P, T]:
         for name in numbers.keys() & kwargs.keys():
             if isinstance(number := kwargs[name], Decimal) and "float" in numbers[name]:
                 kwargs[name] = float(number)
-            _check_number(name, kwargs[name], *numbers[name])
+            check_numeric(name, kwargs[name], *numbers[name])
         try:
             return function(*args, **kwargs)
         except ConfigurationError as exc:
@@ -239,7 +202,7 @@ def _refuse_own_clusters(clusters: object) -> None:
     )
 
 
-def _check_number(name: str, value: object, kind: str, or_none: str = "") -> None:
+def check_numeric(name: str, value: object, kind: str, or_none: str = "") -> None:
     if value is None and or_none:
         return
     if isinstance(value, bool) or not isinstance(value, Integral if kind == "int" else Real):

@@ -13,7 +13,7 @@ from p2p_labeldp import config, randomness
 from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.api import own_mechanism
 from p2p_labeldp.api.arguments import Default, DefaultText, check_audited_rounds, own_errors, warn_of_unused
-from p2p_labeldp.api.common_arguments import caller_settings, engine_for, one_value
+from p2p_labeldp.api.common_arguments import changes_of, engine_for, one_value
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.measuring import peer_plan
 from p2p_labeldp.api.measuring.cluster_audit import RELEASES, ClusterAudit, silent, with_caveat
@@ -24,6 +24,9 @@ from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.mechanism import measured_epsilon
 from p2p_labeldp.config import unused_keys
+from p2p_labeldp.config.entry_points import ENTRY_POINTS
+from p2p_labeldp.config.resolver import resolve
+from p2p_labeldp.config.sources import WITHOUT_DATA
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.engines import peer_source, population_source, table
@@ -235,9 +238,10 @@ def audit(
     check_steps(steps)
     flip_probability = one_value(flip=flip, flip_probability=flip_probability)
     seed = int(one_value(seed=seed, random_state=seed_of(random_state, "random_state")) or 0)
-    caller = caller_settings(None, conditions or {}, loss=loss, message_loss=message_loss, adversary=adversary)
-    chosen = config.from_mapping({"data": {"name": "any"}}, caller.overrides)  # an audit reads no data
-    engine = engine_for(chosen, "audit", engine, caller)
+    changes = changes_of(None, conditions or {}, loss=loss, message_loss=message_loss, adversary=adversary)
+    resolved = resolve(WITHOUT_DATA, changes, ENTRY_POINTS["audit()"])
+    chosen = resolved.config
+    engine = engine_for(resolved, engine)
     kind, code = own_mechanism.audited(kinds.RESAMPLING if mechanism is None else mechanism)
     has_peers = table.named(engine).has_peers
     if trials is _TRIALS and kind not in (None, resampling.KIND, masked_counts.KIND):

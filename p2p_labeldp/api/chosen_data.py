@@ -13,21 +13,26 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Protocol, TypeAlias
 
-import msgspec
-import numpy.typing as npt
-
 from p2p_labeldp import config as configs
 from p2p_labeldp.api.arguments import dotted_settings, is_given, warn_of_unused
-from p2p_labeldp.config import Config
+from p2p_labeldp.config import sources
+from p2p_labeldp.config.changes import Change
 from p2p_labeldp.config.data import TABLE_SUFFIXES
+from p2p_labeldp.config.entry_points import ENTRY_POINTS
+from p2p_labeldp.config.resolved import Resolved
+from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.data.user_tables import UserTable
-from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.data.user_tables import UserTable, label_column
+from p2p_labeldp.data.user_tables.choices import HIDDEN_ROWS, UNLABELLED_ROWS, columns_named
+from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.data.user_tables.table import rows_of
+from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
 from p2p_labeldp.plain_values import resolve_path
 
 _SOURCE_OF_DATA = ("data.name", "data.csv", "data.label")
 _CONFIGURATION_SUFFIXES = (".toml", ".json")
 _LISTED_COLUMNS = 20
+_ROWS = sources.of_values({"data": {"name": user_tables.NAME}})
 
 
 class Frame(Protocol):
@@ -58,30 +63,63 @@ class DataArguments:
     table_file: str | None = None
     label: str | None = None
 
-    @property
-    def is_table(self) -> bool:
-        """Whether the data are rows or a table without a configuration, so that nothing says how to cluster them."""
-        return self.file is None
-
     def settings_beside(self, settings: Mapping[str, Any] | None) -> dict[str, Any]:
         """Returns ``settings`` by dotted keys. Those that name other data than a table are dropped, with a warning."""
         values = dotted_settings(settings)
-        other_data = [key for key in _SOURCE_OF_DATA if key in values and self.is_table]
+        other_data = [key for key in _SOURCE_OF_DATA if key in values and self.file is None]
         argument = "X" if self.label is None else "data"
         warn_of_unused(f"beside {argument}, which has the data; leave it out", **dict.fromkeys(other_data, True))
         return {key: value for key, value in values.items() if key not in other_data}
 
-    def load(self, classes: Sequence[Any] | None, overrides: Sequence[str]) -> tuple[Config, UserTable | None]:
-        """Returns the configuration, and the table of the caller's rows. A table in a file is not read yet."""
-        if self.label is None:
-            return chosen_data(self.X, self.y, self.file, classes, overrides)
-        if self.table_file is None:
-            with renaming_field({"X": "data", "y": "label", "X, y": "data"}):
-                table = user_tables.from_arrays(self.X, self.y, classes=_names(classes), label=self.label)
-            return _for_rows(overrides), table
-        # The count is that of the commands until they have chosen one, so that the same table has the same hash.
-        sections = {"data": {"csv": self.table_file, "label": self.label}, "clusters": {"count": 1}}
-        return _with_classes(configs.from_mapping(sections, overrides), classes), None
+    def resolved(
+        self, changes: list[Change], function: str, *, classes: Sequence[Any] | None = None, seed: int | None = None
+    ) -> Resolved:
+        """Returns the settings of a call of ``function``, which is a name in ``ENTRY_POINTS``."""
+        if self.table_file is not None:
+            source = sources.of_table()
+            changes = [Change("data.csv", self.table_file, "data"), Change("data.label", self.label, "label"), *changes]
+        elif hasattr(self.X, "columns") and self.y is None and self.file is None:
+            raise _without_label(self.X.columns)
+        elif (self.file is None) == (self.X is None) or (self.X is None) != (self.y is None):
+            raise ConfigurationError("give both X and y, or the argument data instead", field="X, y")
+        else:
+            source = _ROWS if self.file is None else sources.read(self.file)
+        if source.has_table(changes):
+            changes = [*changes, Change.of("data.classes", _names(classes), "classes")]
+        elif self.X is None:
+            warn_of_unused("on a built-in data set, which has its own classes; leave it out", classes=classes)
+        return resolve(source, changes, ENTRY_POINTS[function], seed=seed)
+
+    def table(self, resolved: Resolved, classes: Sequence[Any] | None = None) -> UserTable | None:
+        """Returns the table of the caller's rows. A table in a file is not read here."""
+        if self.X is None:
+            return None
+        features = without_left_out(self.X, resolved, label=self.label)
+        with renaming_field({} if self.label is None else {"X": "data", "y": "label", "X, y": "data"}):
+            return user_tables.from_arrays(features, self.y, classes=_names(classes), label=self.label or "y")
+
+
+def without_left_out(features: Any, resolved: Resolved, *, label: str | None = None) -> Any:
+    """Returns a caller's rows without the columns of ``data.leave_out``.
+
+    A name that no column has can be a misspelt one, so it is an error if the rows are released.
+    """
+    names = list(getattr(features, "columns", ()))
+    header = Rows(names=[*map(str, names), *filter(None, [label])], columns=[], separator=";", notes=[])
+    left_out: set[str] = set()
+    for name in resolved.config.data.leave_out:
+        try:
+            if not names:
+                problem = f"{name!r} given, but an array has no names of columns; give a data frame"
+                raise ConfigurationError(problem, field="data.leave_out")
+            left_out |= columns_named([name], header, "data.leave_out")
+        except ConfigurationError as exc:
+            if resolved.entry.releases and name not in (HIDDEN_ROWS, UNLABELLED_ROWS):
+                raise
+            warn_caller([f"data.leave_out has no effect: {exc.message}"], UserWarning)
+    if left_out and left_out.issuperset(map(str, names)):
+        raise ConfigurationError("every column is left out; keep at least one", field="data.leave_out")
+    return features[[name for name in dict.fromkeys(names) if str(name) not in left_out]] if left_out else features
 
 
 def data_arguments(X: Any, y: Any, data: Any, label: Any, *, usual: str | None = None) -> DataArguments:
@@ -113,32 +151,14 @@ def data_arguments(X: Any, y: Any, data: Any, label: Any, *, usual: str | None =
     return _of_file(data if is_given(data) else str(data), y, label)
 
 
-def chosen_data(
-    X: Any,
-    y: npt.ArrayLike | None,
-    data: str | Path | None,
-    classes: Sequence[Any] | None,
-    overrides: Sequence[str] = (),
-) -> tuple[Config, UserTable | None]:
-    """Returns the configuration named by ``data``, or a default one with the table of ``X`` and ``y``."""
-    if hasattr(X, "columns") and y is None and data is None:
-        raise _without_label(X.columns)
-    if (data is None) == (X is None) or (X is None) != (y is None):
-        raise ConfigurationError("give both X and y, or the argument data instead", field="X, y")
-    if data is not None:
-        return _with_classes(configs.load(data, overrides), classes), None
-    assert y is not None
-    table = user_tables.from_arrays(X, y, classes=_names(classes))
-    return _for_rows(overrides), table
-
-
 def _of_frame(frame: Any, label: Any) -> DataArguments:
     columns = list(frame.columns)
     if label is None:
         raise _without_label(columns)
     _check_label(label, allowed=str | int)
     if label not in columns:
-        raise ConfigurationError(f"{reprlib.repr(label)} given; the table has {_listed(columns)}", field="label")
+        hint = label_column.about_value(str(label), rows_of(frame))
+        raise ConfigurationError(f"{reprlib.repr(label)} given;{hint} the table has {_listed(columns)}", field="label")
     return DataArguments(X=frame[[name for name in columns if name != label]], y=frame[label], label=str(label))
 
 
@@ -185,18 +205,6 @@ def _without_label(columns: Sequence[Any]) -> ConfigurationError:
 
 def _listed(columns: Sequence[Any]) -> str:
     return ", ".join(map(str, columns[:_LISTED_COLUMNS])) + (", ..." if len(columns) > _LISTED_COLUMNS else "")
-
-
-def _for_rows(overrides: Sequence[str]) -> Config:
-    return configs.from_mapping({"data": {"name": user_tables.NAME}}, overrides)
-
-
-def _with_classes(config: Config, classes: Sequence[Any] | None) -> Config:
-    if config.data.csv is None:
-        warn_of_unused("on a built-in data set, which has its own classes; leave it out", classes=classes)
-    elif classes is not None:
-        return msgspec.structs.replace(config, data=msgspec.structs.replace(config.data, classes=_names(classes)))
-    return config
 
 
 def _names(classes: Sequence[Any] | None) -> tuple[str, ...] | None:

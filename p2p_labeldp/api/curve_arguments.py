@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, ParamSpec, Protocol, cast, overload
 
-from p2p_labeldp.api import python_defaults
 from p2p_labeldp.api.arguments import dotted_settings, is_given
 from p2p_labeldp.api.comparing import Comparison, Curves, curves
 from p2p_labeldp.common_settings import EPSILON
-from p2p_labeldp.config import Config, epsilon_list
-from p2p_labeldp.data.user_tables import UserTable
+from p2p_labeldp.config import epsilon_list
 from p2p_labeldp.errors import ConfigurationError
 
 P = ParamSpec("P")
@@ -38,13 +36,3 @@ def checked(epsilons: object, epsilon: float, settings: Mapping[str, Any] | None
     distinct = epsilon_list.checked(epsilons)
     curves.check_epsilons(distinct)
     return distinct
-
-
-def configs_at(
-    epsilons: Sequence[float], config: Config, table: UserTable | None, *, seed: int | None, are_suggested: bool
-) -> list[Config]:
-    """Returns the configuration at each epsilon. Clusters that ``are_suggested`` can depend on it."""
-    configs = [epsilon_list.with_epsilon(config, epsilon) for epsilon in epsilons]
-    if not are_suggested:
-        return configs
-    return [python_defaults.with_suggested_clusters(one, table, seed=seed) for one in configs]

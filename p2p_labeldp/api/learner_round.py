@@ -17,23 +17,24 @@ from typing import Any, TypeAlias
 
 import numpy as np
 
-from p2p_labeldp import config as configs
-from p2p_labeldp.api import array_warnings, parties, public_table
-from p2p_labeldp.api.arguments import check_cluster_arguments, check_keys, dotted_settings, knows_keys, overrides_of
-from p2p_labeldp.api.common_arguments import caller_settings, check_flip_or_epsilon, one_value
+from p2p_labeldp.api import array_warnings, public_table
+from p2p_labeldp.api.arguments import check_keys, knows_keys
+from p2p_labeldp.api.chosen_data import without_left_out
+from p2p_labeldp.api.common_arguments import changes_of
 from p2p_labeldp.api.optional.federated_model import FederatedModel
 from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, place_of, running, secret_in
 from p2p_labeldp.api.public_table import PublicTable
 from p2p_labeldp.api.simulation import Simulated, account_of
-from p2p_labeldp.config.given import Given
-from p2p_labeldp.config.public_features import asks_for_updates, given_updates
-from p2p_labeldp.config.reading import gives_tolerated_loss
+from p2p_labeldp.config import sources
+from p2p_labeldp.config.entry_points import ENTRY_POINTS
+from p2p_labeldp.config.resolved import Resolved
+from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Event
-from p2p_labeldp.experiment import deployed_learner, learner_start, public_round, training
+from p2p_labeldp.experiment import default_count, deployed_learner, learner_start, public_round, release_check, training
 from p2p_labeldp.experiment.organiser import Organiser
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
@@ -46,14 +47,13 @@ from p2p_labeldp.optional.updates.public_run import PublicRun
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.remedies import for_python
-from p2p_labeldp.reports.early_warnings import of_real_round
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.runtime.address import Address
 
 _log = logging.getLogger("p2p_labeldp.api.take_part")  # the name under which programs have configured it
 
 _Lead: TypeAlias = Coroutine[Any, Any, Simulated | FederatedModel]
-_DATA = {"data": {"name": "public features"}}
+_DATA = sources.of_values({"data": {"name": "public features"}})
 _LINGER_SECONDS = 1.0  # for peers that lost their receipt; shorter than for the command, because a caller waits
 
 
@@ -192,12 +192,13 @@ async def open_round(
         >>> asyncio.run(main()).result.outcomes
         {'reported': 20}
     """
-    check_flip_or_epsilon(flip=one_value(flip=flip, flip_probability=flip_probability), epsilon=epsilon)
-    # The arguments that version 0.9.0 had are not among these, because `settings` replaces them with a warning.
-    settings = caller_settings(
-        settings, flip=flip, flip_probability=flip_probability, cluster_size=cluster_size, model=model
-    ).values
-    source = _ArraySource(features, classes, epsilon, peers, clusters, cluster_size, adversary, settings)
+    noise = {"epsilon": epsilon, "flip": flip, "flip_probability": flip_probability}
+    sizes = {"peers": peers, "clusters": clusters, "cluster_size": cluster_size}
+    changes = changes_of(settings, None, **noise, **sizes, adversary=adversary, model=model)
+    with naming_arguments():
+        resolved = resolve(_DATA, changes, ENTRY_POINTS["open_round()"])
+        check_keys(resolved, Use("learner", resolved.entry.pipeline or "labels", source="features"))
+        source = _ArraySource(without_left_out(features, resolved), classes, resolved)
     if resumable and key is None:
         raise ConfigurationError("given without key; a round is kept in the key's state file", field="resumable")
     stopped = asyncio.Event()
@@ -218,7 +219,7 @@ async def open_round(
             with key_state.override_lost_state_remedy():
                 kept = None if key is None else key_state.open_beside(Path(key), peer_id=keys.peer_id.hex())
             store = None if kept is None else files.enter_context(closing(kept))
-            directory = files.enter_context(learner_start.claim_directory(out, store))
+            directory = files.enter_context(learner_start.claim_directory(out, store, resolved))
             setup = LearnerSetup(
                 keys=keys,
                 host=host,
@@ -237,8 +238,8 @@ async def open_round(
                 lead: _Lead = _lead_updates(prepared, setup, stopped, out=directory, classes=classes)
             else:
                 if envelope is None:  # the settings of a round that has begun can no longer change
-                    due = await asyncio.to_thread(of_real_round, prepared)
-                    array_warnings.warn(map(for_python, due), UserWarning)
+                    due = await asyncio.to_thread(release_check.check, prepared)
+                    array_warnings.warn(map(for_python, due))
                 if warning := deployed_learner.open_round_warning(prepared, keys):
                     array_warnings.warn([warning], UserWarning)
                 setup = replace(setup, watcher=organiser)
@@ -263,12 +264,7 @@ class _ArraySource:
 
     features: Any
     classes: Sequence[Any]
-    epsilon: float | None
-    peers: int | None
-    clusters: int | None
-    cluster_size: int | None
-    adversary: Adversary | None
-    settings: Mapping[str, Any] | None
+    resolved: Resolved
 
     def table(self) -> PublicTable:
         return public_table.read(self.features, label_space_of(self.classes))
@@ -276,42 +272,17 @@ class _ArraySource:
     def plan(
         self, clusters: int | None = None, *, signed: Clustering | None = None, table: PublicTable | None = None
     ) -> PublicRound | PublicRun:
-        check_cluster_arguments(clusters=self.clusters, cluster_size=self.cluster_size)
         table = table or self.table()
-        given = overrides_of(self.settings)
-        by_key: dict[str, Any] = {
-            "clusters.count": clusters or self.clusters,
-            "clusters.size": self.cluster_size,
-            "exchange.adversary": self.adversary,
-        }
-        updates = asks_for_updates(configs.from_mapping(_DATA), given)
-        if updates:
-            by_key |= {"updates.central_epsilon": self.epsilon, "data.peers": self.peers}
-        else:
-            by_key |= {"mechanism.target_epsilon": self.epsilon, "exchange.quorum": self.peers}
-        values = {name: np.asarray(value).tolist() for name, value in by_key.items() if value is not None}
-        overrides = overrides_of(values | dotted_settings(self.settings))
-        config = configs.from_mapping(_DATA, overrides, deployed=True)
-        arguments = {key: (parties.ARGUMENTS[key], value) for key, value in values.items()}
-        use = Use("learner", "updates" if updates else "labels", source="features")
-        check_keys(config, use, Given.of(config, None, given, earlier=arguments))
-        if not updates:
-            suggest = clusters is None and not self.has_fixed_count()
-            return public_round.of_features(config, table.rows, table.reading, suggest=suggest, signed=signed)
-        public = PublicRows.of(table.reading, table.rows, (), "public rows")
-        return public_run.of_public_rows(config, public, given=given_updates(overrides))
+        resolved = self.resolved if clusters is None else self.resolved.with_chosen("clusters.count", clusters)
+        if resolved.entry.pipeline == "updates":
+            public = PublicRows.of(table.reading, table.rows, (), "public rows")
+            return public_run.of_public_rows(resolved.config, public, given=resolved.fixed_updates)
+        suggest = clusters is None and default_count.is_suggested(resolved, engine=None)
+        return public_round.of_features(resolved.config, table.rows, table.reading, suggest=suggest, signed=signed)
 
     def plan_with_warning(self, warning: str) -> PublicRound | PublicRun:
         array_warnings.warn([warning])
         return self.plan()
-
-    def has_fixed_count(self) -> bool:
-        settings = dotted_settings(self.settings)
-        has_size = (settings.get("clusters.size") or self.cluster_size) is not None
-        return has_size or self.clusters is not None or "clusters.count" in settings
-
-    def gives_tolerated_loss(self) -> bool:
-        return gives_tolerated_loss(None, overrides_of(self.settings))
 
 
 def _as_signed(

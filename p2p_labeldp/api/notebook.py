@@ -10,7 +10,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Literal
 
-import msgspec
 import numpy.typing as npt
 
 from p2p_labeldp.accounting import planning, views
@@ -23,13 +22,13 @@ from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import (
     Default,
     DefaultText,
-    check_cluster_arguments,
     check_keys,
     own_errors,
+    warn,
     warn_of_unused,
 )
 from p2p_labeldp.api.chosen_data import Frame, data_arguments
-from p2p_labeldp.api.common_arguments import caller_settings, check_flip_or_epsilon, one_value
+from p2p_labeldp.api.common_arguments import changes_of, one_value
 from p2p_labeldp.api.comparing import Comparison, Curves
 from p2p_labeldp.api.data_name import data_name
 from p2p_labeldp.api.measuring import MeasureSettings, peer_plan, printed_tables, result_files, saved_rows
@@ -42,14 +41,14 @@ from p2p_labeldp.api.simulation import Engine as Engine
 from p2p_labeldp.api.simulation import Simulated as Simulated
 from p2p_labeldp.api.simulation import simulate as simulate
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS
-from p2p_labeldp.common_settings import CLUSTERS
+from p2p_labeldp.config.epsilon_list import with_epsilon
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.experiment import own_table
+from p2p_labeldp.experiment import default_count, own_table
 from p2p_labeldp.learning import convergence
 
 SIZES = (8, 16, 32, 64, 128)
@@ -231,14 +230,12 @@ def measure(
         sizes = [cluster_size]
     seed = int(one_value(seed=seed, random_state=seed_of(random_state, "random_state")) or 0)
     source = data_arguments(X, y, data, label, usual=_DATA)
-    one_value(flip=flip, flip_probability=flip_probability)
-    check_flip_or_epsilon(flip=flip, epsilon=epsilon)
-    # The released `flip_probability` and `epsilon` replace their keys in `settings`, and only warn of it.
-    caller = caller_settings(source.settings_beside(settings), flip=flip, adversary=adversary, model=model)
-    config, table = source.load(None, caller.overrides)
-    if flip_probability is not None or epsilon is not None:
-        flips = msgspec.structs.replace(config.mechanism, flip_probability=flip_probability, target_epsilon=epsilon)
-        config = msgspec.structs.replace(config, mechanism=flips)
+    kind = None if mechanism is None else own_mechanism.audited(mechanism)[0]
+    noise = {"flip": flip, "flip_probability": flip_probability, "epsilon": epsilon, "mechanism": kind and kind.key}
+    changes = changes_of(source.settings_beside(settings), None, **noise, adversary=adversary, model=model)
+    resolved = source.resolved(changes, "measure()")
+    check_keys(resolved, Use("measure", engine=engine))
+    config, table = resolved.config, source.table(resolved)
     given_trials = None if trials is _TRIALS and engine_table.named(engine).has_peers else int(trials)
     question = MeasureSettings(
         config=config,
@@ -251,13 +248,6 @@ def measure(
         peers=peer_plan.default_peers(engine, given_trials) if peers is None else peers,
         mechanism=mechanism,
     )
-    arguments = {
-        "mechanism.flip_probability": ("flip_probability", flip_probability),
-        "mechanism.target_epsilon": ("epsilon", epsilon),
-        "mechanism.kind": ("mechanism", None if mechanism is None else question.config.mechanism.kind),
-    }
-    user_settings = caller.given(config, source.file, arguments)
-    check_keys(question.config, Use("measure", engine=engine), user_settings, caller.names)
     if steps not in (0, STEPS) and engine_table.named(engine).has_peers:
         warn_of_unused("with real peers, whose rounds are only counted; leave it out", steps=steps)
     if dask is not None and jobs != 1:
@@ -348,8 +338,7 @@ def compare(
     targets = curve_arguments.checked(epsilons, epsilon, settings)
     run_seed = seed_of(one_value(seed=seed, random_state=random_state))
     source = data_arguments(X, y, data, label)
-    check_cluster_arguments(clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
-    caller = caller_settings(
+    changes = changes_of(
         source.settings_beside(settings),
         peers=peers,
         epsilon=min(targets, default=epsilon),
@@ -362,14 +351,19 @@ def compare(
         method=method,
         adversary=adversary,
     )
-    base, table = source.load(classes, caller.overrides)
-    config = python_defaults.completed(base, table, source, caller, Use("compare"), seed=run_seed)
+    resolved = source.resolved(changes, "compare()", classes=classes, seed=run_seed)
+    table = source.table(resolved, classes)
+    check_keys(resolved, Use("compare"))
+    configs = [with_epsilon(resolved.config, target) for target in targets] or [resolved.config]
+    if default_count.is_suggested(resolved, engine="population", note=warn):
+        configs = [
+            default_count.with_suggested(one, engine="population", seed=run_seed, table=table) for one in configs
+        ]
+    config = configs[0]
     array_warnings.warn_of_table(table or own_table(config), names=True)
     kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
     result: Comparison | Curves
     if targets:
-        are_suggested = source.is_table and CLUSTERS.key not in caller
-        configs = curve_arguments.configs_at(targets, config, table, seed=run_seed, are_suggested=are_suggested)
         result = comparing.compare_epsilons(configs, seed=run_seed, trials=trials, table=table, kind=kind, dask=dask)
     else:
         result = comparing.compare(config, seed=run_seed, trials=trials, table=table, kind=kind, dask=dask)

@@ -14,8 +14,8 @@ from p2p_labeldp.api.accountant import Accountant, conditions_of_rounds
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.measuring import Row, printed_tables, result_files, short_answer
 from p2p_labeldp.reports.html.text_sections import html_of
-from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal.layout import TextSection
+from p2p_labeldp.results.rounding import digits_up, places_up
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)

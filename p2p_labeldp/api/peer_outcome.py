@@ -15,8 +15,7 @@ from p2p_labeldp.network import deployed_peers
 from p2p_labeldp.network.peer_causes import explain_outcome, objection_in
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.remedies import for_python, with_options
-from p2p_labeldp.reports import epsilon_scale
-from p2p_labeldp.results import peer_guarantee
+from p2p_labeldp.results import epsilon_scale, peer_guarantee
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.wording import in_utc
 

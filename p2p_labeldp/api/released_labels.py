@@ -27,11 +27,18 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warn_of_default
 from p2p_labeldp.api import array_warnings, class_values, own_mechanism
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
-from p2p_labeldp.api.arguments import Default, DefaultShare, check_cluster_arguments, own_errors, warn_of_unused
-from p2p_labeldp.api.common_arguments import check_flip_or_epsilon, one_value
+from p2p_labeldp.api.arguments import (
+    Default,
+    DefaultShare,
+    is_given,
+    own_errors,
+    warn_of_unused,
+)
+from p2p_labeldp.api.common_arguments import one_value
 from p2p_labeldp.api.groups import BESIDE_GROUPS
 from p2p_labeldp.api.seeds import Seed, seed_of
-from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
+from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE, check_minimum, check_one_of
+from p2p_labeldp.config.resolver import flip_with_epsilon
 from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.data import clustering, sized_clusters
 from p2p_labeldp.data.labels import MAX_CLASSES
@@ -39,14 +46,13 @@ from p2p_labeldp.data.user_tables import vector_advice
 from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.experiment import PUBLIC_SEED, central_release
+from p2p_labeldp.experiment import PUBLIC_SEED, central_release, early_warnings
 from p2p_labeldp.experiment.suggested_clusters import count_for
 from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
 from p2p_labeldp.remedies import for_python
-from p2p_labeldp.reports import early_warnings, epsilon_scale
-from p2p_labeldp.results import central_mechanisms
+from p2p_labeldp.results import central_mechanisms, epsilon_scale
 from p2p_labeldp.unknown_arguments import explains_fields
 
 Ids: TypeAlias = npt.NDArray[np.int64]
@@ -219,7 +225,8 @@ def release_labels(
     kind = own_mechanism.kind_of(mechanism)
     flip_name = "flip_probability" if flip is None else "flip"
     flip = one_value(flip=flip, flip_probability=flip_probability)
-    check_flip_or_epsilon(flip=flip, epsilon=epsilon)
+    if flip is not None and is_given(epsilon):
+        raise flip_with_epsilon("flip", "epsilon")
     check_target(epsilon, "epsilon")
     epsilon = float(epsilon) if epsilon is EPSILON else epsilon
     if not isinstance(accountant, Accountant | None):
@@ -236,7 +243,8 @@ def release_labels(
     values, labels = _index_labels(y, classes)
     seed = seed_of(one_value(random_state=random_state, seed=seed), "random_state")
     if groups is None and cluster_size is not None:
-        check_cluster_arguments(clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
+        check_one_of(cluster_size, clusters, count_name="clusters")
+        check_minimum(cluster_size, minimum_size if is_given(minimum_size) else 0)
         cluster = _clusters_of_size(_features(X, labels.size), cluster_size)
     elif groups is None:
         size_floor = min(check_count(minimum_size, "minimum_size"), labels.size)

@@ -21,10 +21,10 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.remedies import for_python
 from p2p_labeldp.reports import losses, privacy_answer, summary
 from p2p_labeldp.reports.html.text_sections import html_of
-from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal import result_table
 from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.result import NoisyReports, Result, ViewResult
+from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.results.turnout import count_stranded
 from p2p_labeldp.wording import counted
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import reprlib
 from collections.abc import Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any, Literal, TypeAlias, cast
 
@@ -16,19 +17,19 @@ from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import array_warnings, class_values, own_mechanism, python_defaults
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
-from p2p_labeldp.api.arguments import DefaultText, check_cluster_arguments, own_errors, warn_of_unused
+from p2p_labeldp.api.arguments import DefaultText, check_keys, own_errors, warn, warn_of_unused
 from p2p_labeldp.api.chosen_data import Frame, data_arguments
-from p2p_labeldp.api.common_arguments import CallerSettings, caller_settings, engine_for, one_value
+from p2p_labeldp.api.common_arguments import changes_of, engine_for, one_value
 from p2p_labeldp.api.groups import BESIDE_GROUPS, as_clusters, with_groups
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.api.simulated import Simulated as Simulated
 from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS
-from p2p_labeldp.config import Conditions, Config
+from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.experiment import cluster_remarks
+from p2p_labeldp.experiment import cluster_remarks, default_count, run_experiment
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
@@ -39,7 +40,6 @@ Engine: TypeAlias = Literal["population", "virtual", "processes"]
 Predictions: TypeAlias = Literal["text", "as given"]
 _POPULATION = cast("Engine", DefaultText("population"))
 _CLUSTER_KEYS = (CLUSTERS.key, CLUSTER_SIZE.key, "clusters.minimum_size")
-_NO_CONDITIONS = [f"conditions.{name}=none" for name in Conditions.__struct_fields__]
 _TEXT = cast("Predictions", DefaultText("text"))
 
 
@@ -84,7 +84,7 @@ def simulate(
         y: Private labels, shape (n,).
         data: In place of ``X`` and ``y``: a table with a ``label``, as a data frame or a file, or a configuration by
             its name or path. Other arguments replace the values of a configuration. Their defaults do so too, with a
-            warning, unless your file gives a smaller epsilon.
+            warning, unless your file gives a smaller epsilon. A saved run keeps all its values and its engine.
         label: Name of the table's column that has the private labels.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         peers: Number of rows that become peers. Default: all that are not held out.
@@ -150,7 +150,8 @@ def simulate(
     run_seed = seed_of(one_value(seed=seed, random_state=random_state))
     source = data_arguments(X, y, data, label)
     X, y = source.X, source.y
-    caller = caller_settings(
+    kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
+    changes = changes_of(
         source.settings_beside(settings),
         conditions,
         peers=peers,
@@ -167,24 +168,27 @@ def simulate(
         loss=loss,
         message_loss=message_loss,
         adversary=adversary,
+        mechanism=kind and kind.key,
     )
-    _refuse_keys_of_other_arguments(caller, classes=classes, mechanism=mechanism)
 
     # Build the configuration from the data and the arguments.
-    if groups is None:
-        check_cluster_arguments(clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
-    unused = {caller.name_of(key): caller.values.get(key) for key in _CLUSTER_KEYS}
-    caller = caller if groups is None else caller.without(_CLUSTER_KEYS)
-    base, table = source.load(classes, [*([] if conditions is None else _NO_CONDITIONS), *caller.overrides])
+    unused = [change for change in changes if groups is not None and change.key in _CLUSTER_KEYS]
+    changes = [change for change in changes if change not in unused]
+    resolved = source.resolved(changes, "simulate()", classes=classes, seed=run_seed)
+    table = source.table(resolved, classes)
     group_names: list[Any] = []
     if groups is not None:
         table, group_names = with_groups(table, groups, X, y)
-        warn_of_unused(BESIDE_GROUPS, **unused)
+        warn_of_unused(BESIDE_GROUPS, **{change.name or change.key: change.value for change in unused})
     if y is None and labels == "as given":
         warn_of_unused("without y, so predict returns texts; leave it out", labels=labels)
-    kind = kinds.named(base.mechanism.kind) if mechanism is None else own_mechanism.kind_of(mechanism)
-    engine = _engine_for(base, kind, engine, caller)
-    config = python_defaults.completed(base, table, source, caller, Use("run", engine=engine), seed=run_seed, kind=kind)
+    kind = kind or kinds.named(resolved.config.mechanism.kind)
+    engine = _engine_for(resolved, kind, engine)
+    resolved = python_defaults.with_stronger_flip(resolved, engine=engine)
+    check_keys(resolved, Use("run", engine=engine))
+    config = resolved.config
+    if groups is None and default_count.is_suggested(resolved, engine=engine, note=warn, kind=kind):
+        config = default_count.with_suggested(config, engine=engine, seed=run_seed, table=table)
 
     # Check the table before anything runs.
     user_table = table or experiment.own_table(config)
@@ -193,7 +197,8 @@ def simulate(
     if table is not None and groups is not None:
         config, clustered = as_clusters(config, table, group_names, engine=engine, seed=run_seed)
 
-    run = experiment.run(config, engine=engine, seed=run_seed, table=table, clustered=clustered, kind=kind, warn=False)
+    prepare = partial(experiment.prepare, config, seed=run_seed, table=table, clustered=clustered, kind=kind)
+    run = run_experiment.prepare_and_run(prepare, resolved, engine=engine)
 
     label_space = (user_table or experiment.split_of(config, seed=run_seed)).label_space
     table_notes = user_table.worded_notes if user_table else ()
@@ -214,7 +219,7 @@ def simulate(
         _warns_of_texts=labels is _TEXT and y is not None and not _has_texts(y),
         _values_of_y=values,
         _asks_for_texts=labels == "text" and labels is not _TEXT,
-        _remark=_remark_on_clusters(run, count_is_given=CLUSTERS.key in caller),
+        _remark=_remark_on_clusters(run, count_is_given=CLUSTERS.key in resolved.typed),
     )
 
 
@@ -227,24 +232,13 @@ def _remark_on_clusters(run: experiment.Run, *, count_is_given: bool) -> str:
     return for_python(cluster_remarks.remark(run.config, sizes, reports.features, count_is_given=count_is_given))
 
 
-def _engine_for(config: Config, kind: Kind, engine: Engine, caller: CallerSettings) -> Engine:
-    chosen = cast("Engine", engine_for(config, "run", engine, caller))
+def _engine_for(resolved: Resolved, kind: Kind, engine: Engine) -> Engine:
+    chosen = cast("Engine", engine_for(resolved, engine))
     if chosen != engine and kind.key not in central_mechanisms.RUN_BY_PEERS:  # no engine could run this
         raise ConfigurationError(
             f"{kind.key!r} given with a bad network, but it sends no messages; leave one of them out", field="mechanism"
         )
     return chosen
-
-
-def _refuse_keys_of_other_arguments(
-    caller: CallerSettings, *, classes: Sequence[Any] | None, mechanism: object
-) -> None:
-    """Refuses a key of ``settings`` that contradicts an argument which is no plain value of the configuration."""
-    if "mechanism.kind" in caller:
-        one_value(**{"settings['mechanism.kind']": caller.values["mechanism.kind"], "mechanism": mechanism})
-    if "data.classes" in caller and classes is not None:
-        in_settings = list(map(str, caller.values["data.classes"]))
-        one_value(**{"settings['data.classes']": in_settings, "classes": list(map(str, classes))})
 
 
 def account_of(run: experiment.Run, kind: Kind, *, seeded: bool) -> Accountant | None:

@@ -14,7 +14,10 @@ from p2p_labeldp.cli.options import measuring, settings
 from p2p_labeldp.cli.options.data_source import Mechanism, warn_of_keys
 from p2p_labeldp.cli.output.answers import Json, Quiet, Verbose, answer, refusing
 from p2p_labeldp.common_settings import FLIP
-from p2p_labeldp.config.given import Given
+from p2p_labeldp.config import sources
+from p2p_labeldp.config.changes import parsed
+from p2p_labeldp.config.entry_points import ENTRY_POINTS
+from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.engines import table
@@ -166,8 +169,8 @@ def _settings(
 ) -> tuple[str, dict[str, float], Literal["curious", "malicious"] | None]:
     """Returns the clock, the conditions and the adversary that the options name. An audit reads no other key."""
     table.named(engine)
-    typed = common.shortcuts(overrides)
-    with renaming_field({key: option for key, (option, _) in typed.items()}):
-        chosen = config.load("breast-cancer", [*overrides, *settings.as_overrides(typed)])
-        warn_of_keys(chosen, Use("audit", engine=engine), Given.of(chosen, None, overrides, typed))
+    resolved = resolve(sources.WITHOUT_DATA, [*map(parsed, overrides), *common.changes()], ENTRY_POINTS["audit"])
+    with renaming_field(resolved.names):
+        warn_of_keys(resolved, Use("audit", engine=engine))
+    chosen = resolved.config
     return chosen.network.clock, config.written(chosen.conditions), chosen.exchange.adversary

@@ -7,17 +7,17 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import numpy as np
-from msgspec.structs import replace
 
 from p2p_labeldp import experiment
 from p2p_labeldp.api import comparing
 from p2p_labeldp.api.comparing import curves_files, curves_result
 from p2p_labeldp.api.comparing.curves import check_epsilons
-from p2p_labeldp.cli.options import data_source, default_clusters
+from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.output import answers, next_commands, progress, run_command, table_notes
 from p2p_labeldp.cli.usage.compare import CompareOptions
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.epsilon_list import with_epsilon
+from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.experiment import cluster_remarks, default_count, fitted_clusters
 from p2p_labeldp.mechanisms import no_privacy
 from p2p_labeldp.mechanisms.kinds import Kind
@@ -77,8 +77,8 @@ def _describe_data(options: CompareOptions) -> None:
 
 
 def _are_clusters_suggested(options: CompareOptions) -> bool:
-    say = None if options.quiet else layout.say
-    return default_clusters.are_suggested(options.source, options.source.config, engine="population", say=say)
+    note = None if options.quiet else table_notes.note
+    return default_count.is_suggested(options.source.resolved, engine="population", note=note)
 
 
 def _choose_clusters(options: CompareOptions) -> Config:
@@ -91,7 +91,7 @@ def _choose_clusters(options: CompareOptions) -> Config:
     suggestion = table_notes.suggestion_for(config, split, seed=source.seed, say=not options.quiet, engine="population")
     if not options.quiet:
         table_notes.say_suggestion(suggestion, noise=True, verbose=options.verbose)
-    return table_notes.with_suggested_clusters(suggestion, config)
+    return with_value(config, "clusters.count", suggestion.count)
 
 
 def _choose_clusters_for_each_epsilon(options: CompareOptions) -> list[Config]:
@@ -146,7 +146,7 @@ def _run_trials_at_each_epsilon(options: CompareOptions, configs: list[Config], 
 def _say_if_clusters_are_larger(source: data_source.Subject, data_dir: str | None) -> None:
     """Tries the clusters that the user has asked for. Those of the trials differ only by their held-out rows."""
     config = source.config
-    count_is_given = "clusters.count" in source.given
+    count_is_given = "clusters.count" in source.resolved.given
     if not count_is_given and config.clusters.size is None:
         return
     with progress.long_step("finding clusters"):
@@ -202,7 +202,7 @@ def _what_to_do_next(options: CompareOptions, config: Config, record: comparison
 def _training_words(options: CompareOptions, config: Config, *, mechanism: str, method: str) -> list[str]:
     """Returns the ``run`` command that trains a row of the comparison, with the same clusters and the same method."""
     source = options.source
-    trained = replace(config, mechanism=replace(config.mechanism, kind=mechanism))
+    trained = with_value(config, "mechanism.kind", mechanism)
     words = run_command.of_data(source, options.table)
     has_own_clusters = source.fixed and config.clusters == source.config.clusters
     words += [] if has_own_clusters else ["--clusters", str(config.clusters.count)]

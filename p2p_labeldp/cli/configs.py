@@ -7,7 +7,7 @@ from typing import Annotated
 import typer
 
 from p2p_labeldp import config
-from p2p_labeldp.config.reading import as_toml, bundled_file
+from p2p_labeldp.config.sources import bundled_file, read
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.reports.terminal import layout
 
@@ -29,7 +29,7 @@ def command(name: _Name = None) -> None:
     if name is None:
         _list_all()
     elif name in config.known():
-        typer.echo(as_toml(bundled_file(name)), nl=False)
+        typer.echo(read(bundled_file(name)).text, nl=False)
     else:
         raise ConfigurationError(
             f"{reprlib.repr(name)} given; the known names are {', '.join(config.known())}", field="NAME"

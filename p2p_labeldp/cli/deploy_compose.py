@@ -6,10 +6,11 @@ import ipaddress
 from collections.abc import Iterator
 from pathlib import Path
 
-from p2p_labeldp.cli.deploy_planning import Planned, about_losses, held_out_file, note, note_files, plan_round
+from p2p_labeldp.cli.deploy_planning import Planned, about_losses, held_out_file, note_files, plan_round
 from p2p_labeldp.cli.options import images
 from p2p_labeldp.cli.options.shard_count import Platform
 from p2p_labeldp.cli.output import next_commands, planned_effort, planned_round, progress
+from p2p_labeldp.cli.output.table_notes import note
 from p2p_labeldp.cli.usage.deploy import ComposeOptions
 from p2p_labeldp.deployment import compose, files, needs
 from p2p_labeldp.deployment.plan import Plan, check_machine

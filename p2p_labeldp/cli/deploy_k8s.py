@@ -3,9 +3,10 @@
 import math
 from pathlib import Path
 
-from p2p_labeldp.cli.deploy_planning import Planned, about_losses, held_out_file, note, note_files, plan_round
+from p2p_labeldp.cli.deploy_planning import Planned, about_losses, held_out_file, note_files, plan_round
 from p2p_labeldp.cli.options.shard_count import Platform
 from p2p_labeldp.cli.output import next_commands, planned_effort, planned_round, progress
+from p2p_labeldp.cli.output.table_notes import note
 from p2p_labeldp.cli.usage.deploy import KubernetesOptions
 from p2p_labeldp.deployment import build_context, files, kubernetes
 from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE, Plan

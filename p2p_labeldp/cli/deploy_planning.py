@@ -5,18 +5,17 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from msgspec import structs
-
 from p2p_labeldp import experiment
 from p2p_labeldp.cli.optional import update_source
-from p2p_labeldp.cli.options import default_clusters
 from p2p_labeldp.cli.options.data_source import Subject
 from p2p_labeldp.cli.options.shard_count import Platform, ShardCount
 from p2p_labeldp.cli.output import new_file, progress, table_notes
+from p2p_labeldp.cli.output.table_notes import note
 from p2p_labeldp.cli.usage.deploy import DeployOptions
 from p2p_labeldp.config import Config
+from p2p_labeldp.config.changes import Change
 from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
-from p2p_labeldp.config.reading import as_toml
+from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.deployment import files
 from p2p_labeldp.deployment import plan as planning
@@ -39,17 +38,15 @@ class Planned:
 
 def plan_round(options: DeployOptions, platform: Platform) -> Planned:
     """Reads the data, and plans a round of labels on a platform, or private updates if the settings ask for them."""
-    shortcuts = {"data.peers": ("--peers", options.peers), **options.settings.shortcuts(options.overrides)}
+    more = [Change("data.peers", options.peers, "--peers"), *options.settings.changes()]
     fields = {} if options.peers is None else {"data.peers": "--peers"}
     if options.shards is None:
         fields["--shards"] = "--shards (not given)"
     shard_count = ShardCount(platform=platform, given=options.shards, one_for_each_peer=options.peers is not None)
-    with renaming_field(fields):
-        source = options.table.subject(
-            options.configuration, seed=None, overrides=options.overrides, deployed=True, shortcuts=shortcuts
-        )
-    if update_source.is_asked_for(source):
-        source = update_source.for_updates(source, options.table, options.overrides or (), shortcuts)
+    source = options.table.subject(
+        options.configuration, seed=None, overrides=options.overrides, command="deploy", more=more
+    )
+    if update_source.is_asked_for(source, options.table):
         source.check_keys(Use("deploy", "updates"))
         with renaming_field(fields):
             return _plan_updates(options, replace(source, options={**source.options, **fields}), shard_count)
@@ -59,19 +56,21 @@ def plan_round(options: DeployOptions, platform: Platform) -> Planned:
         config = _choose_contacts_and_clusters(source, platform, brief=not options.verbose)
         plan = _plan_labels(options, source, config, shard_count)
     _note_shards(shard_count, plan)
-    return Planned(plan, config, plan.public_round or as_toml(source.title))
+    return Planned(plan, config, plan.public_round or source.resolved.source.as_toml())
 
 
 def _choose_contacts_and_clusters(source: Subject, platform: Platform, *, brief: bool) -> Config:
     """Decides what the user has left open. With ``brief``, many notes on how columns are read become one line."""
     config = source.config
-    if "topology.kind" in source.given:  # its effect would be easy to miss, because it is only in the secret files
+    if "topology.kind" in source.resolved.given:
+        # Its effect would be easy to miss, because it is only in the secret files.
         note(f"topology.kind {config.topology.kind!r} chooses the contacts in the files of the shards")
     else:  # on a random graph, thousands of peers would not find their clusters in time
-        config = structs.replace(config, topology=structs.replace(config.topology, kind="seeds"))
+        config = with_value(config, "topology.kind", "seeds")
     if source.has_table:
         table_notes.read_aloud(config, say=True, brief=brief)
-    if default_clusters.are_suggested(source, config, engine=None, say=layout.say, file_bytes=platform.file_bytes):
+    resolved = source.resolved._replace(config=config)
+    if default_count.is_suggested(resolved, engine=None, note=note, file_bytes=platform.file_bytes):
         config = default_count.with_suggested(config, engine=None, seed=None, file_bytes=platform.file_bytes)
     public_round.warn_of_configured_table(config, layout.say)
     return config
@@ -91,7 +90,7 @@ def _plan_labels(options: DeployOptions, source: Subject, config: Config, shard_
             cores=machine_limits.read().cores,
             has_fixed_count=source.fixed and config.clusters == source.config.clusters,
             shards_return=shard_count.platform.shards_return,
-            count_is_given="clusters.count" in source.given,
+            count_is_given="clusters.count" in source.resolved.given,
         )
 
 
@@ -177,7 +176,3 @@ def about_losses(plan: Plan, config: Config) -> Iterator[str]:
                 f"if a shard never starts, clusters fall below the minimum size of {plan.minimum_size} and cannot"
                 f" report; --cluster-size {needed} avoids that{more_peers}"
             )
-
-
-def note(text: str) -> None:
-    layout.say(f"note: {text}")

@@ -120,7 +120,7 @@ def _open_state(options: LearnerOptions, plan: _Plan, until_exit: ExitStack) -> 
             finished_learner.end_if_over(options.out, source, plan, setup, stopping, exit_status=options.exit_status)
         pending = pending_manifest_envelope(setup)  # a round that is signed already keeps its columns
         plan = files.enter_context(learner_start.with_signed_columns(source, plan, pending, keys))
-        directory = files.enter_context(learner_start.claim_directory(options.out, store))
+        directory = files.enter_context(learner_start.claim_directory(options.out, store, source.resolved))
         dashboard = _open_dashboard(options, until_exit)
         yield _Learner(plan, setup, directory, stopping, dashboard, close_files=files.close)
 

@@ -6,7 +6,6 @@ import json
 import math
 import sys
 from collections.abc import Sequence
-from dataclasses import replace
 from pathlib import Path
 
 import typer
@@ -27,12 +26,11 @@ from p2p_labeldp.cli.options import data_source, size_sweep
 from p2p_labeldp.cli.output import answers, next_commands, progress, run_command, table_notes
 from p2p_labeldp.cli.usage.measure import MeasureOptions
 from p2p_labeldp.config import unused_keys
-from p2p_labeldp.config.given import Given
-from p2p_labeldp.config.overrides import as_options
+from p2p_labeldp.config.changes import as_options
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engines
-from p2p_labeldp.reports.rounding import places_up
 from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.results.rounding import places_up
 
 
 def main(options: MeasureOptions) -> None:
@@ -44,9 +42,8 @@ def main(options: MeasureOptions) -> None:
         if source.config.data.csv is not None:
             table_notes.read_aloud(source.config, say=not options.quiet, brief=not options.verbose)
         use = Use("measure", engine=options.engine)
-        unused_keys.refuse_saved(source.config, use, source.given)  # first, because only this error has the remedy
+        unused_keys.refuse_saved(source.resolved, use)  # first, because only this error has the remedy
         settings = _settings(options)
-        source = _with_mechanism(options, settings)
         source.check_keys(use)
         measuring.check(settings, sizes=options.cluster_sizes, jobs=options.jobs, dask=options.dask)
     directory = Path(options.out)
@@ -83,21 +80,11 @@ def _settings(options: MeasureOptions) -> MeasureSettings:
     )
 
 
-def _with_mechanism(options: MeasureOptions, settings: MeasureSettings) -> data_source.Subject:
-    """Returns the source with the kind that ``--mechanism`` names, because that decides which keys have an effect."""
-    source = options.source
-    if options.mechanism is None:
-        return source
-    kind = {"mechanism.kind": ("--mechanism", settings.config.mechanism.kind)}
-    given = Given.of(source.config, source.file, options.overrides or (), {**options.shortcuts, **kind})
-    return replace(source, config=settings.config, given=given)
-
-
 def _say_if_epsilon_is_fixed(source: data_source.Subject, settings: MeasureSettings) -> None:
     """Says what a measurement with a target epsilon shows, and how to see epsilon fall instead."""
     if settings.fixed_epsilon is None:
         return
-    has_typed_epsilon = "mechanism.target_epsilon" in source.given.typed
+    has_typed_epsilon = "mechanism.target_epsilon" in source.resolved.typed
     place = " in place of the epsilon" if has_typed_epsilon else ""
     note = (
         f"note: epsilon is fixed at {settings.fixed_epsilon:g}, so the figure will show a flat"

@@ -7,16 +7,17 @@ parameter would be ignored.
 - ``fields``: allowed values of a field, and the base class of sections
 - ``sections``: the whole configuration and its shorter sections, with every field documented
 - ``data``, ``clusters``, ``mechanism``, ``conditions``, ``updates``: the long sections of these names
-- ``reading``: files, overrides, names of configurations, and the hash; ``text_files`` reads what users have written
-- ``saved_runs``: the ``config.json`` of a saved run as a configuration, and that run's seed and engine
-- ``hints``: what a user can have meant by an unknown key
-- ``overrides``, ``spellings``: the form of an override, and how its value is read
+- ``resolver``: decides which value wins; ``entry_points`` has the differences between commands and functions
+- ``sources``, ``changes``: its input, which is a file or a saved run, and what the user has typed
+- ``resolved``, ``origins``: its result, with the origin of every value
+- ``reading``: ``load`` and the hash; ``text_files`` reads what users have written, and ``spellings`` single values
+- ``saved_runs``, ``repeats``: the files of a saved run, and what its repeat takes over
+- ``key_checks``, ``hints``: refuse an unknown key, and say what a user can have meant
 - ``uses``, ``scopes``: the commands, pipelines and engines, and in which of them each key has an effect
-- ``given``, ``unused_keys``: which keys the user gave, and the check that names those without an effect
+- ``protection``, ``unused_keys``: refuse a protection that would be lost, and name the keys without an effect
 - ``epsilon_list``: the several targets of one comparison
 - ``tolerated_loss``: the default that depends on whether peers can leave
 - ``pixels``: the default number of clusters of an image set, which depends on the number of peers
-- ``public_features``: keeps settings of private updates out of rounds that send features
 
 The bundled configurations are in ``p2p_labeldp/configs/experiments`` of an installed wheel, or in
 ``configs/experiments`` next to the package in a working copy or an editable install.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Mapping
 from typing import Annotated, Any
 
 import msgspec
@@ -67,10 +67,10 @@ def check_one_of(size: object, count: object, *, count_name: str) -> None:
         )
 
 
-def settle(clusters: dict[str, Any], *, overridden: Collection[str]) -> None:
+def settle(clusters: dict[str, Any], *, overridden: Mapping[str, str]) -> None:
     """Lets an override of the size or the count replace what a file says about the clusters, and refuses conflicts.
 
-    ``clusters`` has the values of the section, and is changed. ``overridden`` has the dotted keys of all overrides.
+    ``clusters`` has the values of the section, and is changed. ``overridden`` has the user's name of each typed key.
     """
     given = {key for key, value in clusters.items() if value is not None}
     typed = {key for key in given if f"clusters.{key}" in overridden}
@@ -84,5 +84,5 @@ def settle(clusters: dict[str, Any], *, overridden: Collection[str]) -> None:
     if "size" in typed and "minimum_size" in given - typed:
         # The minimum also protects the peers of a real round, so a file's higher one is kept as far as possible.
         clusters["minimum_size"] = min(clusters["size"], max(clusters["minimum_size"], USUAL_MINIMUM_SIZE))
-    check_one_of(clusters["size"], clusters.get("count"), count_name="clusters.count")
+    check_one_of(clusters["size"], clusters.get("count"), count_name=overridden.get("clusters.count", "clusters.count"))
     check_minimum(clusters["size"], clusters.get("minimum_size", 0))

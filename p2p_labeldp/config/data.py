@@ -10,6 +10,8 @@ TABLE_SUFFIXES = (
     *(".parquet", ".feather", ".sav", ".zsav", ".dta", ".sas7bdat", ".xpt"),
 )
 """File name suffixes of tables. An argument with such a suffix is read as a table, not as a configuration."""
+ROWS_IN_PYTHON = ("own data", "public features")
+"""The values of ``name`` if a Python caller has given the rows, with their labels or without."""
 
 
 class Data(Section, frozen=True, kw_only=True):

@@ -7,8 +7,7 @@ configuration is read, where it is still known whether the user gave one.
 
 import math
 
-from msgspec.structs import replace
-
+from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.errors import ConfigurationError
 
@@ -36,4 +35,4 @@ def settled(config: Config, *, count_is_given: bool) -> Config:
         )
     if count_is_given or config.clusters.size is not None:
         return config
-    return replace(config, clusters=replace(config.clusters, count=default_count(config)))
+    return with_value(config, "clusters.count", default_count(config))

@@ -1,15 +1,15 @@
 """Reads the ``config.json`` of a saved run as a configuration.
 
-That file differs from one that a user writes in two ways. It has a value for every key, although the user gave few, so
-its defaults are removed here. They then cause no warnings, and a default that depends on other keys follows them as it
-does in a command. And it lacks the seed and the engine, which are read from the files beside it.
+That file has a value for every key, although the user gave few. ``origins.json`` says which, and the other defaults are
+removed here, so that a default that depends on other keys follows them as it does in a command. The seed and the engine
+are read from the files beside it too.
 """
 
 from __future__ import annotations
 
 import hashlib
 import os
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -19,12 +19,15 @@ import msgspec
 
 from p2p_labeldp import user_paths
 from p2p_labeldp.config import pixels, tolerated_loss
+from p2p_labeldp.config.fields import dotted
+from p2p_labeldp.config.origins import GIVEN, Origin, flat
 from p2p_labeldp.config.sections import Clusters, Config, Data
 from p2p_labeldp.errors import ConfigurationError
 
 T = TypeVar("T")
 
 FILE = "config.json"
+ORIGINS = "origins.json"
 _ALWAYS_SAVED = ("data", "clusters", "mechanism", "topology")  # sections, by every release
 _PATHS = (("data", "csv"), ("topology", "path"), ("updates", "public_table"))
 _MAX_BYTES = 1 << 28  # of a result, which can list every report
@@ -72,6 +75,7 @@ class SavedSettings:
         values: Its keys by section, as a TOML file would have them.
         result: None if no result of this very configuration lies beside it. The seed is then unknown.
         engine: None if it is unknown, or if the peers were real.
+        origins: None like ``result``, and for a run of version 0.10.0 or earlier.
         had_real_peers: Whether a learner saved it, and not a simulation.
     """
 
@@ -79,6 +83,7 @@ class SavedSettings:
     values: dict[str, Any]
     result: SavedResult | None = None
     engine: str | None = None
+    origins: Mapping[str, Origin] | None = None
     had_real_peers: bool = False
 
     @property
@@ -135,11 +140,17 @@ def parse(text: str, file: Path) -> SavedSettings:
     if result is not None and result.config_hash != _hash(tree):  # edited, so its seed may be that of another run
         result = None
     engine = None if result is None else _engine(file)
-    values = _without_defaults(tree, result, had_real_peers=engine == _DEPLOYMENT)
+    origins = None if result is None else _decoded(file.with_name(ORIGINS), dict[str, Origin])
+    if origins is not None and dict(flat(tree)).keys() - origins.keys():  # an incomplete record is not trusted
+        origins = None
+    given = [key for key, origin in (origins or {}).items() if origin in GIVEN]
+    is_real = engine == _DEPLOYMENT
+    values = _without_defaults(tree, result, given, had_real_peers=is_real)
     _find_files(values, file)
-    if engine == _DEPLOYMENT:
-        return SavedSettings(file=file, values=values, result=result, had_real_peers=True)
-    return SavedSettings(file=file, values=values, result=result, engine=engine)
+    engine = None if is_real else engine
+    return SavedSettings(
+        file=file, values=values, result=result, engine=engine, origins=origins, had_real_peers=is_real
+    )
 
 
 def other_file(file: Path) -> ConfigurationError | None:
@@ -169,8 +180,10 @@ def _engine(file: Path) -> str:
     return "population" if guarantee is None else guarantee.statement.engine
 
 
-def _without_defaults(tree: dict[str, Any], result: SavedResult | None, *, had_real_peers: bool) -> dict[str, Any]:
-    """Removes the keys that a reader of the rest would fill in with the same values."""
+def _without_defaults(
+    tree: dict[str, Any], result: SavedResult | None, given: Collection[str], *, had_real_peers: bool
+) -> dict[str, Any]:
+    """Removes the keys that a reader of the rest would fill in with the same values, unless they were ``given``."""
     try:
         config = msgspec.convert(tree, Config)
     except (msgspec.ValidationError, ConfigurationError):
@@ -184,16 +197,18 @@ def _without_defaults(tree: dict[str, Any], result: SavedResult | None, *, had_r
     defaults["mechanism"]["tolerated_loss"] = None if had_real_peers else tolerated_loss.default_for(config)
     if result is not None and result.pipeline == "updates":  # missing keys would be chosen from the table again
         defaults["updates"] = {}
-    return _differences(tree, defaults)
+    return _differences(tree, defaults, given)
 
 
-def _differences(tree: Mapping[str, Any], defaults: Mapping[str, Any]) -> dict[str, Any]:
+def _differences(
+    tree: Mapping[str, Any], defaults: Mapping[str, Any], given: Collection[str], path: str = ""
+) -> dict[str, Any]:
     different = {}
     for key, value in tree.items():
         if isinstance(value, dict):
-            if section := _differences(value, defaults[key]):
+            if section := _differences(value, defaults[key], given, dotted(path, key)):
                 different[key] = section
-        elif key not in defaults or value != defaults[key]:
+        elif key not in defaults or value != defaults[key] or dotted(path, key) in given:
             different[key] = value
     return different
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from p2p_labeldp.config import uses
+from p2p_labeldp.config.data import ROWS_IN_PYTHON
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.uses import Use, Uses
 from p2p_labeldp.remedies import Wording, with_options
@@ -93,6 +94,7 @@ def _has_images(config: Config) -> bool:
 
 SUMS = ("masked_counts", "masked_feature_sums")
 _TABLE = Need("a table in a file", lambda config, _: config.data.csv is not None)
+_COLUMNS = Need("a table", lambda config, _: config.data.csv is not None or config.data.name in ROWS_IN_PYTHON)
 _IMAGES = Need("an image set", lambda config, _: _has_images(config))
 _OWN_ROWS = Need(
     "labelled data, not public rows or a file that `deploy` wrote", lambda _, use: use.source == "data", _LEARNERS
@@ -120,7 +122,8 @@ def _each(section: str, names: str, scope: Scope) -> dict[str, Scope]:
 SCOPES: dict[str, Scope] = {
     **_each("data", "name csv", Scope(_WITH_DATA, (_UNPLANNED,))),
     "data.label": Scope(_WITH_DATA, (_OWN_ROWS._replace(among=_LEARNER), _TABLE)),
-    **_each("data", "classes leave_out keep separator decimal encoding read sheet", Scope(_WITH_DATA, (_TABLE,))),
+    **_each("data", "classes keep separator decimal encoding read sheet", Scope(_WITH_DATA, (_TABLE,))),
+    "data.leave_out": Scope(_WITH_DATA, (_COLUMNS,)),
     "data.peers": Scope(_WITH_DATA, (_OWN_ROWS._replace(among=_LEARNER),), instead=("exchange.quorum",)),
     "data.test_share": Scope(
         _WITH_DATA, (_OWN_ROWS, Need("data other than the image sets", lambda config, _: not _has_images(config)))

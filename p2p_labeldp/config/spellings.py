@@ -35,13 +35,20 @@ def value_of(text: str, rule: Rule | None) -> Any:
     if text in NO_VALUE and not (takes_text and text == "None"):
         return None
     value = _toml_or_text(text)
-    if takes_text:
-        return value if isinstance(value, str | list | dict) else text
+    return text if takes_text and not isinstance(value, str | list | dict) else typed(value, rule)
+
+
+def typed(value: Any, rule: Rule | None) -> Any:
+    """Returns a value as a key with this rule takes it, so that "60" equals 60, and a tuple equals a list."""
+    if isinstance(rule, Text | Id) and isinstance(value, int | float):
+        return str(value)
     if isinstance(rule, Real | Whole):
         return _number(value, is_whole=isinstance(rule, Whole))
     if isinstance(rule, Truth) and isinstance(value, str):
         return _TRUTH_VALUES.get(value.lower(), value)
-    return value
+    if isinstance(value, list | tuple):
+        return [typed(item, None) if isinstance(item, str) else item for item in value]
+    return str.__str__(value) if isinstance(value, str) else value  # a subclass could not be saved
 
 
 def like_options(data: Mapping[str, Any]) -> dict[str, Any]:

@@ -1,14 +1,15 @@
 """The one check that no setting is silently ignored. It compares the given keys with their ``scopes``.
 
-Every command and Python function that takes a configuration calls ``check`` before it reads any data, and shows the
-warnings in its own way. Code that only gets a finished ``Config`` calls ``refuse``.
+``protection.check`` calls ``check`` for every command and function. Code that only gets a ``Config`` calls ``refuse``.
 """
 
 import reprlib
+from collections.abc import Collection
 from dataclasses import replace
 
 from p2p_labeldp.config import uses
-from p2p_labeldp.config.given import KEYS, Given, changed, default_of, value_of
+from p2p_labeldp.config.origins import KEYS, changed, default_of, value_of
+from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.uses import Use
@@ -18,32 +19,29 @@ from p2p_labeldp.remedies import Wording, joined, with_options
 _SHARED_SECTIONS = ("data.", "network.", "updates.")
 
 
-def check(config: Config, use: Use, given: Given | None = None) -> list[str]:
+def check(resolved: Resolved, use: Use) -> list[str]:
     """Returns warnings that name each given key without an effect, and say what to do instead.
-
-    Without ``given``, the given keys are taken to be those that differ from their defaults.
 
     Raises:
         ConfigurationError: A key without an effect is an error in this use.
     """
-    given = Given.guessed(config) if given is None else given
-    refuse_saved(config, use, given)
+    config, given = resolved.config, resolved.given
+    refuse_saved(resolved, use)
     refuse(config, use)
     by_reason: dict[str, list[str]] = {}
     for key in KEYS:
         if key in given and not SCOPES[key].includes(config, use):
-            if key in given.typed and _must_not_be_typed(key, config, use):
+            if key in resolved.typed and _must_not_be_typed(key, config, use):
                 raise _error(key, config, use)
             need = SCOPES[key].lacks(config, use)
-            if need is None or need.switch not in given:
+            takes_back = use in SCOPES[key].refused and resolved.source.get(key) not in (None, value_of(config, key))
+            if not takes_back and (need is None or need.switch not in given):
                 by_reason.setdefault(_reason(key, config, use), []).append(key)
-    warnings = list(given.contradictions)
-    for reason, keys in by_reason.items():
-        if len(keys) == 1:
-            warnings.append(f"{keys[0]} has no effect " + reason)
-        else:
-            plural_reason = _reason(keys[0], config, use, several=True)
-            warnings.append(f"{', '.join(keys[:-1])} and {keys[-1]} have no effect " + plural_reason)
+    warnings = list(resolved.warnings)
+    for keys in by_reason.values():
+        names = [resolved.names.get(key, key) for key in keys]
+        subject = f"{', '.join(names[:-1])} and {names[-1]} have" if names[1:] else f"{names[0]} has"
+        warnings.append(f"{subject} no effect " + _reason(keys[0], config, use, several=len(keys) > 1))
     return warnings
 
 
@@ -58,33 +56,32 @@ def refused_keys(config: Config, use: Use) -> list[str]:
     return [key for key in changed(config) if use in SCOPES[key].refused and not SCOPES[key].includes(config, use)]
 
 
-def refused_in_file(config: Config, use: Use, given: Given) -> list[str]:
+def refused_in_file(resolved: Resolved, use: Use) -> list[str]:
     """Returns those refused keys that stand in a file or a saved run, so that a command cannot leave them out."""
-    return [key for key in refused_keys(config, use) if key not in given.typed]
+    return [key for key in refused_keys(resolved.config, use) if key not in resolved.typed]
 
 
-def lost_on(engine: str, config: Config, use: Use, given: Given | None = None) -> list[str]:
+def lost_on(engine: str, config: Config, use: Use, given: Collection[str]) -> list[str]:
     """Returns the given keys that have an effect in this use, but would have none on another ``engine``."""
-    given = Given.guessed(config) if given is None else given
     other = replace(use, engine=engine)
     effective = [key for key in KEYS if key in given and SCOPES[key].includes(config, use)]
     return [key for key in effective if not SCOPES[key].includes(config, other)]
 
 
-def needing_peers(config: Config, use: Use, given: Given | None = None) -> list[str]:
+def needing_peers(config: Config, use: Use, given: Collection[str]) -> list[str]:
     """Returns the given keys that have an effect on this command only if its peers exchange messages."""
     return lost_on("population", config, replace(use, engine="virtual"), given)
 
 
-def refuse_saved(config: Config, use: Use, given: Given) -> None:
+def refuse_saved(resolved: Resolved, use: Use) -> None:
     """Like ``refuse``, for the keys of a saved run. The error says how to take them back."""
-    keys = refused_in_file(config, use, given) if given.is_saved else []
+    keys = refused_in_file(resolved, use) if resolved.source.saved else []
     if not keys:
         return
     settings = [f"{key}={'none' if default_of(key) is None else default_of(key)}" for key in keys]
     options = joined(" ", (Wording(f"--set {setting}", python=setting) for setting in settings))
     advice = ". It comes from the saved run, and " + options + " takes it back"
-    raise ConfigurationError(_error(keys[0], config, use).wording + advice, field=keys[0])
+    raise ConfigurationError(_error(keys[0], resolved.config, use).wording + advice, field=keys[0])
 
 
 def _must_not_be_typed(key: str, config: Config, use: Use) -> bool:

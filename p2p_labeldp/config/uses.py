@@ -11,7 +11,7 @@ from typing import Literal, TypeAlias
 Pipeline: TypeAlias = Literal["labels", "updates"]
 Source: TypeAlias = Literal["data", "features", "plan"]
 
-_ENGINES = ("population", "virtual", "processes")
+ENGINES = ("population", "virtual", "processes")
 _PIPELINES = {"labels": "rounds of labels", "updates": "private updates"}
 
 
@@ -36,12 +36,12 @@ class Use:
 Uses: TypeAlias = frozenset[Use]
 
 ALL = (
-    *(Use("run", "labels", engine) for engine in _ENGINES),
+    *(Use("run", "labels", engine) for engine in ENGINES),
     Use("compare"),
-    *(Use(command, "labels", engine) for command in ("measure", "audit") for engine in _ENGINES),
+    *(Use(command, "labels", engine) for command in ("measure", "audit") for engine in ENGINES),
     Use("learner"),
     Use("deploy"),
-    *(Use("federate", "updates", engine) for engine in _ENGINES),
+    *(Use("federate", "updates", engine) for engine in ENGINES),
     Use("learner", "updates"),
     Use("deploy", "updates"),
 )
@@ -77,6 +77,6 @@ def commands_of(uses: Collection[Use]) -> str:
     """Lists the commands of these uses. A command that lacks some of its engines has the others in brackets."""
     engines = {use.command: engines_of(uses, use.command) for use in ALL if use in uses}
     return ", ".join(
-        f"`{command}` ({', '.join(some)})" if 0 < len(some) < len(_ENGINES) else f"`{command}`"
+        f"`{command}` ({', '.join(some)})" if 0 < len(some) < len(ENGINES) else f"`{command}`"
         for command, some in engines.items()
     )

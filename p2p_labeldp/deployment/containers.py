@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from p2p_labeldp.config.public_features import UPDATES_SUFFIX
+from p2p_labeldp.config.protection import UPDATES_SUFFIX
 from p2p_labeldp.deployment import duration, needs
 from p2p_labeldp.deployment.shard import Shard
 from p2p_labeldp.deployment.shard_losses import ShardLosses

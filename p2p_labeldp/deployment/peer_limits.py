@@ -22,9 +22,9 @@ from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.round_parameters import RoundParameters
-from p2p_labeldp.reports.rounding import places_up
 from p2p_labeldp.results import worst_cluster
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
+from p2p_labeldp.results.rounding import places_up
 
 _MISSING = 8
 """Rosters that lack up to so many members are planned too. A larger roster usually needs fewer flips, but its smallest

@@ -15,6 +15,8 @@ import numpy as np
 from msgspec.structs import replace
 
 from p2p_labeldp.config import Config, unused_keys
+from p2p_labeldp.config.changes import parsed
+from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
@@ -37,13 +39,13 @@ from p2p_labeldp.experiment import (
     fitted_clusters,
     prepare,
     public_round,
+    release_check,
     single_cluster,
     suggested_clusters,
     tolerated_colluders,
 )
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.randomness import Secret, secure
-from p2p_labeldp.reports import early_warnings
 from p2p_labeldp.runtime.address import Address
 
 
@@ -88,7 +90,7 @@ def make(
     losses = _tolerated_losses(prepared, sizes, colluders)
     if callable(hosts):
         hosts = hosts(_bytes_of_a_member(prepared, examples), losses.shards_needed())
-    if not any(setting.partition("=")[0].strip().endswith(".minimum_size") for setting in settings):
+    if not any(parsed(setting).key.endswith(".minimum_size") for setting in settings):
         prepared = peer_limits.with_raised_minimum(prepared, shards=len(hosts))
     limits = peer_limits.of_round(prepared, sizes, colluders)
     learner_key = secure().to_hex()
@@ -127,7 +129,7 @@ def _prepare_round(chosen: Config, peers: int, examples: Sequence[ShardContent] 
     unused_keys.refuse(chosen, Use("deploy"))
     config_checks.check_deployable(chosen)
     if peers > config_checks.MAX_PROCESSES:  # that limit is for local runs; here a container is one process
-        chosen = replace(chosen, network=replace(chosen.network, peers_per_process=peers))
+        chosen = with_value(chosen, "network.peers_per_process", peers)
     prepared = public_round.prepare_deployed(chosen)
     if examples is not None and chosen.clusters.size is not None:
         prepared = _with_clusters_of(examples, prepared, chosen.clusters.size)
@@ -234,7 +236,7 @@ def _trust_settings(colluders: int, enrolment_key: bytes) -> list[str]:
 
 
 def _warnings(prepared: PreparedRun, sizes: Sequence[int], colluders: int) -> tuple[str, ...]:
-    warnings = [*peer_limits.refusal_warnings(prepared, sizes, colluders), *early_warnings.of_real_round(prepared)]
+    warnings = [*peer_limits.refusal_warnings(prepared, sizes, colluders), *release_check.check(prepared)]
     if announcement := single_cluster.announcement(prepared):
         warnings.append(announcement)
     return tuple(map(str, warnings))
@@ -242,7 +244,7 @@ def _warnings(prepared: PreparedRun, sizes: Sequence[int], colluders: int) -> tu
 
 def _last_of_each(settings: Sequence[str]) -> tuple[str, ...]:
     """Returns the settings without those that a later one for the same key replaces."""
-    last = {setting.partition("=")[0].strip(): place for place, setting in enumerate(settings)}
+    last = {parsed(setting).key: place for place, setting in enumerate(settings)}
     return tuple(settings[place] for place in sorted(last.values()))
 
 

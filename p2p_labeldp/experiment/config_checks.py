@@ -5,8 +5,10 @@ import math
 import msgspec
 
 from p2p_labeldp.accounting.views import PERMUTE
-from p2p_labeldp.config import Config, unused_keys
-from p2p_labeldp.config.public_features import refuse_updates
+from p2p_labeldp.config import Config, Updates, unused_keys
+from p2p_labeldp.config.origins import with_value
+from p2p_labeldp.config.protection import not_for_labels
+from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import UserTable
@@ -38,7 +40,7 @@ def with_kind(config: Config, kind: Kind | None) -> Config:
         return config
     if kind.key != kinds.OWN and kind != kinds.named(kind.key):
         raise ConfigurationError(f"this {kind.key!r} is not that of the table; use the key 'own'", field="kind")
-    return msgspec.structs.replace(config, mechanism=msgspec.structs.replace(config.mechanism, kind=kind.key))
+    return with_value(config, "mechanism.kind", kind.key)
 
 
 def check_supported(config: Config, engine: str) -> None:
@@ -158,7 +160,8 @@ def check_run_by_peers(config: Config) -> None:
 
 def check_deployable(config: Config) -> None:
     """Refuses settings of private updates, and an exchange phase that deployed peers would refuse."""
-    refuse_updates(config)
+    if config.updates != Updates():
+        raise not_for_labels()
     seconds = config.exchange.deadlines.exchange
     if config.mechanism.kind == kinds.RESAMPLING and (seconds or math.inf) < LEAST_EXCHANGE_SECONDS:
         raise ConfigurationError(
@@ -255,5 +258,5 @@ def check_rows(config: Config, peers: int, engine: str) -> None:
             field="clusters.count",
         )
     per_process = config.network.peers_per_process
-    needs_peers = bool(unused_keys.needing_peers(config, Use("run")))
+    needs_peers = bool(unused_keys.needing_peers(config, Use("run"), Resolved.guessed(config).given))
     fitting.check_processes(engine, peers=peers, packed=per_process, most=MAX_PROCESSES, needs_peers=needs_peers)

@@ -1,40 +1,90 @@
-"""The number of clusters of a table whose configuration gives none.
+"""Decides the number of clusters of a table, if the user has given none.
 
-A table on the command line gets the suggested number. One in a configuration has always got the default of
-``clusters.count``, and keeps it, because another number would change its results. Only if the default is refused does
-it get the suggested number too.
+A table that comes without a configuration gets the suggested number. So does the repeat of such a run, if it has other
+data or peers. A table in a configuration has always got the default of ``clusters.count``, and keeps it, because
+another number would change its results. Only if the default is refused does it get the suggested number too.
 """
 
-from msgspec.structs import replace
+from collections.abc import Callable
 
-from p2p_labeldp.config import Config
-from p2p_labeldp.config.given import Given
+from p2p_labeldp.common_settings import CLUSTERS
+from p2p_labeldp.config import Config, known, load
+from p2p_labeldp.config.origins import Origin, with_value
+from p2p_labeldp.config.resolved import Resolved
+from p2p_labeldp.config.sources import bundled_file
 from p2p_labeldp.data.datasets import Split
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.data.user_tables import UserTable
+from p2p_labeldp.errors import TOO_LARGE_FOR_PEERS, ConfigurationError
 from p2p_labeldp.experiment import config_checks, preparation, public_round, suggested_clusters
 from p2p_labeldp.mechanisms.kinds import Kind
+from p2p_labeldp.remedies import Wording
+from p2p_labeldp.wording import counted
 
 
-def applies(config: Config, given: Given) -> bool:
-    """Returns whether a configuration has a table, and the user has said nothing about its clusters."""
-    return config.data.csv is not None and config.clusters.size is None and "clusters.count" not in given
+def is_suggested(
+    resolved: Resolved,
+    *,
+    engine: str | None,
+    note: Callable[[str], None] | None = None,
+    kind: Kind | None = None,
+    can_fall_back: bool = False,
+    file_bytes: int | None = None,
+) -> bool:
+    """Returns whether the round is to have the suggested number of clusters.
 
-
-def refusal(
-    config: Config, split: Split, *, engine: str | None, seed: int | None, kind: Kind | None = None
-) -> ConfigurationError | None:
-    """Prepares the round, and returns the error that this raises, if any. Without an ``engine`` it is deployed.
-
-    Some limits, such as that of a cluster's size, show only when the clusters are fitted.
+    Args:
+        resolved: Its settings.
+        engine: None for a deployed round.
+        note: Tells the user that another number would be suggested.
+        kind: A mechanism in place of the configured one.
+        can_fall_back: Whether a round that is too large for peers runs on the population engine instead.
+        file_bytes: Limit of the learner's file in a deployment.
     """
-    try:
+    config = resolved.config
+    if CLUSTERS.key in resolved.given or config.clusters.size is not None:
+        return False
+    if resolved.source.is_table:
+        return True
+    if config.data.csv is None:
+        if note is not None and resolved.entry.is_command and config.resamples:
+            _note_bundled_count(resolved, note)
+        return False
+    split = preparation.split_of(config, seed=resolved.seed)
+    is_open = resolved.has_other_data(len(split.train_labels)) or CLUSTERS.key in resolved.names
+    if is_open and resolved.origins[CLUSTERS.key] is Origin.CHOSEN:
+        return True
+    try:  # some limits, such as that of a cluster's size, show only when the clusters are fitted
         if engine is None:
             public_round.prepare_deployed(config)
         else:
-            preparation.prepare(config, engine=engine, seed=seed, kind=kind, split=split)
+            preparation.prepare(config, engine=engine, seed=resolved.seed, kind=kind, split=split)
     except ConfigurationError as exc:
-        return exc
-    return None
+        if not (can_fall_back and exc.code == TOO_LARGE_FOR_PEERS):
+            return True
+    count = suggested(config, split, engine=engine, file_bytes=file_bytes)
+    if note is not None and count != config.clusters.count and (is_open or resolved.source.saved is None):
+        note(
+            f"the suggestion for this table is {counted(count, 'cluster')}, but it gets {config.clusters.count}; to"
+            " change that, set clusters.count or add " + Wording(f"--clusters {count}", python=f"clusters={count}")
+        )
+    return False
+
+
+def _note_bundled_count(resolved: Resolved, note: Callable[[str], None]) -> None:
+    """Says so if the user names a data set, whose bundled configuration has other clusters for resampling."""
+    clusters, name, origin = resolved.config.clusters, resolved.config.data.name, resolved.origins["data.name"]
+    is_named = origin in (Origin.FILE, Origin.TYPED) and resolved.source.saved is None
+    if not is_named or "clusters.pixels" in resolved.given or name not in known():
+        return
+    bundled = load(bundled_file(name)).clusters
+    if bundled.pixels:
+        if not clusters.pixels:
+            note(f"these clusters do not suit images; `p2p-labeldp run {name}` has better ones")
+    elif origin is Origin.FILE and bundled.count != clusters.count:
+        note(
+            f"clusters.count is {clusters.count} because you gave none, but the bundled configuration {name} has"
+            f" {bundled.count}; for the same result, set that key"
+        )
 
 
 def suggested(config: Config, split: Split, *, engine: str | None, file_bytes: int | None = None) -> int:
@@ -54,9 +104,15 @@ def suggested(config: Config, split: Split, *, engine: str | None, file_bytes: i
     )
 
 
-def with_suggested(config: Config, *, engine: str | None, seed: int | None, file_bytes: int | None = None) -> Config:
+def with_suggested(
+    config: Config,
+    *,
+    engine: str | None,
+    seed: int | None,
+    table: UserTable | None = None,
+    file_bytes: int | None = None,
+) -> Config:
     """Returns the configuration with the ``suggested`` number. Refuses a table that is too small for one cluster."""
-    split = preparation.split_of(config, seed=seed)
+    split = preparation.split_of(config, seed=seed, table=table)
     config_checks.check_one_cluster(len(split.train_labels), config.clusters.minimum_size)
-    count = suggested(config, split, engine=engine, file_bytes=file_bytes)
-    return replace(config, clusters=replace(config.clusters, count=count))
+    return with_value(config, CLUSTERS.key, suggested(config, split, engine=engine, file_bytes=file_bytes))

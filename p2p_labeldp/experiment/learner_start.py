@@ -12,9 +12,11 @@ from pathlib import Path
 from typing import Any, Protocol, TypeVar
 
 from p2p_labeldp.config import Config
+from p2p_labeldp.config.origins import Origin
+from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.experiment import signed_times
+from p2p_labeldp.experiment import default_count, signed_times
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound, prepare_deployed
 from p2p_labeldp.network import changed_settings
@@ -41,17 +43,21 @@ class RoundSource(Protocol):
     def plan_with_warning(self, warning: str) -> Any:
         """Like ``plan``, but first warns the user that the table now gives other columns."""
 
-    def has_fixed_count(self) -> bool:
-        """Whether the user has chosen the number of clusters, or their size."""
-
-    def gives_tolerated_loss(self) -> bool:
-        """Whether the user has chosen the tolerated loss."""
+    @property
+    def resolved(self) -> Resolved:
+        """Its settings."""
 
 
-def claim_directory(out: str | Path | None, store: Store | None) -> AbstractContextManager[RunDirectory | None]:
+def claim_directory(
+    out: str | Path | None, store: Store | None, resolved: Resolved
+) -> AbstractContextManager[RunDirectory | None]:
     """Claims the directory of the result, if there is one. It may hold earlier files of the round in ``store``."""
     resumed = None if store is None else stored_round(store)
-    return nullcontext() if out is None else claimed(out, resumed_round=resumed, needs_lock=True)
+    return (
+        nullcontext()
+        if out is None
+        else claimed(out, resumed_round=resumed, needs_lock=True, origins=resolved.origins_json)
+    )
 
 
 @contextmanager
@@ -77,7 +83,7 @@ def with_signed_clusters(source: RoundSource, planned: _Labels, signed: Manifest
         return planned
     count = len(signed.clustering["centroids"])
     has_other_count = count != len(planned.clustering["centroids"])
-    is_suggested = planned.config.clusters.size is None and not source.has_fixed_count()
+    is_suggested = default_count.is_suggested(source.resolved, engine=None)
     takes_count = has_other_count and is_suggested and _has_same_table(planned, signed)
     replanned: _Labels = source.plan(count if takes_count else None, signed=clustering_of(signed))
     return replanned
@@ -91,7 +97,8 @@ def _has_same_table(planned: PublicRound, signed: Manifest) -> bool:
 def plan_or_resume(source: RoundSource, planned: _Labels, signed: Manifest | None, say: _Say) -> PreparedRun:
     """Prepares a new round of labels, or the ``signed`` one. ``say`` hears which defaults that keeps."""
     planned = with_signed_clusters(source, planned, signed)
-    prepared = with_signed_defaults(planned, signed, say, loss_is_given=source.gives_tolerated_loss())
+    loss_is_given = source.resolved.origins["mechanism.tolerated_loss"] is not Origin.DEFAULT
+    prepared = with_signed_defaults(planned, signed, say, loss_is_given=loss_is_given)
     has_size = prepared.config.clusters.size is not None
     if has_size and signed is not None and signed.clustering == prepared.study.terms.clustering:
         clusters = counted(len(prepared.sizes), "cluster")

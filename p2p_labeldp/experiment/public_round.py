@@ -18,7 +18,8 @@ import numpy.typing as npt
 
 from p2p_labeldp import config as configs
 from p2p_labeldp.config import Config
-from p2p_labeldp.config.reading import parsed
+from p2p_labeldp.config.changes import parsed
+from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.data import clustering, datasets, sized_clusters, user_tables
 from p2p_labeldp.data.clustering import Clustered, Clustering
 from p2p_labeldp.data.datasets import Split
@@ -163,7 +164,7 @@ def read(file: str, overrides: Sequence[str] = ()) -> PublicRound:
         why = exc.strerror if isinstance(exc, OSError) else f"{exc}; `p2p-labeldp deploy` writes such files"
         raise ConfigurationError(f"{file!r} can't be read: {why}", field="configuration") from exc
     # The clusters are fitted already, so a size has no effect. It must not lower their minimum size either.
-    overrides = [override for override in overrides if parsed(override)[0] != "clusters.size"]
+    overrides = [override for override in overrides if parsed(override).key != "clusters.size"]
     settings = configs.from_mapping(
         msgspec.json.decode(configs.canonical_json(public.config)), overrides, deployed=True
     )
@@ -268,9 +269,9 @@ def with_rows_for_quorum(config: Config) -> Config:
     quorum = config.exchange.quorum or 0
     if config.clusters.size is None or quorum < 2:
         return config
-    all_rows = msgspec.structs.replace(config, data=msgspec.structs.replace(config.data, peers=None))
+    all_rows = with_value(config, "data.peers", None)
     rows = min(quorum, len(preparation.split_of(all_rows, seed=None).train_labels))
-    return msgspec.structs.replace(config, data=msgspec.structs.replace(config.data, peers=rows))
+    return with_value(config, "data.peers", rows)
 
 
 def warn_of_configured_table(config: Config, say: Callable[[str], None]) -> None:
@@ -408,4 +409,4 @@ def _without_limit_on_processes(config: Config) -> Config:
     peers = len(preparation.split_of(config, seed=preparation.PUBLIC_SEED).train_labels)
     if peers <= config_checks.MAX_PROCESSES * config.network.peers_per_process:
         return config
-    return msgspec.structs.replace(config, network=msgspec.structs.replace(config.network, peers_per_process=peers))
+    return with_value(config, "network.peers_per_process", peers)

@@ -26,12 +26,13 @@ from p2p_labeldp.engines.phase_lengths import Pace
 from p2p_labeldp.events import Averaged, Event, Name
 from p2p_labeldp.optional.updates import updates_table
 from p2p_labeldp.optional.updates.result import FederatedResult
-from p2p_labeldp.reports import chances, epsilon_scale
+from p2p_labeldp.reports import chances
 from p2p_labeldp.reports.privacy_answer import decided, several_rows
-from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal import layout, result_table
+from p2p_labeldp.results import epsilon_scale
 from p2p_labeldp.results.adversaries import RULES
 from p2p_labeldp.results.result import Result, ViewResult
+from p2p_labeldp.results.rounding import digits_up, places_up
 
 SCOPE = "protects labels, not features"
 HELD_OUT = "accuracy is measured on held-out rows, whose labels are not protected"

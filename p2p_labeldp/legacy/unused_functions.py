@@ -24,6 +24,7 @@ from p2p_labeldp.cli.options.data_source import Subject, TableOptions
 from p2p_labeldp.cli.options.round_source import CommandSource, RoundOptions
 from p2p_labeldp.cli.output import table_notes
 from p2p_labeldp.config import Config, load
+from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.datasets import Split
@@ -47,8 +48,8 @@ from p2p_labeldp.optional.updates.engines.interface import FederationTerms, Trai
 from p2p_labeldp.optional.updates.engines.learner import Order, _as_ordered
 from p2p_labeldp.optional.updates.learner import served
 from p2p_labeldp.randomness import RoundRandomness, Secret
-from p2p_labeldp.reports.rounding import digits_up
 from p2p_labeldp.results.central_mechanisms import of_labels
+from p2p_labeldp.results.rounding import digits_up
 from p2p_labeldp.results.statement.content import Statement, _canonical, _plain
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets import event_loop
@@ -135,7 +136,7 @@ def chosen_clusters(config: Config, *, seed: int | None, fixed: bool, say: bool)
         config_checks.check_manifest(config.clusters.count, split, "processes")
     deployed = preparation.with_deployed_adversary(config)
     suggestion = table_notes.suggestion_for(deployed, split, seed=seed, say=say, engine="processes")
-    return config if fixed else table_notes.with_suggested_clusters(suggestion, config), suggestion
+    return config if fixed else with_value(config, "clusters.count", suggestion.count), suggestion
 
 
 def configured(configuration: str, *, peers: int, settings: Sequence[str]) -> Config:

@@ -7,11 +7,9 @@
 - ``curve_lines``, ``curves_plot``: the lines of a comparison at several epsilons, and their figure
 - ``adversary_view``: what a party, or a coalition, saw of a round
 - ``summary``: whether the model is of use, and how the round went, in the words that all of them show
-- ``privacy_answer``, ``epsilon_scale``: "How private are the labels?" in words, and which epsilon is strong or weak
+- ``privacy_answer``: "How private are the labels?" in words
 - ``losses``: members, clusters and labels that a round lost, and what would have saved them
 - ``explanations``, ``result_warnings``: guarantees in plain language, and the warnings that belong to a result
-- ``early_warnings``: those of these warnings that are known before the round
 - ``chances``: how often a guess or a test of one label can be right, for every text that says so
 - ``measurements``: a measured epsilon in words; ``failed_checks``: what each failed check of an audit has found
-- ``rounding``: upper bounds, always rounded up
 """

@@ -4,9 +4,9 @@ import math
 
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports.chances import FALSE_ALARMS, found_in_100
-from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results.adversaries import name_of
 from p2p_labeldp.results.result import ViewResult
+from p2p_labeldp.results.rounding import digits_up, places_up
 
 TEST = (
     "Imagine a test that uses everything the party sees to decide whether one person has a certain label. If the"

@@ -5,7 +5,7 @@ from typing import Any
 
 from p2p_labeldp.auditing import many_classes
 from p2p_labeldp.auditing.error_bars.estimate import FLIP_RATE, UMBRELLA_SAMPLING
-from p2p_labeldp.reports.rounding import digits_up, places_down, places_up
+from p2p_labeldp.results.rounding import digits_up, places_down, places_up
 
 METHODS = {
     UMBRELLA_SAMPLING: "epsilon of the best attack found, by umbrella sampling; not a guarantee",

@@ -10,14 +10,14 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.reports import epsilon_scale, summary
+from p2p_labeldp.reports import summary
 from p2p_labeldp.reports.explanations import one_in
 from p2p_labeldp.reports.privacy_answer import Claims, decided
-from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.results import epsilon_scale
+from p2p_labeldp.results.epsilon_scale import SMALL_CLUSTER
 from p2p_labeldp.results.result import Result, ViewResult
+from p2p_labeldp.results.rounding import digits_up, places_up
 
-SMALL_CLUSTER = 20
-"""Number of members below which delta = 1/s^2 exceeds 1 in 400."""
 LARGE_EPSILON = epsilon_scale.WEAK_ABOVE
 """Epsilon above which an observation can change the odds of a label by more than a factor of 20."""
 

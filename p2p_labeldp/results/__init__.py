@@ -16,4 +16,5 @@
 - ``saved_model``: the fitted model of a user's table, and scores of new rows
 - ``spreadsheet_text``: escapes text that a spreadsheet would run as a formula
 - ``statement``: the signed guarantee of a run, and its verification
+- ``epsilon_scale``: which epsilon is strong or weak; ``rounding``: upper bounds, always rounded up
 """

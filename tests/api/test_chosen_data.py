@@ -109,7 +109,7 @@ def test_the_default_never_replaces_a_smaller_epsilon_of_the_users_file():
 def test_the_default_never_replaces_a_flip_probability_that_protects_better():
     file = own_file("[mechanism]\nflip_probability = 0.5")
     assert flips_of(simulate(data=file)) == {0.5}
-    with pytest.raises(ConfigurationError, match=r"^epsilon: missing; the file's flip probability gives less"):
+    with pytest.warns(UserWarning, match="flip_probability of the file has no effect"):  # it releases nothing
         compare(data=file, trials=2)
 
 

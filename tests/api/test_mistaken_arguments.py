@@ -22,6 +22,7 @@ X = np.random.default_rng(0).normal(size=(300, 2))
 Y = (X.sum(axis=1) > 0).astype(int)
 OWN, GROUPS = {"X": X, "y": Y}, X[:, 0] > 0
 CLUSTER = {"cluster_size": 12, "rule": "curious"}
+NO_PRIVACY = "the labels will not be changed, so they have no privacy; use another mechanism for real labels"
 QUICK = {"trials": 20, "steps": 0}
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("two_accuracy_runs", "own_state")]
@@ -56,8 +57,8 @@ def said(call):
         ("simulate", {"data": "iris", "labels": "as given"}, ["labels"]),
         ("simulate", {**OWN, "settings": {"data.name": "iris"}}, ["data.name"]),
         ("simulate", {**OWN, "mechanism": "uniform_rr", "tolerated_loss": 0.3}, ["tolerated_loss"]),
-        ("simulate", {**OWN, "mechanism": "none", "seed": 0, "epsilon": 1.0}, ["epsilon"]),
-        ("simulate", {**OWN, "mechanism": "none", "seed": 0}, []),
+        ("simulate", {**OWN, "mechanism": "none", "seed": 0, "epsilon": 1.0}, ["epsilon", NO_PRIVACY]),
+        ("simulate", {**OWN, "mechanism": "none", "seed": 0}, [NO_PRIVACY]),
         ("simulate", {**OWN, "mechanism": "masked_counts", "tolerated_loss": 0.1}, []),
         ("compare", {"data": "iris", "classes": ["a", "b"], "trials": 2}, ["classes"]),
         ("measure", {**OWN, **QUICK, "sizes": 8, "settings": {"data.csv": "other.csv"}}, ["data.csv"]),
@@ -100,6 +101,7 @@ def test_every_function_names_the_columns_that_it_leaves_out(function, arguments
     frame = pd.DataFrame({"a": X[:, 0], "stay": pd.to_timedelta(np.arange(300) * 7 % 59, unit="h"), "same": 1})
     if function == "run":
         warned = said(lambda: package.run(package.load(configured(frame)), engine="population", seed=0))
+        assert warned.pop().startswith("anyone who knows the seed")
     else:
         warned = said(lambda: getattr(package, function)(X=frame, y=Y, **arguments))
     [sentence] = warned

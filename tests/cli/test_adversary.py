@@ -171,7 +171,7 @@ def test_simulate_tolerates_a_quarter_if_peers_leave_unless_told_otherwise(monke
     def run(chosen, **_):
         raise LookupError(chosen.mechanism.tolerated_loss, chosen.exchange.adversary)
 
-    monkeypatch.setattr(experiment, "run", run)
+    monkeypatch.setattr(experiment, "prepare", run)
     with pytest.raises(LookupError) as raised:
         simulate(data="iris", engine="virtual", conditions={"leaving": 0.1}, adversary="malicious", **given)
     assert raised.value.args == (loss, "malicious")

@@ -85,7 +85,8 @@ def test_saved_run_verifies_and_repeats(options, capsys):
 @pytest.mark.usefixtures("images")
 def test_saved_run_named_like_an_image_set_is_still_repeated(capsys):
     assert main(["run", "iris", *QUICK, "--out", "mnist"]) == 0
-    assert config.load("mnist").data.name == "iris"
+    with pytest.warns(UserWarning, match="the saved run ./mnist is used"):
+        assert config.load("mnist").data.name == "iris"
     assert main(["configs", "mnist"]) == 0
     assert "pixels = true" in capsys.readouterr().out
 

@@ -11,13 +11,14 @@ from support.inputs.table_mistakes import lines, write
 
 from p2p_labeldp import config
 from p2p_labeldp.cli import main
-from p2p_labeldp.config import reading
+from p2p_labeldp.config import sources
 from p2p_labeldp.errors import ConfigurationError, PrivacyWarning
 
 pytestmark = pytest.mark.medium
 
 STORED = Path(__file__).parents[1] / "compatibility"
 TABLE = "t.csv --label outcome --engine population"
+FEDERATE = "federate --set updates.rounds=1"
 ADDS_UP = "epsilon adds up"
 
 
@@ -90,7 +91,7 @@ def test_seed_beside_an_edited_configuration_is_not_used(told):
     told(f"run {TABLE} --seed 4 --out first")
     values = saved("first", "config.json")
     Path("first/config.json").write_text(json.dumps(values, indent=2))
-    assert reading.saved_settings("first").seed == 4
+    assert sources.read("first").saved.seed == 4
     values["data"]["csv"] = write(Path("real.csv"), lines(seed=1))
     Path("first/config.json").write_text(json.dumps(values))
     assert json.loads(told("run first --engine population --json").out)["seed"] is None
@@ -127,8 +128,76 @@ def test_table_is_found_above_the_run_and_a_moved_one_is_asked_for(told, monkeyp
 def test_changed_table_is_noticed(told, rows, difference):
     told(f"run {TABLE} --seed 4 --out first")
     write(Path("t.csv"), rows)
-    [warning] = [line for line in told("run first --quiet").err.splitlines() if "the table has changed" in line]
+    assert "the saved seed would leave its labels unprotected" in told("run first --out second", status=2).err
+    assert not Path("second").exists()
+    notes = told("run first --seed 4 --quiet").err
+    [warning] = [line for line in notes.splitlines() if "the table has changed" in line]
     assert difference in warning
+
+
+@pytest.mark.parametrize(
+    ("command", "change"), [("run", "--epsilon 0.5"), ("run", "--peers 60"), (FEDERATE, "--epsilon 1")]
+)
+def test_saved_seed_reaches_no_other_table_of_the_same_size_whatever_is_typed(told, command, change):
+    told(f"{command} {TABLE} --seed 4 --out first")
+    assert json.loads(told(f"{command} first {change} --json").out)["seed"] == 4
+    write(Path("t.csv"), lines(seed=1))
+    assert "name 't.csv' with --csv" in told(f"{command} first {change}", status=2).err
+    assert json.loads(told(f"{command} first --csv t.csv --json").out)["seed"] is None
+
+
+@pytest.mark.parametrize("change", ["--peers 120", "--set data.peers=none"])
+def test_suggested_clusters_follow_the_peers_and_given_ones_stay(told, change):
+    told(f"run {TABLE} --out direct")
+    told(f"run {TABLE} --peers 40 --out trial")
+    told("run trial --out again")
+    assert "has changed" not in told(f"run again {change} --out grown").err
+    assert saved("grown")["clusters"] == saved("direct")["clusters"]
+    told("run trial --clusters 2 --out given")
+    told("run given --out given-again")
+    told(f"run given-again {change} --out kept")
+    assert len(saved("kept")["clusters"]) == 2 < len(saved("direct")["clusters"])
+
+
+def test_saved_seed_reaches_no_table_with_other_columns(told):
+    told(f"run {TABLE} --peers 40 --seed 4 --out first")
+    Path("t.csv").write_text(Path("t.csv").read_text().replace("sex", "gender"))
+    assert "the columns differ" in told("run first --peers 100", status=2).err
+
+
+def test_run_without_origins_keeps_its_clusters_and_names_the_better_number(told):
+    told(f"run {TABLE} --peers 40 --out trial")
+    Path("trial/origins.json").unlink()
+    assert "but it gets 2; to change that" in told("run trial --peers 120").err
+
+
+def test_private_updates_keep_their_engine_and_choose_their_steps_again(told):
+    told(f"{FEDERATE} {TABLE} --out direct")
+    told(f"{FEDERATE} {TABLE} --peers 40 --out trial")
+    told("federate trial --set data.peers=none --out grown")
+    assert saved("grown", "guarantee.json")["statement"]["engine"] == "population"
+    steps = [saved(name, "config.json")["updates"] for name in ("grown", "direct", "trial")]
+    assert steps[0] == steps[1] != steps[2]
+
+
+def test_origins_name_no_value_and_a_given_default_stays_given(told):
+    Path("mine.toml").write_text('data.name = "iris"\nclusters.count = 2')
+    told("run mine.toml --engine population --set mechanism.tolerated_loss=0.05 --out first")
+    origins = {key: origin for key, origin in saved("first", "origins.json").items() if origin != "default"}
+    assert origins == {"data.name": "file", "clusters.count": "file", "mechanism.tolerated_loss": "typed"}
+    assert config.load("first", deployed=True).mechanism.tolerated_loss == 0.05
+    assert "origins.json" not in told("verify first --verbose").out
+
+
+def test_loss_of_a_saved_run_is_taken_back_without_a_warning(told):
+    told("run iris --engine virtual --peers 24 --clusters 1 --loss 0.1 --out first")
+    assert "no effect" not in told("run first --loss 0 --engine population").err
+
+
+def test_bundled_name_that_hides_a_saved_run_says_so(told):
+    told("run iris --engine population --epsilon 0.3 --out iris")
+    assert "for the saved run of that name, give ./iris" in told("run iris --engine population").err
+    assert config.load("./iris").mechanism.target_epsilon == 0.3
 
 
 def test_other_files_name_the_right_one(told):
@@ -148,7 +217,7 @@ def test_damaged_files_give_a_configuration_or_an_error():
         for text in ("", "[]", '{"seed": "7"}', '{"a":' * 5000):
             Path("first", name).write_text(text)
             assert config.load("first").data.peers == 24
-            assert reading.saved_settings("first").seed is None
+            assert sources.read("first").saved.seed is None
     odd_values = ([], {"a": {}}, "\0", -1)
     trees = [values | {section: odd} for section in values for odd in odd_values]
     trees += [values | {"data": values["data"] | {"csv": odd}} for odd in odd_values]
@@ -183,7 +252,7 @@ def test_configuration_of_every_release_is_read_whole(file, tmp_path):
         loaded = config.load(file.parent, [f"data.csv={table}" for table in [stored["data"]["csv"]] if table])
     assert config.config_hash(loaded) == saved(file.parent)["config_hash"]
     if loaded.data.csv is None:
-        (tmp_path / "same.toml").write_text(reading.as_toml(file))
+        (tmp_path / "same.toml").write_text(sources.read(file).as_toml())
         assert config.load(tmp_path / "same.toml") == loaded
 
 

@@ -7,7 +7,8 @@ import pytest
 
 from p2p_labeldp import config, experiment
 from p2p_labeldp.cli import main
-from p2p_labeldp.config.public_features import asks_for_updates
+from p2p_labeldp.config import sources
+from p2p_labeldp.config.protection import asks_for_updates
 from p2p_labeldp.deployment import plan
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import deployed_learner, public_round
@@ -70,5 +71,5 @@ def test_a_local_run_goes_on_with_a_warning(capsys):
 
 
 def test_only_the_bundled_configurations_of_updates_ask_for_them():
-    asking = [name for name in config.known() if asks_for_updates(config.load(name), source=name)]
+    asking = [name for name in config.known() if asks_for_updates(sources.read(name), [])]
     assert asking == ["masked-updates", "updates"]

@@ -22,8 +22,8 @@ from p2p_labeldp.config import (
     from_mapping,
     load,
     mechanism,
-    reading,
     sections,
+    sources,
     updates,
 )
 from p2p_labeldp.errors import ConfigurationError
@@ -108,7 +108,8 @@ def test_configurations_in_the_package_have_priority_over_those_next_to_it(tmp_p
     for directory, count in ((tmp_path / "pkg" / "configs", 3), (tmp_path / "configs", 4)):
         (directory / "experiments").mkdir(parents=True)
         (directory / "experiments" / "x.toml").write_text(f'data.name = "a"\nclusters.count = {count}\n')
-    monkeypatch.setattr(reading, "__file__", str(tmp_path / "pkg" / "config" / "reading.py"))
+    load("iris")  # the texts of the bundled files are cached, and must be the real ones
+    monkeypatch.setattr(sources, "__file__", str(tmp_path / "pkg" / "config" / "sources.py"))
     assert load("x").clusters.count == 3
     (tmp_path / "pkg" / "configs" / "experiments" / "x.toml").unlink()
     (tmp_path / "pkg" / "configs" / "experiments").rmdir()

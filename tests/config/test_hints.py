@@ -7,7 +7,7 @@ import pytest
 from p2p_labeldp.cli import main
 from p2p_labeldp.common_settings import SETTINGS
 from p2p_labeldp.config import from_mapping, hints
-from p2p_labeldp.config.given import KEYS
+from p2p_labeldp.config.origins import KEYS
 from p2p_labeldp.errors import ConfigurationError
 
 DATA = {"data": {"name": "iris"}}

@@ -5,8 +5,8 @@ import pytest
 from p2p_labeldp import federate, load, simulate
 from p2p_labeldp.api.arguments import dotted_settings, overrides_of
 from p2p_labeldp.api.chosen_data import DataArguments
-from p2p_labeldp.config.given import value_of
-from p2p_labeldp.config.reading import parsed
+from p2p_labeldp.config.changes import parsed
+from p2p_labeldp.config.origins import value_of
 from p2p_labeldp.errors import ConfigurationError
 
 
@@ -30,7 +30,7 @@ def test_numbers_and_truth_values_can_be_spelt_as_scripts_do(key, spellings, val
 
 @pytest.mark.parametrize("text", ["007", "7", "1.50", ".5", "1e3", "0x10", "True", "true", "None", "2024-01-31", "inf"])
 def test_a_key_for_a_text_keeps_its_text(text):
-    assert parsed(f"data.label={text}") == ("data.label", text)
+    assert parsed(f"data.label={text}").value == text
 
 
 @pytest.mark.parametrize("text", ["50.5", "5,0", "5 0", "٥٠", "True", ".", "1e999", "NaN", ""])

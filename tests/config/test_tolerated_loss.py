@@ -3,7 +3,11 @@
 import pytest
 
 from p2p_labeldp import config
-from p2p_labeldp.config.reading import gives_tolerated_loss
+from p2p_labeldp.cli.options.data_source import TableOptions
+
+
+def gives_tolerated_loss(file, overrides=()):
+    return "mechanism.tolerated_loss" in TableOptions().subject(str(file), seed=0, overrides=overrides).resolved.given
 
 
 @pytest.mark.parametrize(

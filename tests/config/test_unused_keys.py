@@ -13,8 +13,11 @@ from support import depth
 import p2p_labeldp
 from p2p_labeldp import config, experiment
 from p2p_labeldp.cli import main
-from p2p_labeldp.config import unused_keys, uses
-from p2p_labeldp.config.given import KEYS, Given
+from p2p_labeldp.config import protection, sources, unused_keys, uses
+from p2p_labeldp.config.entry_points import ENTRY_POINTS
+from p2p_labeldp.config.origins import KEYS, Origin
+from p2p_labeldp.config.resolved import Resolved
+from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
@@ -128,7 +131,7 @@ def said_of(settings, use):
     """Returns the warnings, or the error, for these settings on the iris data."""
     chosen = config.from_mapping(IRIS, overrides_of(settings))
     try:
-        return unused_keys.check(chosen, use, Given(in_file=settings))
+        return unused_keys.check(Resolved(chosen, dict.fromkeys(settings, Origin.FILE)), use)
     except ConfigurationError as exc:
         return [str(exc)]
 
@@ -163,14 +166,14 @@ def written(tmp_path, settings):
 @pytest.fixture
 def stops(monkeypatch):
     """Ends a command or function as soon as it has shown its warnings, and returns the uses that it has checked."""
-    real, seen = unused_keys.check, []
+    real, seen = protection.check, []
 
-    def check(chosen, use, given=None):
+    def check(resolved, use):
         seen.append(use)
-        yield from real(chosen, use, given)
+        yield from real(resolved, use)
         raise Checked
 
-    monkeypatch.setattr(unused_keys, "check", check)
+    monkeypatch.setattr(protection, "check", check)
     return seen
 
 
@@ -238,7 +241,7 @@ FUNCTIONS = {
 def test_python_warns_of_the_same_keys(use, stops):
     settings = unused(use, refused=False)
     settings.pop("updates.model", None)  # its only value is the default, which leaves no trace in a ``Config``
-    with pytest.warns(UserWarning, match="no effect") as caught, pytest.raises(Checked):
+    with pytest.warns(UserWarning, match="no effect|only `federate`") as caught, pytest.raises(Checked):
         FUNCTIONS[use](settings)
     text = " ".join(str(warning.message) for warning in caught)
     assert ([key for key in settings if not names(text, key)], stops) == ([], [use])
@@ -251,9 +254,11 @@ def test_built_in_configurations_get_no_warning(name, tmp_path):
     for use in uses.ALL:
         if chosen.mechanism.flip_probability is not None and use in SCOPES["mechanism.flip_probability"].refused:
             continue  # `compare`, for example, needs a target epsilon, and says so
-        assert [unused_keys.check(chosen, use, Given.of(chosen, source)) for source in (name, copy)] == [[], []]
+        assert [
+            unused_keys.check(resolve(sources.read(source), [], ENTRY_POINTS["run"]), use) for source in (name, copy)
+        ] == [[], []]
     if "updates" not in name:
-        assert unused_keys.check(chosen, Use("run", engine="population")) == []
+        assert unused_keys.check(Resolved.guessed(chosen), Use("run", engine="population")) == []
 
 
 @pytest.mark.slow

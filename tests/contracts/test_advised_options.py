@@ -52,7 +52,6 @@ EXCEPTIONS = {
         ("api.new_rows._lost_categories", "keep_default_na=", ANYONE),
         ("api.optional.node_arguments._by_number", "key=", "run_nodes()"),
         ("api.optional.node_search.", "faults= seed=", "search_faults()"),
-        ("api.python_defaults._replaced", "flip=", "compare()"),
         ("api.released_labels.ReleasedLabels", "scoring=", ANYONE),
         ("data.user_tables.findings.LOST_BY_PANDAS", "keep_default_na=", ANYONE),
         ("api.simulated._TEXT_WARNING", "labels=", "open_round()"),
@@ -80,6 +79,10 @@ EXCEPTIONS = {
     ],
     "it is chosen by the command or function that was called": [
         ("accounting.rule_arguments.", "adversary= pool= rule=", ANYONE),
+        ("config.repeats.", "--csv --seed --set data.csv data.label", ANYONE),
+        ("config.resolver.", "--set epsilon= flip=", ANYONE),
+        ("experiment.repeat_check._other_table", "--csv --seed", ANYONE),
+        ("experiment.early_warnings.", "adversary= cluster_size= epsilon=", "run()"),
         ("config.scopes.", "--flip --pool --set --shards pool= sizes= updates.budget", ANYONE),
         ("config.unused_keys._reason", "--engine engine=", ANYONE),
         (
@@ -97,8 +100,6 @@ EXCEPTIONS = {
     ],
     "the caller uses this code, but not this text": [
         ("cli.options.data_source.", "--csv", "join learner look manifest predict"),
-        ("cli.options.settings.refuse_", "--set", "join predict"),
-        ("cli.options.saved_source.", "--csv --seed --set", "join predict"),
         ("config.unused_keys.refuse_saved", "--set", "join predict"),
         ("data.user_tables.decimal_signs._by_separator", "--decimal", ANYONE),
         ("data.user_tables.decimal_signs.", "--decimal", "peer shard"),

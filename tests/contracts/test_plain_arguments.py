@@ -201,7 +201,7 @@ def test_a_list_that_contains_itself_is_no_endless_work():
         ({"epsilon": np.array([1.0, 2.0])}, r"epsilon: \[1.0, 2.0\] given; one number is needed"),
         ({"clusters": np.float64(2.5)}, "clusters: 2.5 given; one whole number is needed"),
         ({"epsilon": np.True_}, "epsilon: True given; one number is needed"),
-        ({"settings": {"data.peers": {1}}}, r"settings: \{1\} given for data.peers; a number"),
+        ({"settings": {"data.peers": {1}}}, r"data.peers: \{1\} given; it must be a whole number"),
         ({"settings": ["data.peers=1"]}, "settings: .* given; use"),
     ],
 )

@@ -11,6 +11,8 @@ from support.features import needs
 from p2p_labeldp import durable_files, simulate
 from p2p_labeldp.api.measuring import saved_rows
 from p2p_labeldp.cli import main
+from p2p_labeldp.config.origins import DEFAULTS
+from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.errors import ConfigurationError, InUse
 from p2p_labeldp.experiment.learner_start import claim_directory
 from p2p_labeldp.network.store import Store
@@ -64,7 +66,7 @@ def test_the_processes_of_a_simulation_need_no_lock(monkeypatch, tmp_path):
 @pytest.mark.parametrize(
     "opened",
     [
-        lambda path: claim_directory(path, None),
+        lambda path: claim_directory(path, None, Resolved.guessed(DEFAULTS)),
         lambda path: open_state_file(path, bytes(32), None),
         lambda path: site_state.opened(path, None, []),
     ],
@@ -79,7 +81,7 @@ def test_a_real_party_is_refused_with_the_cause(monkeypatch, tmp_path, opened):
 def test_a_refused_learner_leaves_no_directory(monkeypatch, tmp_path):
     refuse_locks(monkeypatch)
     with pytest.raises(ConfigurationError):
-        claim_directory(tmp_path / "new" / "out", None).__enter__()
+        claim_directory(tmp_path / "new" / "out", None, Resolved.guessed(DEFAULTS)).__enter__()
     assert list(tmp_path.iterdir()) == []
 
 

@@ -233,7 +233,7 @@ def run_of_updates(out, *settings):
     assert main(["deploy", "k8s", *arguments, "--out", str(out)]) == 0
     ((name, text),) = named(read(out / "learner.yaml"), "ConfigMap")["p2p-learner"]["data"].items()
     (out / name).write_text(text, encoding="utf-8")
-    return public_run.read(str(out / name), [])
+    return public_run.read(str(out / name))
 
 
 @pytest.mark.slow

@@ -13,11 +13,12 @@ from support.results.example_runs import changed, cluster, kept, view
 
 from p2p_labeldp import roster_epsilon
 from p2p_labeldp.legacy.stored_sentences import for_lay_readers
-from p2p_labeldp.reports import epsilon_scale, privacy_answer, result_warnings
+from p2p_labeldp.reports import privacy_answer, result_warnings
 from p2p_labeldp.reports.dashboard.page import closing_of
 from p2p_labeldp.reports.html import page
-from p2p_labeldp.reports.rounding import places_up
 from p2p_labeldp.reports.terminal import layout, result_table
+from p2p_labeldp.results import epsilon_scale
+from p2p_labeldp.results.rounding import places_up
 from p2p_labeldp.results.verdict import ClassHits, Usefulness, Verdict, mechanisms_by_trust
 
 

@@ -9,8 +9,8 @@ from p2p_labeldp.api.measuring.model_quality import ACCURACY_ROUNDS
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.reports import measurements
-from p2p_labeldp.reports.rounding import digits_up, places_down, places_up
 from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.results.rounding import digits_up, places_down, places_up
 
 COLUMNS = {
     "size": "cluster_size",

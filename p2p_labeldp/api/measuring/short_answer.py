@@ -8,9 +8,9 @@ from p2p_labeldp.api.measuring import captions, printed_tables
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.auditing.error_bars.estimate import FLIP_RATE, UMBRELLA_SAMPLING
 from p2p_labeldp.reports import measurements
-from p2p_labeldp.reports.rounding import places_down, places_up
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, Tone
+from p2p_labeldp.results.rounding import places_down, places_up
 
 _METHODS = {
     UMBRELLA_SAMPLING: "Measured is what the best attack found. It is no guarantee.",

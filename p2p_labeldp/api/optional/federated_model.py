@@ -12,6 +12,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.accounting.ledger.releases import NoisySteps, PureRelease, UpdateRounds
+from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.api import class_values, new_rows
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import own_errors
@@ -35,6 +36,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.api.saved_classifier import SavedClassifier
 
 
+@fills_added_fields
 @explains_fields
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False, eq=False)
 class FederatedModel(Tabular, ResultWithModel):
@@ -71,6 +73,7 @@ class FederatedModel(Tabular, ResultWithModel):
     _keys: Keys | None = None
     _manifest: bytes | None = None
     _files: Mapping[str, bytes] | None = None  # of a loaded model, so that saving it again keeps its signature
+    _origins: str = ""  # the text of origins.json
 
     @classmethod
     def of(
@@ -176,7 +179,8 @@ class FederatedModel(Tabular, ResultWithModel):
     @plain_arguments
     def save(self, directory: str | Path) -> None:
         """Writes a new or empty directory, for ``load`` and the commands ``predict``, ``verify`` and ``report``."""
-        with renaming_field({"--out": "directory"}), run_directory.claimed(directory) as claimed:
+        origins = (lambda _config: self._origins) if self._origins else None
+        with renaming_field({"--out": "directory"}), run_directory.claimed(directory, origins=origins) as claimed:
             if self._files is None:
                 saved_run.save(self.run, claimed, keys=self._keys, manifest=self._manifest)
             else:

@@ -1,21 +1,23 @@
 """``federate``: trains a model in rounds of private updates."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from p2p_labeldp import config as configs
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, UpdateRounds
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.arguments import Default, DefaultText, check_keys, overrides_of, own_errors
-from p2p_labeldp.api.chosen_data import DataArguments, Frame, data_arguments
-from p2p_labeldp.api.common_arguments import caller_settings, one_value
+from p2p_labeldp.api.arguments import Default, DefaultText, check_keys, is_given, own_errors
+from p2p_labeldp.api.chosen_data import DataArguments, Frame, data_arguments, without_left_out
+from p2p_labeldp.api.common_arguments import changes_of, one_value
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.optional.federated_model import FederatedModel
 from p2p_labeldp.api.seeds import Seed, seed_of
-from p2p_labeldp.config.given import Given
-from p2p_labeldp.config.public_features import given_updates
+from p2p_labeldp.config import repeats, sources
+from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.entry_points import ENTRY_POINTS
+from p2p_labeldp.config.resolved import Resolved
+from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.user_tables.findings import about_several_rows
 from p2p_labeldp.engines import table as engines
@@ -25,7 +27,7 @@ from p2p_labeldp.optional.updates.guarantees import compared_rows
 from p2p_labeldp.optional.updates.mechanisms.masked_average import GRID
 from p2p_labeldp.optional.updates.result import FederatedResult
 from p2p_labeldp.remedies import for_python
-from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.results.rounding import digits_up, places_up
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -65,7 +67,8 @@ class Federated(Tabular):
 
 _SEED = Default(0)
 _DATA = DefaultText("updates")
-_CENTRAL = "updates.central_epsilon"
+_KEYS_OF_ROWS = ("data.test_share", "data.peers", "data.leave_out")
+_ENGINE = DefaultText("population")
 
 
 @own_errors
@@ -76,7 +79,7 @@ def federate(
     data: str | Path | Frame = _DATA,
     label: str | None = None,
     peers: int | None = None,
-    engine: str = "population",
+    engine: str = _ENGINE,
     seed: Seed = _SEED,
     random_state: Seed = _SEED,
     settings: Mapping[str, Any] | None = None,
@@ -102,7 +105,7 @@ def federate(
             its name or path.
         label: Name of the table's column that has the labels.
         peers: Number of rows that become peers. Default: all that are not held out.
-        engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
+        engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``. A saved run has its own.
         seed: Seed of all random choices. It is for tests, because it protects no row. Default: none for your own rows,
             and 0 for a built-in data set.
         random_state: Another name of ``seed``.
@@ -129,32 +132,34 @@ def federate(
     source = data_arguments(X, y, data, label, usual=_DATA)
     X, y = source.X, source.y
     given_seed = None if random_state is None and seed is _SEED else one_value(seed=seed, random_state=random_state)
-    caller = caller_settings(settings, peers=peers)
-    overrides = caller.overrides
+    if epsilon is not None:
+        check_number(epsilon, "epsilon", above=0)
+    changes = changes_of(settings, peers=peers, epsilon=epsilon)
     own = None
     values = None
-    if epsilon is not None:
-        if caller.values.get(_CENTRAL) not in (None, epsilon):
-            raise ConfigurationError(f"given together with {_CENTRAL}; leave one of them out", field="epsilon")
-        overrides += overrides_of({_CENTRAL: float(check_number(epsilon, "epsilon", above=0))})
     if X is None:
-        for name, value in (("y", y), ("classes", None if source.table_file else classes), ("public", public)):
+        for name, value in (("y", y), ("public", public)):
             if value is not None:
                 raise ConfigurationError("given without X; add X, or leave it out", field=name)
-        config = source.load(classes, overrides)[0]
+        resolved = source.resolved(changes, "federate()", classes=classes)
     else:
-        config = _config_for_rows(source, overrides, public=public)
+        resolved = _settings_for_rows(source, changes, public=public)
+        X = without_left_out(X, resolved, label=source.label)
+        with renaming_field({"data.leave_out": "public"}):
+            public = public and (without_left_out(public[0], resolved), public[1])
+    config = resolved.config
+    engine = engine if is_given(engine) else repeats.engine_of(resolved) or str(engine)
     engines.named(engine)
-    check_keys(config, Use("federate", "updates", engine), Given.of(config, source.file, overrides))
     if config.data.csv is not None:
         given_seed = None if given_seed is _SEED else given_seed
     seed = seed_of(given_seed)
+    resolved = resolved._replace(seed=seed)
+    check_keys(resolved, Use("federate", "updates", engine))
     if X is not None:
         share = table_split.share_of(config, has_public=public is not None)
         own, values = given_rows.split(X, y, public=public, classes=classes, share=share, seed=seed)
-    user_settings = given_updates(overrides, source=source.file)
-    with renaming_field({} if epsilon is None else {_CENTRAL: "epsilon"}):
-        prepared = experiment.prepare(config, engine=engine, seed=seed, given=user_settings, own=own)
+    with renaming_field(resolved.names):
+        prepared = experiment.prepare_resolved(resolved, engine=engine, own=own)
     if prepared.own is None and seed is not None:
         return _with_baselines(prepared)
     warn_caller(() if prepared.own is None else prepared.own.left_out, UserWarning)
@@ -162,7 +167,7 @@ def federate(
     experiment.refuse_masks(config)
     prepared.check_processes()
     played = experiment.play(prepared)
-    return FederatedModel.of(
+    model = FederatedModel.of(
         experiment.finish(prepared, played),
         classes=values,
         notes=[for_python(note) for note in prepared.notes],
@@ -170,21 +175,20 @@ def federate(
         keys=played.keys,
         manifest=played.manifest,
     )
+    return replace(model, _origins=resolved.origins_json(prepared.config))
 
 
-def _config_for_rows(source: DataArguments, overrides: list[str], *, public: Any) -> configs.Config:
+def _settings_for_rows(source: DataArguments, changes: list[Change], *, public: Any) -> Resolved:
     if source.y is None:
         raise ConfigurationError("missing; X needs the label of each row, or name its column with label=", field="y")
     if source.file is not None:
         raise ConfigurationError("given together with X; leave one of them out", field="data")
     if public is not None and not (isinstance(public, tuple | list) and len(public) == 2):
         raise ConfigurationError("a pair of features and labels is needed", field="public")
-    for key in (override.partition("=")[0] for override in overrides):
-        if key == table_split.PUBLIC_TABLE or (
-            key.startswith("data.") and key not in ("data.test_share", "data.peers")
-        ):
+    for key in (change.key for change in changes):
+        if key.startswith(("data.", table_split.PUBLIC_TABLE)) and key not in _KEYS_OF_ROWS:
             raise ConfigurationError(f"{key} applies to files; with X, use classes= and public=", field="settings")
-    return configs.from_mapping({"data": {"csv": "X", "label": "y"}}, overrides)
+    return resolve(sources.of_values({"data": {"csv": "X", "label": "y"}}), changes, ENTRY_POINTS["federate()"])
 
 
 def _with_baselines(prepared: experiment.Prepared) -> Federated:

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from p2p_labeldp import randomness
-from p2p_labeldp.api.arguments import conditions_of
+from p2p_labeldp.api.common_arguments import conditions_of
 from p2p_labeldp.api.optional import node_arguments
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field, warn_caller

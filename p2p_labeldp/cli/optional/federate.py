@@ -11,7 +11,6 @@ import typer
 from p2p_labeldp.cli.options import default_engine
 from p2p_labeldp.cli.output import next_commands, progress, table_notes
 from p2p_labeldp.cli.usage.federate import FederateOptions
-from p2p_labeldp.config.public_features import given_updates
 from p2p_labeldp.data.user_tables import UnsettledTable
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.engines.failed_rounds import missed_deadlines, none_reported
@@ -33,7 +32,8 @@ _MASKED = ("federate", "masked-updates", "--engine", "population")
 
 def main(options: FederateOptions) -> None:
     """Reads the data, runs the rounds, tests and saves the model, and prints the result."""
-    with nullcontext() if options.out is None else run_directory.claimed(options.out) as directory:
+    origins = options.source.resolved.origins_json
+    with nullcontext() if options.out is None else run_directory.claimed(options.out, origins=origins) as directory:
         with renaming_field(options.source.options), progress.long_step("reading the data", say=not options.quiet):
             prepared = _prepare(options)
         trained = _run_rounds(prepared, quiet=options.quiet, verbose=options.verbose)
@@ -56,16 +56,15 @@ def _prepare(options: FederateOptions) -> Prepared:
     source = options.source
     if options.out is not None:
         experiment.refuse_masks(source.config)
-    given = given_updates(source.changes, source=source.file)
-    prepare = partial(experiment.prepare, seed=source.seed, data_directory=options.data_dir, given=given)
+    prepare = partial(experiment.prepare_resolved, data_directory=options.data_dir)
     try:
-        prepared = prepare(source.config, engine=options.engine)
+        prepared = prepare(source.resolved, engine=options.fixed_engine or options.engine)
     except UnsettledTable as exc:
         raise table_notes.unsettled(exc) from exc
-    if "engine" not in options.given and source.config.data.csv is not None:  # only now are the peers counted
+    if options.fixed_engine is None and source.config.data.csv is not None:  # only now are the peers counted
         engine, config = default_engine.choose_and_announce(source, options.use, peers=len(prepared.study))
         if (engine, config) != (prepared.engine, source.config):
-            prepared = prepare(config, engine=engine)
+            prepared = prepare(source.resolved._replace(config=config), engine=engine)
     prepared.check_processes()
     return prepared
 

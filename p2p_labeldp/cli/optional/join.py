@@ -23,7 +23,7 @@ from p2p_labeldp.optional.sites.study import Study
 from p2p_labeldp.optional.sites.table import read_examples
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.protocol.peer.policy import check_delta
-from p2p_labeldp.reports.epsilon_scale import delta_warning
+from p2p_labeldp.results.epsilon_scale import delta_warning
 from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.wording import counted

@@ -2,10 +2,9 @@
 
 Data and settings:
 
-- ``data_source``: chooses a configuration or a table; ``configured_table`` changes the table of a configuration
-- ``saved_source``: the seed and the engine that a command takes over from a saved run
+- ``data_source``: chooses a configuration or a table
 - ``settings``: the options that are short ways to ``--set`` one key
-- ``default_clusters``, ``default_engine``: what a command uses if the user names no clusters, or no engine
+- ``default_engine``: what a command uses if the user names no engine
 - ``accounted_round``: the round that ``plan`` and ``account resampling`` are asked about
 - ``measuring``: what ``measure`` and ``audit`` share; ``size_sweep``: the sizes and the length of a measurement
 

@@ -3,21 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from p2p_labeldp.cli.options import configured_table, saved_source
-from p2p_labeldp.cli.options.settings import Shortcuts, as_overrides, refuse_flip_with_epsilon, refuse_other_value
 from p2p_labeldp.cli.output.answers import options_of, refuse_given
 from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON
-from p2p_labeldp.config import Config, from_mapping, load, unused_keys
-from p2p_labeldp.config.clusters import check_one_of
+from p2p_labeldp.config import Config, protection, sources
+from p2p_labeldp.config.changes import Change, parsed
 from p2p_labeldp.config.data import TABLE_SUFFIXES
-from p2p_labeldp.config.given import Given
-from p2p_labeldp.config.reading import saved_settings
-from p2p_labeldp.config.saved_runs import SavedSettings
+from p2p_labeldp.config.entry_points import ENTRY_POINTS
+from p2p_labeldp.config.origins import DEFAULTS, Origin
+from p2p_labeldp.config.resolved import Resolved
+from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import class_lists
 from p2p_labeldp.errors import ConfigurationError, renaming_field
@@ -107,8 +106,7 @@ class Subject:
         seed: Seed of all random choices. None takes them from the operating system.
         options: Option that sets each configuration key, for error messages.
         changes: The values of ``--set``, followed by the options of ``OF_BOTH`` in the same form.
-        given: The keys that the user gave, in the file or on the command line.
-        saved: The saved run that is repeated, if any.
+        resolved: The same settings with their origins.
     """
 
     title: str
@@ -118,37 +116,25 @@ class Subject:
     seed: int | None
     options: Mapping[str, str]
     changes: Sequence[str] = ()
-    given: Given = field(default_factory=Given)
-    saved: SavedSettings | None = None
+    resolved: Resolved = field(default_factory=lambda: Resolved.guessed(DEFAULTS))
 
     @property
     def has_table(self) -> bool:
         """Whether the rows are those of a user's table, wherever it was named."""
         return self.config.data.csv is not None
 
-    @property
-    def file(self) -> str | None:
-        """Name or path of the configuration; None for a table."""
-        return None if self.own else self.title
-
     def check_keys(self, use: Use, say: Callable[[str], None] | None = None) -> None:
         """Refuses the given keys that have no effect, or warns of them through ``say``, by default on stderr."""
-        if self.saved is not None:
-            saved_source.check_pipeline(self.saved, use)
         with renaming_field(self.options):
-            warn_of_keys(self.config, use, self.given, say)
+            warn_of_keys(self.resolved, use, say)
 
 
-def warn_of_keys(config: Config, use: Use, given: Given, say: Callable[[str], None] | None = None) -> None:
-    """Like ``Subject.check_keys``, for a configuration from another source."""
-    for sentence in unused_keys.check(config, use, given):
-        warning = given.with_typed_names(sentence)
-        if say is None:
-            from p2p_labeldp.reports.terminal import layout  # only now, because a peer starts without it
+def warn_of_keys(resolved: Resolved, use: Use, say: Callable[[str], None] | None = None) -> None:
+    """Like ``Subject.check_keys``, for settings without data."""
+    for warning in protection.check(resolved, use):
+        from p2p_labeldp.reports.terminal import layout  # only now, because a peer starts without it
 
-            layout.say(f"warning: {warning}")
-        else:
-            say(f"warning: {warning}")
+        (say or layout.say)(f"warning: {warning}")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -183,76 +169,56 @@ class TableOptions:
         *,
         seed: int | None,
         overrides: list[str] | None,
-        deployed: bool = False,
-        shortcuts: Shortcuts | None = None,
+        command: str = "run",
+        more: Sequence[Change] = (),
     ) -> Subject:
-        """Checks the options and returns the configuration that they select, as ``config.load``. Reads no data.
+        """Checks the options and returns the configuration that they select. Reads no data.
 
-        ``shortcuts`` has the name and value of the command's further options that set a key, by this key.
+        ``more`` has the further options of the ``command`` that set a key.
         """
-        csv = self.csv
-        data = {"label": self.label, **self._reading_options()}
+        csv, csv_name = self.csv, "--csv"
         if csv is None and configuration is not None and configuration.lower().endswith(TABLES):
-            csv = configuration
-            configuration = None
-        elif (csv or any(data.values())) and configured_table.exists(configuration, csv, overrides or ()):
-            overrides = [*configured_table.as_overrides(configuration, {"csv": csv, **data}), *(overrides or ())]
-            rest = replace(self, **dict.fromkeys(("csv", "label", *_READING)))
-            return rest.subject(configuration, seed=seed, overrides=overrides, deployed=deployed, shortcuts=shortcuts)
-        saved = saved_settings(configuration if csv is None else None)
-        if not deployed:
-            overrides = [*saved_source.simulating_overrides(saved), *(overrides or ())]
-        changes = list(overrides or [])
-        typed = self.typed_settings(shortcuts or {}, changes)
-        of_table = OF_A_TABLE if self.csv is not None else {**OF_A_TABLE, "data.csv": "TABLE"}
-        options = _options({} if csv is None else {**of_table, **OF_BOTH}, typed=typed, overrides=changes)
-        changes += as_overrides(typed)
-        if csv is None:
-            refuse_given(data, "given without --csv; add --csv FILE")
-        elif configuration is not None:
+            csv, csv_name, configuration = configuration, "TABLE", None
+        own = csv is not None and configuration is None
+        title = configuration or csv or DEFAULT
+        data = {"label": self.label, **self._reading_options()}
+        settings = [*map(parsed, overrides or ()), *more, *self.changes()]
+        if own and command == "learner":
+            # A configuration with a table must name a label, but a learner reads no column as such.
+            source, data["label"] = sources.of_table(label="label"), None
+        elif own and self.label is None:
+            raise missing_label(title)
+        else:
+            source = sources.of_table() if own else sources.read(title)
+        if csv is not None and configuration in sources.known() and source.saved is None:
             raise ConfigurationError(f"given together with {configuration!r}; leave one of them out", field="--csv")
-        elif self.label is None:
-            raise missing_label(csv)
-        own = csv is not None
-        title = csv or configuration or DEFAULT
-        with renaming_field(options):
-            check_one_of(self.cluster_size, self.clusters, count_name="--clusters")
-            sections = {"data": {"csv": csv, **data}, "clusters": {"count": 1}}
-            if own:
-                chosen = from_mapping(sections, changes, deployed=deployed)
-            else:
-                chosen = load(title, changes, deployed=deployed)
-        has_count = any(change.partition("=")[0].strip() == "clusters.count" for change in changes)
-        fixed = not own or has_count or chosen.clusters.size is not None
-        # The label of a deployed learner's table can be a placeholder, which the user has not typed.
-        reading = {"csv": csv, **(self._reading_options() if deployed else data)}
-        earlier = {f"data.{name}": (of_table[f"data.{name}"], value) for name, value in reading.items()}
-        given = Given.of(chosen, None if own else title, overrides or (), typed, earlier=earlier)
-        if saved is not None:
-            saved_source.check_data(saved, chosen, given, deployed=deployed)
-            seed = saved_source.seed_of(saved, chosen, given, deployed=deployed) if seed is None else seed
-        elif seed is None and chosen.data.csv is None:
-            seed = 0
+        if csv is None:
+            self._check_reading_options(title, has_table=source.has_table(settings))
+
+        of_table = {**OF_A_TABLE, "data.csv": csv_name}
+        reading = [
+            Change(f"data.{name}", value, of_table[f"data.{name}"]) for name, value in {"csv": csv, **data}.items()
+        ]
+        resolved = resolve(source, [*reading, *settings], ENTRY_POINTS[command], seed=seed)
         return Subject(
             title=title,
-            config=chosen,
+            config=resolved.config,
             own=own,
-            fixed=fixed,
-            seed=seed,
-            options=options,
-            changes=changes,
-            given=given,
-            saved=saved,
+            fixed=not own or resolved.origins[CLUSTERS.key] is not Origin.CHOSEN,
+            seed=resolved.seed,
+            options={**OF_ROUNDS, **({**of_table, **OF_BOTH} if own else {}), **resolved.names},
+            changes=[change.override for change in resolved.changes if not (own and change in reading)],
+            resolved=resolved,
         )
 
-    def typed_settings(self, shortcuts: Shortcuts, overrides: Sequence[str]) -> Shortcuts:
-        """Returns the given options that set a key: those of this group, and those among ``shortcuts``."""
-        own = {one.key: (one.option, getattr(self, one.name)) for one in (CLUSTERS, CLUSTER_SIZE, EPSILON)}
-        options = (*shortcuts.items(), *own.items())  # both can have a key, as with --epsilons and --epsilon
-        typed = {key: (option, value) for key, (option, value) in options if value is not None}
-        refuse_other_value(CLUSTER_SIZE, self.cluster_size, overrides)
-        refuse_flip_with_epsilon(typed, overrides)
-        return typed
+    def changes(self) -> list[Change]:
+        """Returns the options for clusters and epsilon, for the resolver."""
+        return [Change(one.key, getattr(self, one.name), one.option) for one in (CLUSTERS, CLUSTER_SIZE, EPSILON)]
+
+    def _check_reading_options(self, configuration: str, *, has_table: bool) -> None:
+        """Refuses these options if the configuration has no table. Otherwise they apply, as its notes advise."""
+        if not has_table:
+            refuse_given({"label": self.label, **self._reading_options()}, "given without --csv; add --csv FILE")
 
     def _reading_options(self) -> dict[str, Any]:
         """Returns the given options that say how the table is read, as the section ``data`` has them."""
@@ -287,19 +253,6 @@ def _columns_of(csv: str) -> str:
     except ConfigurationError:
         return ""
     return f"; the table (FILE or --csv) has {', '.join(names[:20])}{', ...' if len(names) > 20 else ''}"
-
-
-def _options(known: Mapping[str, str], *, typed: Shortcuts, overrides: Sequence[str]) -> dict[str, str]:
-    """Maps configuration keys to the command-line options that set them, so that errors can name the option.
-
-    A key that was given with ``--set`` keeps its own name.
-    """
-    overridden = {override.partition("=")[0].strip() for override in overrides}
-    return {
-        **OF_ROUNDS,
-        **{key: option for key, option in known.items() if key not in overridden},
-        **{key: option for key, (option, _) in typed.items()},  # they are applied last
-    }
 
 
 def separator_of(text: str | None) -> str | None:

@@ -8,12 +8,11 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import NamedTuple, TypeVar
 
-from msgspec import structs
-
 from p2p_labeldp.cli.options.data_source import Subject
 from p2p_labeldp.config import Config, unused_keys
+from p2p_labeldp.config.changes import as_options
 from p2p_labeldp.config.fields import Default
-from p2p_labeldp.config.overrides import as_options
+from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import fitting, sharing
@@ -43,7 +42,7 @@ def choose_and_announce(source: Subject, use: Use, *, peers: int, is_watched: bo
     engine, config, note = choose(source, use, peers=peers, is_watched=is_watched)
     if note:
         layout.say(f"note: {note}")
-    for key in unused_keys.lost_on(engine, config, replace(use, engine=table.DEFAULT), source.given):
+    for key in unused_keys.lost_on(engine, config, replace(use, engine=table.DEFAULT), source.resolved.given):
         layout.say(f"warning: {key} has no effect on the {engine} engine")
     return engine, config
 
@@ -66,7 +65,7 @@ def choose(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -
 
     engine = "population"
     note = f"{peers:,} peers are too many for a process each, so they run on the "
-    if keys := unused_keys.needing_peers(config, use, source.given):
+    if keys := unused_keys.needing_peers(config, use, source.resolved.given):
         _check_virtual_memory(config, limits, peers, needed_by=keys[0])
         engine = "virtual"
         note += f"virtual engine, which {keys[0]} needs"
@@ -100,7 +99,7 @@ def _as_typed(setting: str) -> str:
 
 def can_fall_back(engine: str, source: Subject) -> bool:
     """Returns whether all given settings that have an effect on this engine would keep it on ``population``."""
-    return not unused_keys.lost_on("population", source.config, Use("run", engine=engine), source.given)
+    return not unused_keys.lost_on("population", source.config, Use("run", engine=engine), source.resolved.given)
 
 
 def _starts_as_processes(limits: MachineLimits, peers: int, setting: int) -> bool:
@@ -117,7 +116,7 @@ def _on_shared_processes(config: Config, limits: MachineLimits, peers: int, *, n
             f"given, which needs real processes, but {peers:,} peers are too many for them; leave it out{remedies}",
             field=needed_by,
         )
-    shared = structs.replace(config, network=structs.replace(config.network, peers_per_process=packed))
+    shared = with_value(config, "network.peers_per_process", packed)
     note = (
         f"{peers:,} peers are too many for a process each, and {needed_by} needs real processes, so they share"
         f" {sharing.processes(peers, packed)}; the round is much faster without it"

@@ -13,7 +13,7 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.network.options import policy_of as policy_of
-from p2p_labeldp.reports.epsilon_scale import NEGLIGIBLE_ABOVE
+from p2p_labeldp.results.epsilon_scale import NEGLIGIBLE_ABOVE
 
 if TYPE_CHECKING:
     from p2p_labeldp.protocol.peer.policy import Policy

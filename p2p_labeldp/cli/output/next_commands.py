@@ -90,21 +90,21 @@ def with_configuration(
     The measurement always has a fixed flip probability, because epsilon falls with the cluster size only then. It is
     that of the user's configuration if they wrote or changed one, and otherwise the quick one.
     """
-    from p2p_labeldp.config.overrides import as_options
-    from p2p_labeldp.config.reading import known, parsed
+    from p2p_labeldp.config.changes import as_options, parsed
     from p2p_labeldp.config.scopes import SCOPES
+    from p2p_labeldp.config.sources import known
     from p2p_labeldp.config.uses import Use
 
     def chosen(use: Use, settings: Sequence[str]) -> list[str]:
         """Returns the configuration, with those settings that the next command does not ignore."""
-        scopes = {setting: SCOPES.get(parsed(setting)[0]) for setting in settings}
+        scopes = {setting: SCOPES.get(parsed(setting).key) for setting in settings}
         used = [setting for setting, scope in scopes.items() if scope is None or use in scope.uses]
         return [as_argument(configuration), *as_options(used)]
 
     # A deployment gets the number of peers from --peers, and a measurement needs all rows for its large clusters.
-    has_chosen_peers = any(parsed(setting)[0] == "data.peers" for setting in settings)
-    settings = [setting for setting in settings if parsed(setting)[0] != "data.peers"]
-    without_target = [setting for setting in settings if parsed(setting)[0] != "mechanism.target_epsilon"]
+    has_chosen_peers = any(parsed(setting).key == "data.peers" for setting in settings)
+    settings = [setting for setting in settings if parsed(setting).key != "data.peers"]
+    without_target = [setting for setting in settings if parsed(setting).key != "mechanism.target_epsilon"]
     measured = chosen(Use("measure", engine="population"), without_target)
     if measured == [configuration] and configuration in known():
         measure = _quick_measurement_words()

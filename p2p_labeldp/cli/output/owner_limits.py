@@ -13,7 +13,7 @@ from p2p_labeldp.experiment import tolerated_colluders
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.reports.chances import about_guessing
-from p2p_labeldp.reports.epsilon_scale import STRONG_UP_TO
+from p2p_labeldp.results.epsilon_scale import STRONG_UP_TO
 from p2p_labeldp.wording import counted, rounded_up
 
 OF_AN_OPEN_ROUND = "The learner could add members of its own, and only --max-local-epsilon E holds against them."

@@ -14,10 +14,10 @@ from p2p_labeldp.deployment import peer_limits
 from p2p_labeldp.optional.updates import updates_table
 from p2p_labeldp.optional.updates.update_plan import UpdatesPlan
 from p2p_labeldp.reports import privacy_answer
-from p2p_labeldp.reports.rounding import places_up
 from p2p_labeldp.reports.terminal import layout, privacy_section
 from p2p_labeldp.results import worst_cluster
 from p2p_labeldp.results.peer_guarantee import proof_of_sum
+from p2p_labeldp.results.rounding import places_up
 
 if TYPE_CHECKING:
     from p2p_labeldp.config import Config

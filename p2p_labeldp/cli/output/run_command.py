@@ -3,8 +3,7 @@
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.output.next_commands import as_argument
 from p2p_labeldp.config import Config
-from p2p_labeldp.config.overrides import as_options
-from p2p_labeldp.config.reading import parsed
+from p2p_labeldp.config.changes import as_options, parsed
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.user_tables.ready_command import reading_options
@@ -26,7 +25,7 @@ def settings(source: data_source.Subject, config: Config, *, engine: str, withou
     """
     used = []
     for setting in source.changes:
-        key = parsed(setting)[0]
+        key = parsed(setting).key
         if not key.startswith(without) and SCOPES[key].includes(config, Use("run", engine=engine)):
             used.append(setting)
     return as_options(used)

@@ -16,7 +16,7 @@ from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.common_settings import EPSILON
 from p2p_labeldp.config import epsilon_list
-from p2p_labeldp.config.reading import parsed
+from p2p_labeldp.config.changes import Change, parsed
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
@@ -101,9 +101,10 @@ class CompareOptions(Options):
     @cached_property
     def source(self) -> data_source.Subject:
         """The configuration or table, with the settings of all options. Of ``--epsilons``, it has the smallest."""
-        smallest = {EPSILON.key: ("--epsilons", min(self.epsilon_list, default=None))}
-        shortcuts = {**self.settings.shortcuts(self.overrides), **smallest}
-        return self.table.subject(self.configuration, seed=self.seed, overrides=self.overrides, shortcuts=shortcuts)
+        more = [*self.settings.changes(), Change(EPSILON.key, min(self.epsilon_list, default=None), "--epsilons")]
+        return self.table.subject(
+            self.configuration, seed=self.seed, overrides=self.overrides, command="compare", more=more
+        )
 
     def check(self) -> None:
         if self.epsilons is not None:
@@ -115,7 +116,7 @@ class CompareOptions(Options):
         self.source.check_keys(Use("compare"))
 
     def _refuse_single_epsilon(self) -> None:
-        is_set = dict(map(parsed, self.overrides or ())).get(EPSILON.key) is not None
+        is_set = {one.key: one.value for one in map(parsed, self.overrides or ())}.get(EPSILON.key) is not None
         if is_set or self.table.epsilon is not None:
             other = f"--set {EPSILON.key}" if is_set else EPSILON.option
             raise ConfigurationError(f"given together with {other}; give all values in --epsilons", field="--epsilons")

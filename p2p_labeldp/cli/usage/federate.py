@@ -1,6 +1,6 @@
 """The help and the options of ``federate``."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import cached_property
 from typing import Annotated
 
@@ -11,6 +11,8 @@ from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.flattening import Options, Usage
 from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output import answers
+from p2p_labeldp.config import repeats
+from p2p_labeldp.config.changes import Change
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import renaming_field
@@ -113,20 +115,22 @@ class FederateOptions(Options):
     @cached_property
     def source(self) -> data_source.Subject:
         """The configuration or table, with the settings of all options."""
-        return replace(self.table, epsilon=None).subject(
+        return self.table.subject(
             self.configuration or (None if self.table.csv else DEFAULT),
             seed=self.seed if "seed" in self.given else None,  # a table has no seed unless one is given
             overrides=self.overrides,
-            shortcuts={
-                "updates.central_epsilon": ("--epsilon", self.table.epsilon),
-                "updates.public_table": ("--public-table", self.public_table),
-                **self.settings.shortcuts(self.overrides),
-            },
+            command="federate",
+            more=[Change("updates.public_table", self.public_table, "--public-table"), *self.settings.changes()],
         )
 
     @property
+    def fixed_engine(self) -> str | None:
+        """The engine of ``--engine``, or else that of a saved run; None if it is left to the command."""
+        return self.engine if "engine" in self.given else repeats.engine_of(self.source.resolved)
+
+    @property
     def use(self) -> Use:
-        return Use("federate", "updates", self.engine)
+        return Use("federate", "updates", self.fixed_engine or self.engine)
 
     def check(self) -> None:
         with renaming_field(self.source.options):

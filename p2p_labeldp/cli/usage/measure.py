@@ -9,8 +9,9 @@ import typer
 from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.options import data_source, measuring, size_sweep
 from p2p_labeldp.cli.options.flattening import Options, Usage
-from p2p_labeldp.cli.options.settings import Settings, Shortcuts
+from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output import answers
+from p2p_labeldp.config.changes import Change
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.errors import ConfigurationError
 
@@ -118,15 +119,17 @@ class MeasureOptions(Options):
 
     @cached_property
     def source(self) -> data_source.Subject:
-        """The configuration or table, with the settings of all options but ``--mechanism``."""
+        """The configuration or table, with the settings of all options."""
         is_replaced = self.table.csv is not None and self.configuration == data_source.DEFAULT
         configuration = None if is_replaced else self.configuration
-        return self.table.subject(configuration, seed=self.seed, overrides=self.overrides, shortcuts=self.shortcuts)
+        more = self.settings.changes()
+        if self.mechanism is not None:
+            from p2p_labeldp.api import own_mechanism  # only now, because it is slow to import
 
-    @cached_property
-    def shortcuts(self) -> Shortcuts:
-        """The given options that set a key."""
-        return self.table.typed_settings(self.settings.shortcuts(self.overrides), self.overrides or ())
+            with answers.refusing("mechanism"):
+                kind, _ = own_mechanism.audited(self.mechanism)
+            more.append(Change("mechanism.kind", kind and kind.key, "--mechanism"))
+        return self.table.subject(configuration, seed=self.seed, overrides=self.overrides, command="measure", more=more)
 
     @cached_property
     def cluster_sizes(self) -> list[int]:

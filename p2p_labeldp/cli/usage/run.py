@@ -9,11 +9,13 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from p2p_labeldp.cli.help_layout import Layout
-from p2p_labeldp.cli.options import data_source, saved_source
+from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.dashboard import DashboardPlace, Watchable, check_watchable
 from p2p_labeldp.cli.options.flattening import Options, Usage
 from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output import answers
+from p2p_labeldp.config import repeats
+from p2p_labeldp.config.changes import Change
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError, renaming_field
@@ -95,17 +97,15 @@ class RunOptions(Options):
     @cached_property
     def source(self) -> data_source.Subject:
         """The configuration or table, with the settings of all options."""
-        mechanism = {"mechanism.kind": ("--mechanism", self.kind and self.kind.key)}
-        shortcuts = {**mechanism, **self.settings.shortcuts(self.overrides)}
-        return self.table.subject(self.configuration, seed=self.seed, overrides=self.overrides, shortcuts=shortcuts)
+        more = [Change("mechanism.kind", self.kind and self.kind.key, "--mechanism"), *self.settings.changes()]
+        return self.table.subject(self.configuration, seed=self.seed, overrides=self.overrides, more=more)
 
     @cached_property
     def fixed_engine(self) -> str | None:
         """The engine of ``--engine``, or else that of a saved run; None if it is left to the command."""
         if "engine" in self.given:
             return self.engine
-        source = self.source
-        return None if self.dashboard else saved_source.engine_of(source.saved, source.config, source.given)
+        return None if self.dashboard else repeats.engine_of(self.source.resolved)
 
     def check(self) -> None:
         source = self.source

@@ -59,14 +59,17 @@ def checked_name(label: str, rows: Rows) -> str:
 
     The error depends on the cells, so ``rows`` must not be the protected rows of private updates.
     """
-    hint = ""
-    if rows.find(label) is None:
-        holders = [repr(short(name, 60)) for name in rows.names if _rows_with(label, rows.column(name))]
-        more = " and others" if holders[3:] else ""
-        hint = f" it is a value of {' and '.join(holders[:3])}{more}, so name its column;" if holders else ""
+    hint = about_value(label, rows) if rows.find(label) is None else ""
     name = check_column(label, rows, FIELD, hint=hint)
     refuse_row_as_names(rows, label=name)
     return name
+
+
+def about_value(label: str, rows: Rows) -> str:
+    """Returns the part of an error that names the columns with this value; empty if there are none."""
+    holders = [repr(short(name, 60)) for name in rows.names if _rows_with(label, rows.column(name))]
+    more = " and others" if holders[3:] else ""
+    return f" it is a value of {' and '.join(holders[:3])}{more}, so name its column;" if holders else ""
 
 
 def refuse_row_as_names(rows: Rows, *, label: str) -> None:

@@ -9,8 +9,8 @@ import bisect
 import logging
 import math
 
+from p2p_labeldp.config.changes import as_options
 from p2p_labeldp.config.fields import Default
-from p2p_labeldp.config.overrides import as_options
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import capacity, sharing
 from p2p_labeldp.errors import ConfigurationError

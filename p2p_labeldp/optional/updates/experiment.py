@@ -15,15 +15,19 @@ import numpy as np
 
 from p2p_labeldp import randomness
 from p2p_labeldp.config import Config, Updates, config_hash, unused_keys
+from p2p_labeldp.config.origins import Origin, default_of, with_value
+from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.datasets.split import constant_accuracy, require_held_out
+from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import check_engine as check_engine
 from p2p_labeldp.engines.processes import fitting
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.events import Event
+from p2p_labeldp.experiment import repeat_check
 from p2p_labeldp.optional.updates import guarantees, masking, table_settings, table_split
 from p2p_labeldp.optional.updates.accounting.epsilon import (
     PeerLedger,
@@ -221,6 +225,26 @@ def prepare(
             simulated_clock=config.network.clock == "simulated",
         ),
     )
+
+
+def prepare_resolved(
+    resolved: Resolved, *, engine: str, data_directory: str | None = None, own: TableSplit | None = None
+) -> Prepared:
+    """Calls ``prepare``. What the program chose for a saved run is chosen again if the data or the peers differ."""
+    config, given, saved = resolved.config, resolved.fixed_updates, resolved.source.saved
+
+    def read(settings: Config) -> tuple[int, TableReading]:
+        table = table_split.of_config(settings, seed=resolved.seed)
+        return len(table.split(settings.data.peers).train_labels), table.public.reading
+
+    repeat_check.check_seed(resolved, read)
+    if saved is not None and saved.origins and config.data.csv and resolved.has_other_data(read(config)[0]):
+        for name in table_settings.NAMES:
+            key = f"updates.{name}"
+            if resolved.origins[key] in (Origin.DEFAULT, Origin.CHOSEN) and key not in resolved.names:
+                config = with_value(config, key, default_of(key))
+                given -= {name}
+    return prepare(config, engine=engine, seed=resolved.seed, data_directory=data_directory, given=given, own=own)
 
 
 def refuse_masks(config: Config) -> None:

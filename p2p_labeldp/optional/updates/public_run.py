@@ -14,7 +14,9 @@ from msgspec.structs import replace
 
 from p2p_labeldp import config as configs
 from p2p_labeldp.config import Config, unused_keys
+from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.uses import Use
+from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network import options
 from p2p_labeldp.optional.updates import experiment, table_settings
@@ -57,6 +59,10 @@ class PublicRun(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
         has_deadline = self.config.exchange.deadlines.join is not None or self.config.updates.round_seconds is not None
         return 0.0 if has_deadline else PATIENCE_SECONDS
 
+    @property
+    def reading(self) -> TableReading:
+        return self.public.reading
+
     def parameters(self) -> FederationTerms:
         """Returns the parameters of the manifest. The search for the noise can take seconds.
 
@@ -94,10 +100,10 @@ def check_deployable(config: Config) -> None:
         )
 
 
-def prepared_for(config: Config, *, given: frozenset[str]) -> experiment.Prepared:
-    """Reads the data of a configuration as ``federate`` does without a seed. ``given`` has the user's own keys."""
-    check_deployable(config)
-    return experiment.prepare(config, engine=_ENGINE, seed=None, given=given)
+def prepared_for(resolved: Resolved) -> experiment.Prepared:
+    """Reads the data of a configuration as ``federate`` does without a seed."""
+    check_deployable(resolved.config)
+    return experiment.prepare_resolved(resolved, engine=_ENGINE)
 
 
 def of(prepared: experiment.Prepared) -> PublicRun:
@@ -114,8 +120,8 @@ def of_public_rows(config: Config, public: PublicRows, *, given: frozenset[str])
     return PublicRun(config=_without_data(chosen, peers), public=public)
 
 
-def read(file: str, overrides: list[str]) -> PublicRun:
-    """Reads a file of ``PublicRun.to_json``. ``overrides`` change its settings, as in ``config.load``.
+def read(file: str) -> PublicRun:
+    """Reads a file of ``PublicRun.to_json``.
 
     Raises:
         ConfigurationError: The file cannot be read, or a setting is not allowed.
@@ -132,8 +138,7 @@ def read(file: str, overrides: list[str]) -> PublicRun:
     except (OSError, ValueError, RecursionError) as exc:
         why = exc.strerror if isinstance(exc, OSError) else f"{exc}; `p2p-labeldp deploy` writes such files"
         raise ConfigurationError(f"{file!r} can't be read: {why}", field="configuration") from exc
-    settings = msgspec.json.decode(configs.canonical_json(run.config))
-    return replace(run, config=configs.from_mapping(settings, overrides, deployed=True))
+    return run
 
 
 def _peers_of(config: Config) -> int:

@@ -9,7 +9,8 @@ from typing import Any
 
 import msgspec
 
-from p2p_labeldp.config import Config, canonical_json, from_mapping
+from p2p_labeldp.config import Config, from_mapping
+from p2p_labeldp.config.saved_runs import ORIGINS
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.optional.updates import experiment, shared_result, statement
@@ -25,7 +26,7 @@ def save(done: Finished, directory: RunDirectory, *, keys: Keys | None = None, m
 
     A learner with secret ``keys`` signs the guarantee, and adds its signed ``manifest`` as evidence.
     """
-    contents = {"config.json": canonical_json(done.config), **saved_model.files_of(done.model)}
+    contents = {**directory.files_of(done.config), **saved_model.files_of(done.model)}
     contents[statement.RESULT] = shared_result.to_json(done.result, indent=2) + "\n"
     covered = {name: data.encode() if isinstance(data, str) else data for name, data in contents.items()}
     directory.write_files({**statement.files(done, covered, keys=keys, manifest=manifest), **covered})
@@ -51,7 +52,7 @@ def load(directory: str | Path) -> tuple[Finished, dict[str, bytes]]:
         )
     stated = statement.verify(folder / content.NAME).statement
     model = saved_model.load(folder)
-    names = [content.NAME]
+    names = [content.NAME, ORIGINS] if (folder / ORIGINS).is_file() else [content.NAME]
     if stated.learner is not None:
         names.append(statement.EVIDENCE)
     names.extend(statement.COVERED)

@@ -17,6 +17,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
+from p2p_labeldp.config.saved_runs import ORIGINS
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, cause, refusing_path
 from p2p_labeldp.optional.updates.accounting.epsilon import Rounds
@@ -210,7 +211,7 @@ def _check_directory(statement: UpdateStatement, directory: Path) -> Iterator[Ch
                 yield passed(name, "as stated")
         except OSError as exc:
             yield failed(name, f"cannot be read: {exc.strerror}")
-    known = {*COVERED, content.NAME}
+    known = {*COVERED, content.NAME, ORIGINS}
     if statement.learner is not None:
         known.add(EVIDENCE)
         learner_id = bytes.fromhex(statement.learner) if _has_hex_learner_id(statement) else b""

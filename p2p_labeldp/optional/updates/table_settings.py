@@ -16,6 +16,8 @@ import msgspec
 from p2p_labeldp.config import Config, Updates
 from p2p_labeldp.optional.updates.public_rows import PublicRows
 
+NAMES = ("rounds", "sampling_rate", "learning_rate", "budget")
+"""The keys of ``updates`` that are chosen."""
 _PEERS_FOR_UNIT_STEP = 300
 _NARROW = 50  # parameters; with more, the learner's noise on each grows with the root of their number
 _LONGEST_STEP = 2.0

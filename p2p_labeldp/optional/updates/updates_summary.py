@@ -4,9 +4,10 @@ import math
 
 from p2p_labeldp.optional.updates.guarantees import compared_rows, large_delta
 from p2p_labeldp.optional.updates.shared_result import LOCAL_ADVERSARY, SharedResult
-from p2p_labeldp.reports import epsilon_scale, explanations, privacy_answer
+from p2p_labeldp.reports import explanations, privacy_answer
 from p2p_labeldp.reports.privacy_answer import Statement
-from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.results import epsilon_scale
+from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.results.statement import Engine
 from p2p_labeldp.wording import counted
 

@@ -13,12 +13,13 @@ from functools import cache
 from importlib import resources
 from typing import Any
 
-from p2p_labeldp.reports import epsilon_scale, losses, privacy_answer
+from p2p_labeldp.reports import losses, privacy_answer
 from p2p_labeldp.reports.html.text_sections import tree_of
-from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal import result_table
 from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSection, is_warning
+from p2p_labeldp.results import epsilon_scale
 from p2p_labeldp.results.result import Result
+from p2p_labeldp.results.rounding import digits_up, places_up
 
 SCRIPTS = ("drawing", "panels", "timeline", "gossip", "graph", "page")
 """Files of the script, in the order of their dependencies."""

@@ -7,10 +7,10 @@ from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.reports.html import markup, svg_charts
 from p2p_labeldp.reports.html.svg_charts import Row, Series
 from p2p_labeldp.reports.plots import Band
-from p2p_labeldp.reports.rounding import places_up
 from p2p_labeldp.results import privacy_curves
 from p2p_labeldp.results.privacy_curves import Profile
 from p2p_labeldp.results.risk_figures import RiskFigures, share_interval
+from p2p_labeldp.results.rounding import places_up
 from p2p_labeldp.results.saved_run import Phase, SavedRun
 
 CONFIDENCE = 0.95

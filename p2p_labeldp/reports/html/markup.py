@@ -6,10 +6,11 @@ from importlib import resources
 import jinja2
 
 from p2p_labeldp.remedies import plainly
-from p2p_labeldp.reports import epsilon_scale, explanations
+from p2p_labeldp.reports import explanations
 from p2p_labeldp.reports.html import svg_charts
 from p2p_labeldp.reports.html.svg_charts import Drawing
-from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.results import epsilon_scale
+from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.wording import with_joiners
 
 STYLE = resources.files(__package__).joinpath("templates", "page.css").read_text("utf-8")

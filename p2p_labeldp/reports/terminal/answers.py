@@ -10,10 +10,10 @@ from typing import Any
 
 from p2p_labeldp.reports import failed_checks, measurements
 from p2p_labeldp.reports.privacy_answer import METHODS
-from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal import layout, privacy_section
 from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, TextTable, Tone
 from p2p_labeldp.results.adversaries import RuleClaims, name_of, rule_of
+from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.wording import counted
 
 _ALL_TAKE_PART = (

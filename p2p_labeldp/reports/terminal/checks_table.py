@@ -2,9 +2,9 @@
 
 from collections.abc import Sequence
 
-from p2p_labeldp.reports import epsilon_scale
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, Tone
+from p2p_labeldp.results import epsilon_scale
 from p2p_labeldp.results.statement.check_result import Check, Status
 from p2p_labeldp.wording import counted
 

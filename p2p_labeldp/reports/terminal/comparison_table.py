@@ -9,9 +9,9 @@ from typing import Any
 
 from p2p_labeldp.mechanisms import kinds, uniform_rr
 from p2p_labeldp.reports.chances import FALSE_ALARMS, found_in_100
-from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSection, TextTable, Tone
+from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.results.verdict import hardly_beats
 
 Record = Mapping[str, Any]

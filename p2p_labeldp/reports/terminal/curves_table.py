@@ -7,9 +7,9 @@ from collections.abc import Iterator, Sequence
 
 from p2p_labeldp.reports import curve_lines
 from p2p_labeldp.reports.curve_lines import CONSTANT, METRIC_NAMES, NO_PRIVACY, Line, Record
-from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal import comparison_table, layout
 from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSection, TextTable, Tone
+from p2p_labeldp.results.rounding import digits_up, places_up
 
 _MOST_COLUMNS = 7
 _TABLE_WIDTH = 78

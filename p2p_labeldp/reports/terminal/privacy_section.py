@@ -9,13 +9,14 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.remedies import Reader
-from p2p_labeldp.reports import chances, epsilon_scale, privacy_answer
+from p2p_labeldp.reports import chances, privacy_answer
 from p2p_labeldp.reports.privacy_answer import Claims, Protection
-from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, TextTable, Tone, warning
+from p2p_labeldp.results import epsilon_scale
 from p2p_labeldp.results.adversaries import LEARNER, RULES, name_of
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.results.result import Result
+from p2p_labeldp.results.rounding import digits_up, places_up
 
 TITLE = "Privacy"
 PUBLIC_FEATURES = "The features are public."

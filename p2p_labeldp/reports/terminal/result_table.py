@@ -8,10 +8,10 @@ from collections.abc import Iterator, Sequence
 
 from p2p_labeldp.remedies import Reader
 from p2p_labeldp.reports import losses, summary
-from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal import layout, privacy_section
 from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSection, TextTable, Tone
 from p2p_labeldp.results.result import ClusterResult, Result
+from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.results.turnout import count_stranded
 from p2p_labeldp.results.verdict import Usefulness, Verdict
 from p2p_labeldp.wording import counted, printable

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from p2p_labeldp.config import written
+from p2p_labeldp.config.saved_runs import ORIGINS
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
@@ -89,7 +90,7 @@ def further_files(statement: Statement, directory: Path) -> Iterator[Check]:
     present = [name for name in _MODEL_FILES if name in names]
     if present or statement.model:
         yield _model(statement, directory, present)
-    if others := sorted(names.difference(_CHECKED_FILES, _MODEL_FILES)):
+    if others := sorted(names.difference(_CHECKED_FILES, _MODEL_FILES, [ORIGINS])):  # origins claim nothing
         more = f" and {len(others) - _NAMED_FILES} more" if len(others) > _NAMED_FILES else ""
         yield unchecked("other files", f"the statement does not cover {', '.join(others[:_NAMED_FILES])}{more}")
 

@@ -75,7 +75,8 @@ def test_a_frame_is_read_by_name_and_the_commands_read_the_saved_model(tmp_path,
         ({"X": X, "y": Y, "data": "digits"}, "data: given together with X"),
         ({"X": X, "y": Y, "public": X}, "public: a pair"),
         ({"X": X, "y": Y, "public": (X[:, :2], Y)}, "X: 3 features given; 2 are needed"),
-        ({"X": X, "y": Y, "settings": {"data.leave_out": ["a"]}}, "settings: data.leave_out applies to files"),
+        ({"X": X, "y": Y, "settings": {"data.leave_out": ["a"]}}, "data.leave_out: 'a' given, but an array"),
+        ({"X": X, "y": Y, "settings": {"data.keep": ["a"]}}, "settings: data.keep applies to files"),
         ({"X": X, "y": Y, "settings": {"clusters.count": 3}}, "has no effect on private updates"),
         ({"X": X, "y": Y, "seed": -1}, "seed: -1 given"),
     ],
@@ -90,7 +91,7 @@ def test_epsilon_is_the_central_one():
     assert federate(X=X, y=Y, epsilon=np.float64(1), settings=QUICK).result.central.target_epsilon == 1
     with pytest.raises(ConfigurationError, match=r"^epsilon: -1"):
         federate(X=X, y=Y, epsilon=-1)
-    with pytest.raises(ConfigurationError, match=r"^epsilon: given together with updates.central_epsilon"):
+    with pytest.raises(ConfigurationError, match=r"^epsilon: 1 given, but settings\['updates.central_epsilon'\] is 2"):
         federate(X=X, y=Y, epsilon=1, settings={"updates.central_epsilon": 2})
 
 

@@ -23,7 +23,7 @@ from p2p_labeldp.results.statement import content
 
 pytestmark = pytest.mark.usefixtures("coarse_accountant")
 
-FILES = {"config.json", "columns.json", "model.npz", "guarantee.json", "result.json"}
+FILES = {"config.json", "origins.json", "columns.json", "model.npz", "guarantee.json", "result.json"}
 CLEAR = ["--epsilon=20", "--set=updates.epsilon_direction=20", "--set=updates.epsilon_magnitude=10", "--seed=1"]
 
 
@@ -122,7 +122,10 @@ def test_without_a_seed_no_number_comes_from_a_seeded_generator(capsys, monkeypa
 def test_shared_files_have_nothing_that_only_the_learner_may_know(capsys):
     options = ["--set=updates.rounds=2", "--set=updates.sampling_rate=1", "--set=updates.budget=30", "--out=run"]
     out, _ = federate(capsys, *options)
-    for text in (out, *(Path("run", name).read_text() for name in FILES - {"model.npz", "config.json"})):
+    for text in (
+        out,
+        *(Path("run", name).read_text() for name in FILES - {"model.npz", "config.json", "origins.json"}),
+    ):
         assert not re.search("cohort|participations|non_private|without privacy|majority|reconstruction|seconds", text)
     statement = json.loads(Path("run/guarantee.json").read_text())["statement"]
     assert statement["local"] == {
@@ -217,7 +220,7 @@ def test_verify_finds_a_changed_statement(capsys, change, failing):
 @pytest.mark.medium
 def test_verify_finds_changed_files(capsys):
     federate(capsys, "--out=run")
-    for name in FILES - {"guarantee.json"}:
+    for name in FILES - {"guarantee.json", "origins.json"}:
         file, data = Path("run", name), Path("run", name).read_bytes()
         file.write_bytes(data + b" ")
         assert checks(capsys, "run")[name] == "failed"

@@ -6,8 +6,9 @@ import pytest
 from support.results.example_runs import PRIVATE, changed
 
 from p2p_labeldp import simulate
-from p2p_labeldp.reports import epsilon_scale, losses, privacy_answer
+from p2p_labeldp.reports import losses, privacy_answer
 from p2p_labeldp.reports.dashboard.page import closing_of
+from p2p_labeldp.results import epsilon_scale
 
 
 def event_of(result):

@@ -19,7 +19,7 @@ from p2p_labeldp.events import (
 from p2p_labeldp.results.statement.evidence_checks import from_file
 
 OF_THE_LEARNER = (Opened, Exchanged, Surveyed, Signed, Listed, Pooled, Settled, Accepted, Rejected, Traffic)
-NAMELESS = ("config.json", "guarantee.json", "noisy.csv", "report.html", "result.json")
+NAMELESS = ("config.json", "guarantee.json", "noisy.csv", "origins.json", "report.html", "result.json")
 MODEL = ("columns.json", "model.npz")
 SHARES = {"result.json": '"label": "{}",\n      "share":', "report.html": "<p>share of &#39;{}&#39;:"}
 
@@ -34,7 +34,7 @@ def told(directory, ids, classes):
     """
     found = []
     files = {path.name: path.read_bytes() for path in directory.iterdir()}
-    assert set(files) - set(MODEL) == {*NAMELESS, "evidence.json", "facts.jsonl"}
+    assert {*files, "origins.json"} - set(MODEL) == {*NAMELESS, "evidence.json", "facts.jsonl"}  # a Config has none
     if "columns.json" in files:  # it lists all classes, which are public
         files["columns.json"] = json.dumps(json.loads(files["columns.json"]) | {"classes": []}).encode()
     for file, entry in SHARES.items():  # the shares of a single cluster list all classes too, each of them once

@@ -107,7 +107,10 @@ class Command(Entry):
             return None
         words = self.tables.get(data, data).split()
         for name, value in named.items():
-            words += [_option(name), ",".join(value) if isinstance(value, list) else str(value)]
+            if name == "classes":
+                value = ",".join(value)
+            for item in value if isinstance(value, list) else [value]:
+                words += [_option(name), str(item)]
         for override in as_overrides(settings):
             words += ["--set", override]
         return shlex.join([*self.name.split(), *words])

@@ -4,11 +4,10 @@ import json
 import re
 from pathlib import Path
 
+from p2p_labeldp.config import from_mapping
 from support.settings import workspace
 from support.settings.recorded_cases import SECTIONS
 from support.settings.stopped_calls import outcome_of, values_of
-
-from p2p_labeldp.config import from_mapping
 
 RECORD = Path(__file__).resolve().parents[2] / "config" / "settings_record.txt"
 

@@ -17,14 +17,14 @@ from importlib import import_module
 from pathlib import Path
 
 import pytest
-from support.settings import workspace
-from support.settings.entries import FILE, PIPE
 
 import p2p_labeldp
 from p2p_labeldp import Config, LabelDPError, experiment
 from p2p_labeldp.cli import app
 from p2p_labeldp.config.fields import walk
 from p2p_labeldp.runtime.address import Address
+from support.settings import workspace
+from support.settings.entries import FILE, PIPE
 
 FIELDS = {key: one for key, one in walk(Config) if one.section is None}
 

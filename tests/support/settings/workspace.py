@@ -1,4 +1,4 @@
-"""A working directory with invented tables, and with saved runs and deployments that the code under test has written."""
+"""A working directory with invented tables, and with runs and deployments that the code under test has saved."""
 
 import contextlib
 import copy
@@ -14,13 +14,13 @@ from pathlib import Path
 import pandas as pd
 import pytest
 import typer
-from support import computer
 
 from p2p_labeldp.cli import app
 from p2p_labeldp.cli.output import progress
 from p2p_labeldp.data import clustering
 from p2p_labeldp.deployment import build_context
 from p2p_labeldp.optional.updates.accounting import epsilon
+from support import computer
 
 _PEOPLE = "--csv people.csv --label ill"
 

@@ -13,8 +13,8 @@ import pytest
 
 from p2p_labeldp import load, open_round, run
 from p2p_labeldp.cli import main
-from p2p_labeldp.experiment import deployed_learner, prepare
-from p2p_labeldp.reports import early_warnings, result_warnings
+from p2p_labeldp.experiment import deployed_learner, early_warnings, prepare
+from p2p_labeldp.reports import result_warnings
 from p2p_labeldp.runtime.address import Address
 
 TABLE = ["table.csv", "--label", "ill"]

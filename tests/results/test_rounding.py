@@ -4,7 +4,7 @@ import math
 
 import pytest
 
-from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.results.rounding import digits_up, places_up
 
 
 @pytest.mark.parametrize(("value", "text"), [(0.2, "0.200"), (0.1, "0.100"), (0.2000001, "0.201"), (1e-9, "0.001")])

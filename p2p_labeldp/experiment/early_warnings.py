@@ -1,4 +1,4 @@
-"""The warnings of ``result_warnings`` that are known before a round, while its settings can still be changed.
+"""The warnings of ``reports.result_warnings`` that are known before a round, while its settings can still be changed.
 
 A label is released only once, so a warning in the report comes too late for it. These warnings need only the settings
 and the sizes of the clusters, and depend on no label. Each is one line that ends with its remedy.
@@ -13,10 +13,9 @@ from p2p_labeldp.mechanisms import kinds, masked_feature_sums, no_privacy, rando
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.remedies import Wording
-from p2p_labeldp.reports import epsilon_scale
-from p2p_labeldp.reports.result_warnings import SMALL_CLUSTER
-from p2p_labeldp.reports.rounding import places_up
-from p2p_labeldp.results import round_guarantees
+from p2p_labeldp.results import epsilon_scale, round_guarantees
+from p2p_labeldp.results.epsilon_scale import SMALL_CLUSTER
+from p2p_labeldp.results.rounding import places_up
 
 KNOWN_SEED = "anyone who knows the seed can compute every flip; for private labels, leave it out"
 
@@ -72,7 +71,7 @@ def about_smallest_cluster(smallest: int, *, peers: int, has_groups: bool = Fals
     problem = f"delta will be 1/{smallest**2:,} in a cluster of {smallest}, which is too large for strong protection"
     if peers < needed:
         return [f"{problem}; that needs {needed} peers or more"]
-    size = Wording(f"--cluster-size {needed}", python=f"cluster_size={needed}")
+    size = Wording(f"--cluster-size {needed}", python=f"cluster_size={needed}", plain=f"clusters.size={needed}")
     options = f"groups of at least {needed} rows" if has_groups else size + " as the only setting of the clusters"
     if peers < 2 * needed:
         single = ", although that leaves a single cluster, from which no model can be learned"
@@ -91,7 +90,7 @@ def _about_simulation(prepared: PreparedRun) -> Iterator[str]:
     if local.seed is not None and prepared.config.data.csv is not None:  # the labels of a bundled data set are public
         yield KNOWN_SEED
     if local.conditions.affect_messages and local.terms.adversary == "curious":
-        option = Wording("--adversary malicious", python="adversary='malicious'")
+        option = Wording("--adversary malicious", python="adversary='malicious'", plain="exchange.adversary=malicious")
         yield "calls can fail on this network, so only the local epsilon will be proved; to prove both, use " + option
     tolerated_loss = local.terms.tolerated_loss
     if local.conditions.leaving > tolerated_loss:
@@ -118,7 +117,7 @@ def about_weak_epsilon(epsilon: float, *, flip_name: str = "") -> Iterator[str]:
     """Yields the warning for a weak epsilon, if it is due. ``flip_name`` is the setting that has fixed the flips."""
     if epsilon_scale.is_weak(epsilon):
         strong = epsilon_scale.STRONG_UP_TO
-        option = Wording(f"--epsilon {strong:g}", python=f"epsilon={strong:g}")
+        option = Wording(f"--epsilon {strong:g}", python=f"epsilon={strong:g}", plain=f"a target epsilon of {strong:g}")
         instead = f" in place of {flip_name}" if flip_name else ""
         protection = "no" if math.isinf(epsilon) else "weak"
         problem = f"epsilon against the learner will be {places_up(epsilon)}, which is {protection} protection"

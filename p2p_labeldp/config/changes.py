@@ -1,0 +1,79 @@
+"""A ``Change`` is one setting that the user has typed: an option, an argument, or an override by its key."""
+
+from __future__ import annotations
+
+import json
+import reprlib
+from collections.abc import Iterable
+from typing import Any, NamedTuple
+
+from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, SETTINGS
+from p2p_labeldp.config import hints, spellings
+from p2p_labeldp.config.fields import fields, walk
+from p2p_labeldp.config.sections import Config
+from p2p_labeldp.errors import ConfigurationError
+
+EXCLUSIVE = {
+    "mechanism.flip_probability": "mechanism.target_epsilon",
+    "mechanism.target_epsilon": "mechanism.flip_probability",
+    "data.name": "data.csv",
+    "data.csv": "data.name",
+}
+"""Pairs of keys that exclude each other: an override of one removes the other."""
+_RULES = {key: field.rule for key, field in walk(Config)}
+
+
+class Change(NamedTuple):
+    """A ``value`` for a ``key``, where None removes the key.
+
+    ``name`` is its option or argument, and is empty for ``--set`` and ``settings``. ``text`` is the item of ``--set``.
+    """
+
+    key: str
+    value: Any
+    name: str = ""
+    text: str = ""
+
+    @classmethod
+    def of(cls, key: str, value: Any, name: str = "") -> Change:
+        """Returns the change for a Python caller's value."""
+        return cls(key, spellings.typed(value, _RULES.get(key)), name)
+
+    @property
+    def override(self) -> str:
+        """The change as ``--set`` takes it, for a command that is printed or deployed."""
+        return self.text or f"{self.key}={json.dumps(self.value, ensure_ascii=False, default=repr)}"
+
+    @property
+    def written(self) -> str:
+        """The change as the user has written it."""
+        separator = " " if self.name.startswith("--") else "="
+        return f"{self.name}{separator}{self.value}" if self.name else self.override
+
+
+def parsed(override: str) -> Change:
+    """Reads an override, which has the form ``section.key=value``."""
+    name, equals, text = (part.strip() for part in override.partition("="))
+    if not equals or "." not in name or not all(name.split(".")):
+        meant = hints.meaning("", name) if equals and "." not in name else None
+        advice = "use section.key=value, as in data.peers=100"
+        if meant is not None:
+            advice = hints.advice_for(meant)
+        elif equals and "." not in name:
+            advice += "; " + hints.listing(name if name in fields(Config) else "")
+        raise ConfigurationError(f"{reprlib.repr(override)} given; " + advice, field="--set")
+    return Change(name, spellings.value_of(text, _RULES.get(name)), text=override.strip())
+
+
+def as_options(overrides: Iterable[str]) -> list[str]:
+    """Returns the words of a command that has these values of ``--set``, with the option of each common setting."""
+    options = {setting.key: setting.option for setting in SETTINGS}
+    excluded = {**EXCLUSIVE, CLUSTERS.key: CLUSTER_SIZE.key, CLUSTER_SIZE.key: CLUSTERS.key}
+    words: dict[str, list[str]] = {}
+    for override in overrides:
+        key, value, *_ = parsed(override)
+        words.pop(key, None)  # a later value replaces an earlier one, and as options the two would be refused
+        if value is not None:
+            words.pop(excluded.get(key, ""), None)
+        words[key] = [options[key], str(value)] if key in options and value is not None else ["--set", override]
+    return [word for setting in words.values() for word in setting]

@@ -1,0 +1,73 @@
+"""The differences between the commands and Python functions in how they read settings.
+
+Most of them exist only because they were released. A new option or argument is named nowhere here, and so it refuses
+another value for its key.
+"""
+
+from collections.abc import Mapping
+from types import MappingProxyType
+from typing import Any, NamedTuple
+
+from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
+from p2p_labeldp.config.uses import Pipeline
+from p2p_labeldp.remedies import Reader, for_python, plainly
+
+
+class EntryPoint(NamedTuple):
+    """How a command or function reads its settings.
+
+    Args:
+        command: The command of its ``Use``. It is empty for ``load``, which does not know the use.
+        pipeline: None if the settings decide it.
+        deployed: Whether its parties are real ones.
+        releases: Whether it releases labels or updates. Otherwise it promises no privacy.
+        is_command: Only a command takes the seed of a saved run, and gives bundled data the seed 0.
+        reader: Chooses the words of a remedy that it can follow: options, arguments or keys.
+        stronger: The options or arguments that replace a value of ``--set`` or ``settings``, with a warning.
+        weaker: Those that such a value replaces, with a warning.
+        defaults: The defaults of its arguments that replace the values of a file, with a warning.
+    """
+
+    command: str
+    pipeline: Pipeline | None = "labels"
+    deployed: bool = False
+    releases: bool = True
+    is_command: bool = False
+    reader: Reader = for_python
+    stronger: tuple[str, ...] = ()
+    weaker: tuple[str, ...] = ()
+    defaults: Mapping[str, Any] = MappingProxyType({})
+
+
+PYTHON_DEFAULTS: Mapping[str, Any] = {
+    "data.test_share": 0.2,
+    "clusters.minimum_size": USUAL_MINIMUM_SIZE,
+    "mechanism.target_epsilon": 1.0,
+    "mechanism.tolerated_loss": None,  # it depends on other keys
+    "learner.model": "logistic_regression",
+}
+_READING = ("--classes", "--leave-out", "--keep", "--separator", "--decimal", "--encoding", "--read", "--sheet")
+_RUN = EntryPoint(
+    "run",
+    is_command=True,
+    reader=str,
+    stronger=("--epsilon", "--epsilons", "--clusters", "--mechanism", "--public-table"),
+    weaker=("TABLE", "--csv", "--label", *_READING),
+)
+ENTRY_POINTS = {
+    "run": _RUN,
+    "compare": _RUN._replace(command="compare", releases=False),
+    "measure": _RUN._replace(command="measure", releases=False),
+    "audit": _RUN._replace(command="audit", releases=False),
+    "federate": _RUN._replace(command="federate", pipeline="updates"),
+    "learner": _RUN._replace(command="learner", pipeline=None, deployed=True),
+    "deploy": _RUN._replace(command="deploy", pipeline=None, deployed=True, stronger=(*_RUN.stronger, "--peers")),
+    "load()": EntryPoint("", releases=False),
+    "run()": EntryPoint("run", reader=plainly),
+    "simulate()": EntryPoint("run", defaults=PYTHON_DEFAULTS),
+    "compare()": EntryPoint("compare", releases=False, stronger=("classes",), defaults=PYTHON_DEFAULTS),
+    "measure()": EntryPoint("measure", releases=False, stronger=("epsilon", "flip_probability", "mechanism")),
+    "audit()": EntryPoint("audit", releases=False),
+    "federate()": EntryPoint("federate", "updates", stronger=("classes",), weaker=("data", "label")),
+    "open_round()": EntryPoint("learner", None, deployed=True, weaker=("epsilon", "peers", "clusters", "adversary")),
+}

@@ -1,0 +1,82 @@
+"""What ``resolver`` returns: a configuration, with the origin of every value."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+from p2p_labeldp.config import sources
+from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.entry_points import ENTRY_POINTS, EntryPoint
+from p2p_labeldp.config.origins import GIVEN, KEYS, Origin, flat, value_of, with_value
+from p2p_labeldp.config.sections import Config
+
+
+class Resolved(NamedTuple):
+    """The settings of a round.
+
+    Args:
+        config: The configuration.
+        origins: The origin of each value, by its key.
+        source: What the user has started from.
+        entry: The command or function. Its pipeline is decided.
+        changes: What the user has typed, in the order in which it was applied.
+        warnings: One sentence for each setting that another one has replaced.
+        seed: Seed of all random choices. None takes them from the operating system.
+        has_saved_seed: Whether a user's table has this seed only because a saved run had it.
+    """
+
+    config: Config
+    origins: Mapping[str, Origin]
+    source: sources.Source = sources.Source({}, {})
+    entry: EntryPoint = ENTRY_POINTS["run()"]
+    changes: tuple[Change, ...] = ()
+    warnings: tuple[str, ...] = ()
+    seed: int | None = None
+    has_saved_seed: bool = False
+
+    @classmethod
+    def guessed(cls, config: Config, seed: int | None = None) -> Resolved:
+        """Returns the settings of a bare ``Config``."""
+        return cls(config, dict.fromkeys(KEYS, Origin.DEFAULT) | sources.guessed_origins(config), seed=seed)
+
+    @property
+    def given(self) -> set[str]:
+        """The keys that the user gave, also those with a default value."""
+        return {key for key, origin in self.origins.items() if origin in GIVEN}
+
+    @property
+    def typed(self) -> set[str]:
+        """The keys that the user gave for this very command or call."""
+        return {key for key, origin in self.origins.items() if origin is Origin.TYPED}
+
+    @property
+    def names(self) -> dict[str, str]:
+        """The user's own spelling of each typed key: an option, an argument, or the key itself."""
+        return {change.key: change.name or change.key for change in self.changes}
+
+    @property
+    def changes_data(self) -> bool:
+        """Whether the user has typed anything about the data or the number of peers."""
+        return any(change.key.startswith("data.") for change in self.changes)
+
+    @property
+    def fixed_updates(self) -> frozenset[str]:
+        """The names in ``updates`` that are not to be chosen from a table. A removed key is fixed at its default."""
+        keys = [*self.names, *dict(flat(self.source.values))]
+        return frozenset(key.removeprefix("updates.") for key in keys if key.startswith("updates."))
+
+    def has_other_data(self, peers: int) -> bool:
+        """Returns whether a saved run is repeated with other data, or with another number of ``peers``."""
+        saved = self.source.saved
+        return saved is not None and (self.changes_data or saved.result is None or saved.result.peers != peers)
+
+    def with_chosen(self, key: str, value: Any) -> Resolved:
+        """Returns the settings with a value that the program has chosen."""
+        return self._replace(config=with_value(self.config, key, value), origins={**self.origins, key: Origin.CHOSEN})
+
+    def origins_json(self, final: Config) -> str:
+        """Returns a run's ``origins.json``. The program has chosen whatever differs in its ``final`` configuration."""
+        chosen = {key: Origin.CHOSEN for key in KEYS if value_of(final, key) != value_of(self.config, key)}
+        return json.dumps({**self.origins, **chosen}, indent=2) + "\n"

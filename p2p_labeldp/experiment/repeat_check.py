@@ -1,0 +1,106 @@
+"""Notices that the table of a repeated run is no longer the same. It warns, or refuses to give it the saved seed.
+
+A run saves no digest of its table, because that would let others test guesses of the labels. So a changed table shows
+only in what it changes: the number of rows, the public columns and the clusters, which are known before any label is
+released, or the accuracy of a seeded run, which is known before anything is printed or saved.
+"""
+
+from collections.abc import Callable
+
+from p2p_labeldp._version import __version__
+from p2p_labeldp.config import Config, from_mapping
+from p2p_labeldp.config.resolved import Resolved
+from p2p_labeldp.config.saved_runs import SavedResult
+from p2p_labeldp.data.user_tables import TableReading
+from p2p_labeldp.errors import ConfigurationError, warn_caller
+from p2p_labeldp.experiment.preparation import PUBLIC_SEED, PreparedRun, own_table, split_of
+from p2p_labeldp.results import saved_model
+from p2p_labeldp.results.result import Result
+
+
+def _read_labels(config: Config) -> tuple[int, TableReading | None]:
+    table = own_table(config)
+    return len(split_of(config, seed=PUBLIC_SEED).train_labels), table.reading if table else None
+
+
+def check_seed(
+    resolved: Resolved, read_updates: Callable[[Config], tuple[int, TableReading | None]] = _read_labels
+) -> None:
+    """Refuses the saved seed for another table, whatever the user has typed.
+
+    The table is read with the saved run's own settings. ``read_updates`` gives its peers and columns in that pipeline.
+    """
+    saved = resolved.source.saved
+    if not resolved.has_saved_seed or saved is None or saved.result is None:
+        return
+    read = read_updates if saved.is_of_updates else _read_labels
+    try:
+        peers, reading = read(from_mapping(saved.values))
+    except ConfigurationError as exc:
+        raise _other_table(resolved, "the saved run's settings do not fit its table") from exc
+    if peers != saved.result.peers:
+        raise _other_table(resolved, f"there are {peers:,} peers, but the saved run had {saved.result.peers:,}")
+    has_columns = saved.file.with_name(saved_model.MODEL).exists()  # a run without reports has none
+    if has_columns and reading and _outline(reading) != _outline(saved_model.load(saved.file.parent).reading):
+        raise _other_table(resolved, "the columns differ from those of the saved run")
+
+
+def _outline(reading: TableReading) -> list[object]:
+    """Returns what every release has saved of a table: its classes, its features and their medians."""
+    return [*reading.classes, *reading.features, *(getattr(column, "median", None) for column in reading.columns)]
+
+
+def _other_table(resolved: Resolved, difference: str) -> ConfigurationError:
+    return ConfigurationError(
+        f"{difference}, so the table has changed, and the saved seed would leave its labels unprotected; for a private"
+        f" run, name {resolved.config.data.csv!r} with --csv, or for a test, add --seed {resolved.seed}",
+        field="configuration",
+    )
+
+
+def before_round(resolved: Resolved, prepared: PreparedRun) -> None:
+    """Compares the peers and their clusters."""
+    saved = _comparable(resolved)
+    if saved is None:
+        return
+    peers = int(prepared.sizes.sum())
+    if peers != saved.peers:
+        _warn(resolved, saved, f"there are {peers:,} peers, but the saved run had {saved.peers:,}")
+    elif _has_other_clusters(saved, prepared.sizes.tolist()):
+        _warn(resolved, saved, "the clusters differ from those of the saved run")
+
+
+def after_round(resolved: Resolved, result: Result) -> None:
+    """Compares the accuracy of a seeded run, unless ``before_round`` has warned."""
+    saved = _comparable(resolved)
+    if saved is None or saved.seed is None or saved.private_accuracy in (None, result.accuracy.private):
+        return
+    if saved.peers == result.peers and not _has_other_clusters(saved, [one.size for one in result.clusters]):
+        difference = f"the saved run had an accuracy of {saved.private_accuracy:.3f} with the same seed"
+        _warn(resolved, saved, difference, depends_on_timing=resolved.config.conditions.affect_round)
+
+
+def _comparable(resolved: Resolved) -> SavedResult | None:
+    saved = resolved.source.saved
+    if saved is None or saved.had_real_peers or resolved.seed != saved.seed or resolved.names.keys() - {"data.csv"}:
+        return None
+    return saved.result
+
+
+def _has_other_clusters(saved: SavedResult, sizes: list[int]) -> bool:
+    """A result has the sizes of the rosters. They are those of the clusters only if all peers have joined."""
+    saved_sizes = [cluster.size for cluster in saved.clusters]
+    return sum(saved_sizes) == sum(sizes) and sorted(saved_sizes) != sorted(sizes)
+
+
+def _warn(resolved: Resolved, saved: SavedResult, difference: str, *, depends_on_timing: bool = False) -> None:
+    version = saved.versions.get("p2p_labeldp", __version__)
+    causes = [] if resolved.config.data.csv is None else ["the table has changed"]
+    if version not in ("0.10.0", __version__):  # these compute the same
+        causes.append(f"version {version[:20]!r} computed it differently")
+    if depends_on_timing:
+        causes.append("other messages were lost")
+    if resolved.has_saved_seed and len(causes) == 1:
+        raise _other_table(resolved, difference)
+    cause = " or ".join(causes) or "other libraries or another processor computed it"
+    warn_caller([f"{difference}, probably because {cause}"], UserWarning)
