@@ -12,6 +12,7 @@ import msgspec
 
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.events import Accepted
 from p2p_labeldp.experiment import training
 from p2p_labeldp.experiment.guarantees import Guarantees
 from p2p_labeldp.experiment.preparation import PreparedRun
@@ -69,6 +70,7 @@ def conclude(
         **origin,
         **guarantees,
         seconds=seconds(),
+        round_seconds=max((event.at for event in played.facts if isinstance(event, Accepted)), default=None),
         outcomes=played.outcomes,
         messages=played.messages,
         bytes=played.bytes,

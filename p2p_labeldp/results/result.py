@@ -256,6 +256,9 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     peer_processes: int | None = None
     """Number of processes in which the peers ran, on the engine ``processes``; otherwise left out. The learner has a
     process of its own."""
+    round_seconds: float | None = None
+    """Time from the opening of the round to its last accepted report, on the round's own clock. That clock is simulated
+    on the virtual engine, and where ``clock`` says so. Left out if no message was sent or no report came."""
 
     @property
     def study(self) -> bool:

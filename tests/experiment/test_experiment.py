@@ -38,7 +38,9 @@ def run_small(*overrides, engine="population", seed=0):
 
 def timeless(result):
     """Returns the result without the values that depend on the clock or the network."""
-    return msgspec.structs.replace(result, seconds={}, conditions=None, messages=None, bytes=None, gossip=None)
+    return msgspec.structs.replace(
+        result, seconds={}, round_seconds=None, conditions=None, messages=None, bytes=None, gossip=None
+    )
 
 
 @pytest.mark.slow
