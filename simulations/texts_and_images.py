@@ -8,12 +8,12 @@ sentence-transformers/all-MiniLM-L6-v2, and images through facebook/dinov2-small
 Face, and give 384 features. A label that a reader can tell from its text or image is not protected by any of this. That
 is so in the usual benchmarks, which therefore measure only the accuracy.
 
-Each point is the mean of three runs of ``simulate``, with the seeds 1 to 3, and its bar spans these runs. A fifth of
+Each point is the mean of three runs of a ``sweep``, with the seeds 1 to 3, and its bar spans these runs. A fifth of
 the rows tests the model. Resampling has the flips of a real round, against a malicious learner and with a tolerated
 loss of 0.25. Its guarantee is (epsilon, 1/s^2) against the learner alone. That of randomized response (uniform_rr) is
 stronger: it has delta = 0 and holds against everybody. Each mechanism trains with its default method.
 
-    pip install sentence-transformers pillow
+    pip install sentence-transformers pillow pandas
     OPENBLAS_NUM_THREADS=1 python simulations/texts_and_images.py SOURCE... [--quick] [--out simulations/results]
 
 The script writes texts_and_images.csv and .svg. It checks no claim, because the data are yours. Features and finished
@@ -22,11 +22,8 @@ runs are saved in --work, so an interrupted run continues.
 
 from __future__ import annotations
 
-import hashlib
 import sys
 from collections.abc import Sequence
-from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -34,63 +31,44 @@ import numpy as np
 
 import p2p_labeldp
 from lib import curve_styles, encoders
-from lib.finished import Finished, Value, finish
 from lib.frame import Simulation, arguments, legend_below
-from p2p_labeldp.errors import LabelDPError
+from p2p_labeldp.errors import ConfigurationError, LabelDPError
 
-EPSILONS, SEEDS = (0.2, 0.5, 1.0, 2.0, 4.0), (1, 2, 3)
+EPSILONS, TRIALS = (0.2, 0.5, 1.0, 2.0, 4.0), 3
 QUICK_EXAMPLES = 500
-REAL_ROUND: dict[str, Any] = {"adversary": "malicious", "tolerated_loss": 0.25}
+REAL_ROUND = {"exchange.adversary": "malicious", "mechanism.tolerated_loss": 0.25}
+FIGURES = ("accuracy", "accuracy_non_private", "local_epsilon")
 CURVES = {"resampling": curve_styles.RESAMPLING, "uniform_rr": curve_styles.RANDOMIZED_RESPONSE}
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Run:
-    """One call of ``simulate``."""
-
-    mechanism: str
-    epsilon: float
-    seed: int
-
-    @property
-    def key(self) -> str:
-        """Name under which the result is saved."""
-        return f"{self.mechanism} {self.epsilon:g} {self.seed}"
-
-
-def runs(*, quick: bool) -> list[Run]:
-    """Returns all runs on one source."""
-    epsilons, seeds = (EPSILONS[1::2], SEEDS[:1]) if quick else (EPSILONS, SEEDS)
-    return [Run(mechanism=key, epsilon=epsilon, seed=seed) for key in CURVES for epsilon in epsilons for seed in seeds]
-
-
-def simulated(features: encoders.Features, labels: Sequence[str], run: Run) -> Value:
-    """Returns the held-out accuracy of one run, and the epsilon that holds if all other peers help the learner."""
-    options = REAL_ROUND if run.mechanism == "resampling" else {}
-    done = p2p_labeldp.simulate(
-        X=features, y=labels, mechanism=run.mechanism, epsilon=run.epsilon, seed=run.seed, **options
-    )
-    return {
-        "accuracy": f"{done.result.accuracy.private:.4f}",
-        "accuracy_non_private": f"{done.result.accuracy.non_private:.4f}",
-        "local_epsilon": f"{done.local_epsilon:.4g}",
-    }
 
 
 def rows_of(source: Path, work: Path, *, quick: bool) -> list[dict[str, Any]]:
     """Encodes one source, and returns a row of the table for each run."""
+    try:
+        import pandas as pd
+    except ImportError as exc:
+        raise ConfigurationError(f"{exc}; pip install pandas") from exc
     examples = encoders.read(source, QUICK_EXAMPLES if quick else None)
-    features, wanted = encoders.features(examples, work / "features"), runs(quick=quick)
+    table = pd.DataFrame(encoders.features(examples, work / "features")).assign(label=examples.labels)
     name = source.resolve().name.partition(".")[0]
-    about = {"source": name, "encoder": examples.encoder, "rows": len(features), "classes": len(set(examples.labels))}
-    digest = hashlib.sha256(features.tobytes()).hexdigest()
-    settings = {"features": digest, "labels": examples.labels, "version": p2p_labeldp.__version__}
-    with Finished(work / "finished.jsonl", settings) as kept:
-        finish(name, wanted, partial(simulated, features, examples.labels), kept=kept, jobs=1)
-    return [
-        about | {"mechanism": run.mechanism, "epsilon": run.epsilon, "seed": run.seed} | kept.values[run.key]
-        for run in wanted
-    ]
+    about = {"source": name, "encoder": examples.encoder, "rows": len(table), "classes": len(set(examples.labels))}
+    rows = []
+    for mechanism in CURVES:
+        print(f"{name}: simulating {mechanism}", file=sys.stderr, flush=True)
+        done = p2p_labeldp.sweep(
+            table,
+            label="label",
+            vary={"epsilon": EPSILONS[1::2] if quick else EPSILONS},
+            settings={"mechanism.kind": mechanism} | (REAL_ROUND if mechanism == "resampling" else {}),
+            trials=1 if quick else TRIALS,
+            seed=1,
+            out=work / name / mechanism,
+        )
+        for row in done.rows:
+            if row["error"]:
+                raise ConfigurationError(row["error"])
+            run = {"mechanism": mechanism, "epsilon": row["mechanism.target_epsilon"], "seed": row["seed"]}
+            rows.append(about | run | {figure: round(row[figure], 4) for figure in FIGURES})
+    return rows
 
 
 def accuracies(rows: Sequence[dict[str, Any]], mechanism: str) -> dict[float, list[float]]:

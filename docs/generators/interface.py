@@ -80,6 +80,8 @@ TOPICS = {
         Entry("api.take_part.PeerOutcome", returned=True),
     ),
     "Measure and compare": (
+        Entry("sweep"),
+        Entry("api.sweeping.result.Sweep", returned=True),
         Entry("audit"),
         Entry("api.audits.AuditResult", returned=True),
         Entry("measure"),

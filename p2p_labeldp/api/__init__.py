@@ -13,6 +13,7 @@
 - ``new_rows`` and ``encoded_arrays``: how every model reads the rows that it is to score
 - ``planning``: ``plan``; ``audits``: ``audit``; ``accountant``: ``Accountant``
 - ``notebook``: ``account``, ``measure`` and ``compare``; ``measuring/`` and ``comparing/`` do the work of the last two
+- ``sweeping/``: ``sweep``; ``row_file``: how it and ``measure`` save their rows
 - ``notebook_results``: what ``account`` and ``measure`` return
 - ``learner_round`` and ``take_part``: a real learner and a real peer; ``public_table`` reads that learner's table,
   and ``peer_start`` sets up that peer, also for the command ``peer``

@@ -53,7 +53,7 @@ MAX_AUDITED_SIZE = 20_000
 """Largest cluster size of an audit. Its time and memory grow with the square of the size."""
 MAX_TRIALS = 10**8
 """Largest number of trials of an audit."""
-_COMMANDS = {"simulate": "run", "open_round": "learner"}  # any other function has the name of its command
+_COMMANDS = {"simulate": "run", "sweep": "run", "open_round": "learner"}  # any other has the name of its command
 _MOST_NESTED = 2  # sections, as in exchange.deadlines.join
 _NUMBERS = ("int", "float", "int | None", "float | None")
 
@@ -207,6 +207,7 @@ def check_numeric(name: str, value: object, kind: str, or_none: str = "") -> Non
         return
     if isinstance(value, bool) or not isinstance(value, Integral if kind == "int" else Real):
         wanted = "one whole number" if kind == "int" else "one number"
-        is_list = name in EPSILON.names and isinstance(value, Iterable) and not isinstance(value, str)
-        several = "; `compare(epsilons=[...])` tries several" if is_list else ""
+        is_list = isinstance(value, Iterable) and not isinstance(value, str)
+        call = "`compare(epsilons=[...])`" if name in EPSILON.names else "`sweep(data, vary={...})`"
+        several = f"; {call} tries several" if is_list and any(name in one.names for one in SETTINGS) else ""
         raise ConfigurationError(f"{reprlib.repr(value)} given; {wanted} is needed{several}", field=name)

@@ -7,7 +7,7 @@ Help texts and errors about options must appear at once, without the slow import
 its help and its options in ``usage/``, and its own module is imported only when these are checked. A small command is
 one function, which imports slow modules in its body.
 
-- ``run``, ``compare``, ``measure``, ``audit``: experiments on one computer
+- ``run``, ``sweep``, ``compare``, ``measure``, ``audit``: experiments on one computer
 - ``plan``, ``account``: calculate guarantees; ``account_central`` does so for the mechanisms other than resampling
 - ``look``, ``predict``: read a table, and score its rows with a saved model
 - ``report``, ``verify``, ``view``: show and check a saved run

@@ -20,6 +20,7 @@ from p2p_labeldp.cli import short_help
 from p2p_labeldp.cli.help_layout import Group, Layout
 from p2p_labeldp.cli.options import one_letter, paths, repeated
 from p2p_labeldp.cli.output import streams
+from p2p_labeldp.common_settings import SETTINGS
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, printing_warnings
 from p2p_labeldp.plain_values import plain
 from p2p_labeldp.runtime.sockets import open_files
@@ -49,6 +50,7 @@ HELP = (
 _GROUPS = {
     "Simulate": {
         "run": "Run one round and train on its reports.",
+        "sweep": "Run rounds for several values of some settings, and plot them.",
         "compare": "Compare mechanisms on your table or a data set.",
         "federate": "Train a model in rounds of private updates.",
         "faults": "Inject faults into simulated rounds and check the protocol.",
@@ -116,7 +118,7 @@ _STORAGE_HINT = (
 class _Grouped(Group):
     """The program, whose help lists the commands under headings."""
 
-    layout = Layout(common="run measure deploy compare plan report learner peer")
+    layout = Layout(common="run sweep measure deploy compare plan report learner peer")
 
     def __init__(self, **settings: Any) -> None:
         super().__init__(**settings)
@@ -276,7 +278,7 @@ def _usage(error: Exception) -> str:
     context = getattr(error, "ctx", None)
     command = NAME if context is None else context.command_path
     message = _misplaced_option(error) or _message(error)
-    return f"{message.rstrip('.')}{_about_several_epsilons(error)}; see {command} --help"
+    return f"{message.rstrip('.')}{_about_several_values(error)}; see {command} --help"
 
 
 def _misplaced_option(error: Any) -> str | None:
@@ -303,16 +305,21 @@ def _message(error: Any) -> str:
     return message.replace(error.message, f"{reprlib.repr(given)} given; {needed} is needed{point}")
 
 
-def _about_several_epsilons(error: Any) -> str:
-    """Returns the end of a usage error that looks like a list of epsilons. ``1,5`` can also mean one and a half."""
+def _about_several_values(error: Any) -> str:
+    """Returns the end of a usage error that looks like a list of values. ``1,5`` can also mean one and a half."""
     context = getattr(error, "ctx", None)
-    if "--epsilon" in getattr(getattr(error, "param", None), "opts", ()):
-        is_list = re.search(r"\d[,; ]+[\d.]", _message(error))
-    else:  # values that are separated by spaces arrive as further arguments
-        given = {} if context is None else context.params
-        has_epsilon = given.get("epsilon") is not None or given.get("epsilons") is not None
-        is_list = re.search(r"unexpected extra argument.*\d\)", str(error)) if has_epsilon else None
-    return "; for several values, use `compare --epsilons E,E,...`" if is_list else ""
+    given, command = ({}, "") if context is None else (context.params, context.info_name)
+    option = ""
+    if re.search(r"unexpected extra argument.*\d\)", str(error)):  # values that are separated by spaces arrive so
+        if command == "sweep":
+            return "; separate the values of --vary by commas without spaces"
+        option = "" if given.get("epsilon") is None and given.get("epsilons") is None else "--epsilon"
+    elif getattr(error, "param", None) is not None and re.search(r"\d[,; ]+[\d.]", _message(error)):
+        option = error.param.opts[0]
+    if option == "--epsilon" and command != "sweep":
+        return "; for several values, use `compare --epsilons E,E,...`"
+    can_vary = command in ("run", "sweep", "compare") and any(option == setting.option for setting in SETTINGS)
+    return f"; for several values, use `sweep --vary {option.removeprefix('--')}=V,V,...`" if can_vary else ""
 
 
 def _print_warning(sentence: str) -> None:

@@ -15,7 +15,7 @@ parameter would be ignored.
 - ``key_checks``, ``hints``: refuse an unknown key, and say what a user can have meant
 - ``uses``, ``scopes``: the commands, pipelines and engines, and in which of them each key has an effect
 - ``protection``, ``unused_keys``: refuse a protection that would be lost, and name the keys without an effect
-- ``epsilon_list``: the several targets of one comparison
+- ``epsilon_list``: the several targets of one comparison; ``grid``: the settings of a sweep
 - ``tolerated_loss``: the default that depends on whether peers can leave
 - ``pixels``: the default number of clusters of an image set, which depends on the number of peers
 

@@ -33,6 +33,7 @@ class Change(NamedTuple):
     value: Any
     name: str = ""
     text: str = ""
+    is_varied: bool = False  # by a sweep
 
     @classmethod
     def of(cls, key: str, value: Any, name: str = "") -> Change:

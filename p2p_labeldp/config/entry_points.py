@@ -56,6 +56,7 @@ _RUN = EntryPoint(
 )
 ENTRY_POINTS = {
     "run": _RUN,
+    "sweep": _RUN._replace(releases=False),
     "compare": _RUN._replace(command="compare", releases=False),
     "measure": _RUN._replace(command="measure", releases=False),
     "audit": _RUN._replace(command="audit", releases=False),
@@ -65,6 +66,7 @@ ENTRY_POINTS = {
     "load()": EntryPoint("", releases=False),
     "run()": EntryPoint("run", reader=plainly),
     "simulate()": EntryPoint("run", defaults=PYTHON_DEFAULTS),
+    "sweep()": EntryPoint("run", releases=False),
     "compare()": EntryPoint("compare", releases=False, stronger=("classes",), defaults=PYTHON_DEFAULTS),
     "measure()": EntryPoint("measure", releases=False, stronger=("epsilon", "flip_probability", "mechanism")),
     "audit()": EntryPoint("audit", releases=False),

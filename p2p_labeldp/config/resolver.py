@@ -15,6 +15,7 @@ warning where ``entry_points`` says that this was released. Columns that are lef
 What depends on the data is chosen later, and only if the origin allows it; see ``experiment.default_count``.
 """
 
+import itertools
 import reprlib
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
@@ -53,6 +54,7 @@ def resolve(source: Source, changes: Iterable[Change], entry: EntryPoint, *, see
 def merged(source: Source, changes: Iterable[Change], entry: EntryPoint, *, seed: int | None) -> Resolved:
     """The part of ``resolve`` that gives no warning, so that it can be repeated."""
     given = [change for change in changes if change.value is not None or not change.name]
+    _check_varied(given)
     if entry.pipeline is None:
         entry = entry._replace(pipeline="updates" if protection.asks_for_updates(source, given) else "labels")
     ordered = _in_order(_with_lists_of(source, given), entry)
@@ -78,6 +80,14 @@ def merged(source: Source, changes: Iterable[Change], entry: EntryPoint, *, seed
     origins |= dict.fromkeys(typed, Origin.TYPED)
     resolved = Resolved(config, origins, source, entry, tuple(applied), seed=seed)
     return resolved._replace(warnings=(*warnings, *_replaced_in_file(resolved)))
+
+
+def _check_varied(changes: Sequence[Change]) -> None:
+    """Refuses any other value for a setting that a sweep varies."""
+    for one, other in itertools.permutations(changes, 2):
+        if one.is_varied and other.key in (one.key, EXCLUSIVE.get(one.key)):
+            problem = f"it is varied, but {other.written} decides it too; leave one of them out"
+            raise ConfigurationError(problem, field=one.key)
 
 
 def _with_lists_of(source: Source, changes: Sequence[Change]) -> Iterator[Change]:

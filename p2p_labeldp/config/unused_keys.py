@@ -32,7 +32,7 @@ def check(resolved: Resolved, use: Use) -> list[str]:
     for key in KEYS:
         if key in given and not SCOPES[key].includes(config, use):
             if key in resolved.typed and _must_not_be_typed(key, config, use):
-                raise _error(key, config, use)
+                raise error_for(key, config, use)
             need = SCOPES[key].lacks(config, use)
             takes_back = use in SCOPES[key].refused and resolved.source.get(key) not in (None, value_of(config, key))
             if not takes_back and (need is None or need.switch not in given):
@@ -48,7 +48,7 @@ def check(resolved: Resolved, use: Use) -> list[str]:
 def refuse(config: Config, use: Use) -> None:
     """Raises ``ConfigurationError`` for the first key without an effect that its scope refuses in this use."""
     if keys := refused_keys(config, use):
-        raise _error(keys[0], config, use)
+        raise error_for(keys[0], config, use)
 
 
 def refused_keys(config: Config, use: Use) -> list[str]:
@@ -81,7 +81,7 @@ def refuse_saved(resolved: Resolved, use: Use) -> None:
     settings = [f"{key}={'none' if default_of(key) is None else default_of(key)}" for key in keys]
     options = joined(" ", (Wording(f"--set {setting}", python=setting) for setting in settings))
     advice = ". It comes from the saved run, and " + options + " takes it back"
-    raise ConfigurationError(_error(keys[0], resolved.config, use).wording + advice, field=keys[0])
+    raise ConfigurationError(error_for(keys[0], resolved.config, use).wording + advice, field=keys[0])
 
 
 def _must_not_be_typed(key: str, config: Config, use: Use) -> bool:
@@ -99,7 +99,8 @@ def _must_not_be_typed(key: str, config: Config, use: Use) -> bool:
     return not SCOPES[key].uses & uses.of("learner", "deploy", pipeline="updates")
 
 
-def _error(key: str, config: Config, use: Use) -> ConfigurationError:
+def error_for(key: str, config: Config, use: Use) -> ConfigurationError:
+    """Returns the error for a key that has no effect in this use."""
     value = reprlib.repr(value_of(config, key))
     reason = _reason(key, config, use)
     return ConfigurationError(f"{value} given, but it has no effect " + reason, field=key)

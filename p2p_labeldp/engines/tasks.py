@@ -12,8 +12,9 @@ import os
 import signal
 import ssl
 import sys
-from collections.abc import Callable, Generator, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
 from concurrent.futures import BrokenExecutor, CancelledError
+from itertools import islice
 from typing import Any, TypeVar
 
 from p2p_labeldp._version import __version__
@@ -24,6 +25,7 @@ Item = TypeVar("Item")
 Result = TypeVar("Result")
 
 CONNECT_SECONDS = 10.0
+_QUEUED_TASKS = 32  # that wait for a worker of Dask; each has a copy of the data, so the others are sent later
 
 _PYTHON = f"{sys.version_info.major}.{sys.version_info.minor}"
 _CALL = "(exec(source, names := {}), names['_on_worker'](*arguments))[1]"
@@ -113,8 +115,8 @@ def _on_dask(
         calls = (
             {"source": source, "arguments": (__version__, _PYTHON, pickled_work, pickle.dumps(item))} for item in items
         )
-        futures = [client.submit(eval, _CALL, call, pure=False, priority=-number) for number, call in enumerate(calls)]
-        for future in futures if ordered else distributed.as_completed(futures, loop=client.loop):
+        futures = (client.submit(eval, _CALL, call, pure=False, priority=-number) for number, call in enumerate(calls))
+        for future in list(futures) if ordered else _as_completed(distributed, client, futures):
             try:
                 worker_version, worker_python, result = future.result()
             except distributed.KilledWorker as exc:
@@ -140,6 +142,15 @@ def _on_dask(
                 )
             future.release()
             yield pickle.loads(result)
+
+
+def _as_completed(distributed: Any, client: Any, futures: Iterator[Any]) -> Iterator[Any]:
+    """Yields each future when it is done, and takes only as many from ``futures`` as keep the workers busy."""
+    at_once = sum(client.nthreads().values()) + _QUEUED_TASKS
+    submitted = distributed.as_completed(list(islice(futures, at_once)), loop=client.loop)
+    for future in submitted:
+        yield future
+        submitted.update(list(islice(futures, 1)))
 
 
 def _on_worker(version: str, python: str, work: bytes, item: bytes) -> tuple[str, str, bytes]:

@@ -29,6 +29,7 @@ def is_suggested(
     kind: Kind | None = None,
     can_fall_back: bool = False,
     file_bytes: int | None = None,
+    table: UserTable | None = None,
 ) -> bool:
     """Returns whether the round is to have the suggested number of clusters.
 
@@ -39,6 +40,7 @@ def is_suggested(
         kind: A mechanism in place of the configured one.
         can_fall_back: Whether a round that is too large for peers runs on the population engine instead.
         file_bytes: Limit of the learner's file in a deployment.
+        table: The configured table, if it has been read.
     """
     config = resolved.config
     if CLUSTERS.key in resolved.given or config.clusters.size is not None:
@@ -49,7 +51,7 @@ def is_suggested(
         if note is not None and resolved.entry.is_command and config.resamples:
             _note_bundled_count(resolved, note)
         return False
-    split = preparation.split_of(config, seed=resolved.seed)
+    split = preparation.split_of(config, seed=resolved.seed, table=table)
     is_open = resolved.has_other_data(len(split.train_labels)) or CLUSTERS.key in resolved.names
     if is_open and resolved.origins[CLUSTERS.key] is Origin.CHOSEN:
         return True
@@ -57,7 +59,7 @@ def is_suggested(
         if engine is None:
             public_round.prepare_deployed(config)
         else:
-            preparation.prepare(config, engine=engine, seed=resolved.seed, kind=kind, split=split)
+            preparation.prepare(config, engine=engine, seed=resolved.seed, kind=kind, split=split, table=table)
     except ConfigurationError as exc:
         if not (can_fall_back and exc.code == TOO_LARGE_FOR_PEERS):
             return True

@@ -102,7 +102,7 @@ def _draw_scores(axes: Any, record: Record, lines: Sequence[Line], metric: str) 
         (curve,) = axes.plot(epsilons, mean, label=line.name, **style)
         if len(epsilons) <= _MOST_WITH_BARS:
             bars = axes.vlines(epsilons, low, high, color=style["color"], linewidth=style["linewidth"] * 0.7, alpha=0.5)
-            _shift(axes, [curve, bars], points=(number - (len(lines) - 1) / 2) * _SHIFT_POINTS)
+            shift(axes, [curve, bars], points=(number - (len(lines) - 1) / 2) * _SHIFT_POINTS)
         else:
             axes.fill_between(epsilons, low, high, color=style["color"], alpha=0.07 * style["linewidth"], linewidth=0)
         handles.append(curve)
@@ -116,7 +116,7 @@ def _style(line: Line) -> dict[str, Any]:
     return _LINES.get(line.key, _OTHER_LINE) | {"linestyle": "-" if line.trusted == "nobody" else "--"}
 
 
-def _shift(axes: Any, artists: Sequence[Any], *, points: float) -> None:
+def shift(axes: Any, artists: Sequence[Any], *, points: float) -> None:
     """Moves a line and its bars a little sideways, so that no bar hides another. Their data stay as they are."""
     from matplotlib.transforms import ScaledTranslation
 

@@ -8,6 +8,7 @@ import io
 import math
 import os
 import sys
+import textwrap
 import warnings
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
@@ -17,6 +18,9 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+
+from p2p_labeldp.errors import warn_caller
+from p2p_labeldp.wording import printable
 
 FORMATS = ("png", "svg", "pdf")
 DPI = 200
@@ -98,6 +102,16 @@ def default_style(changes: Mapping[str, Any] | None = None) -> Iterator[None]:
     differing = {name: value for name, value in defaults.items() if current[name] != value}
     with matplotlib.rc_context({**differing, **(changes or {})}):
         yield
+
+
+@contextmanager
+def warning_of_failure(consequence: str, *, what: str = "figure") -> Iterator[None]:
+    """Turns an error into a warning. Matplotlib has many kinds, and none is a reason to withhold an answer."""
+    try:
+        yield
+    except Exception as exc:
+        reason = printable(textwrap.shorten(str(exc), 200)) or type(exc).__name__
+        warn_caller([f"the {what} could not be drawn ({reason}), {consequence}"], UserWarning)
 
 
 def _import_matplotlib() -> Any:

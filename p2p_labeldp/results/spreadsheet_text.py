@@ -1,9 +1,12 @@
 """Writes users' text so that a spreadsheet shows it instead of calculating it."""
 
-from collections.abc import Iterable
+import csv
+import io
+from collections.abc import Iterable, Mapping, Sequence
 
 from p2p_labeldp.data.user_tables.column_readings import is_missing
 from p2p_labeldp.data.user_tables.number_formats import number
+from p2p_labeldp.wording import printable
 
 FORMULA = ("=", "+", "-", "@", "\t", "\r", "＝", "＋", "－", "＠")
 """First characters of formulas. Some spreadsheets also take the wide forms."""
@@ -19,3 +22,13 @@ def as_text(cell: str) -> str:
 def as_texts(cells: Iterable[str]) -> list[str]:
     """Escapes each cell that a spreadsheet could take for a formula; see ``as_text``."""
     return [as_text(cell) for cell in cells]
+
+
+def as_csv(records: Sequence[Mapping[str, object]]) -> str:
+    """Returns a CSV file with one line for each record. All have the same keys, which give the header."""
+    text = io.StringIO()
+    writer = csv.writer(text, lineterminator="\n")
+    writer.writerow(records[0])
+    for record in records:
+        writer.writerow(as_text(printable(cell)) if isinstance(cell, str) else cell for cell in record.values())
+    return text.getvalue()

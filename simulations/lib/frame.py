@@ -99,20 +99,23 @@ class Simulation:
     def figure(self, rows: int = 1, columns: int = 1, *, size: tuple[float, float], **axes: Any) -> Iterator[Any]:
         """Yields (figure, axes) of matplotlib's ``subplots``, and then saves the figure as .svg.
 
-        The same figure gives the same bytes with the same version of matplotlib.
-
         Args:
             rows: Rows of panels.
             columns: Columns of panels.
             size: Width and height in inches.
             axes: Other arguments of ``subplots``.
         """
-        with plots.default_style({"svg.hashsalt": self.name}):
+        with plots.default_style({}):
             from matplotlib.figure import Figure
 
             figure = Figure(figsize=size, layout="constrained")
             yield figure, figure.subplots(rows, columns, **axes)
-            self.out.mkdir(parents=True, exist_ok=True)
+        self.save_figure(figure)
+
+    def save_figure(self, figure: Any) -> None:
+        """Saves a figure as .svg. The same figure gives the same bytes with the same version of matplotlib."""
+        self.out.mkdir(parents=True, exist_ok=True)
+        with plots.default_style({"svg.hashsalt": self.name}):
             figure.savefig(self.stem.with_suffix(".svg"), metadata={"Date": None})
         print(f"the figure is {self.stem.with_suffix('.svg')}")
 

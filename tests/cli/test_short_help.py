@@ -69,9 +69,9 @@ def test_the_short_help_has_the_common_settings_of_its_command(printed, path):
     assert offered <= set(listed(printed(f"{path} -h")))
 
 
-def test_the_program_describes_eight_commands(printed):
+def test_the_program_describes_nine_commands(printed):
     described = listed(printed("-h").split("\n\n")[3])
-    assert described == ["run", "measure", "deploy", "compare", "plan", "report", "learner", "peer"]
+    assert described == ["run", "sweep", "measure", "deploy", "compare", "plan", "report", "learner", "peer"]
 
 
 def test_a_long_example_is_continued_and_a_further_sentence_takes_no_row(printed):

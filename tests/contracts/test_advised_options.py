@@ -95,7 +95,7 @@ EXCEPTIONS = {
         ("engines.processes.fitting.check_processes", "--engine engine=", f"compare compare() {DEPLOYING}"),
         ("experiment.config_checks.check_supported", "--engine engine=", f"compare compare() {DEPLOYING}"),
         ("experiment.config_checks._MINIMUM_SIZE", "clusters.minimum_size", "measure"),
-        ("mechanisms.kinds.named", "--mechanism mechanism=", f"verify account() federate() run() {DEPLOYING}"),
+        ("mechanisms.kinds.named", "--mechanism mechanism=", f"verify account() federate() run() sweep() {DEPLOYING}"),
         ("optional.updates.masking.checked", "--engine engine=", DEPLOYING),
     ],
     "the caller uses this code, but not this text": [
@@ -105,6 +105,9 @@ EXCEPTIONS = {
         ("data.user_tables.decimal_signs.", "--decimal", "peer shard"),
         ("data.user_tables.number_columns._units", "--leave-out", "peer predict shard"),
         ("data.user_tables.own_row._number", "--keep", "shard"),
+        ("experiment.early_warnings.", "adversary= cluster_size= epsilon=", "sweep()"),
+        ("reports.privacy_answer._MALICIOUS", "adversary=", "sweep()"),
+        ("results.verdict.other_mechanisms", "--engine --mechanism", "sweep()"),
         ("reports.terminal.result_table._clusters", "--json", "open_round() simulate()"),
         ("results.statement.verification.signature_check", "--learner-key", "learner report federate() open_round()"),
         ("results.verdict.other_mechanisms", "--engine --mechanism", "federate learner report federate() open_round()"),
@@ -125,7 +128,8 @@ EXCEPTIONS = {
     "the caller's file has a key for the option": [
         ("", "--colluders --max-colluder-epsilon --max-epsilon --max-local-epsilon", "shard"),
         ("", "--label-id --learner --listen --updates", "shard"),
-        ("data.user_tables.label_column.CLASSES_OPTION", "classes=", "measure() run()"),
+        ("data.user_tables.label_column.CLASSES_OPTION", "classes=", "measure() run() sweep()"),
+        ("experiment.default_count.is_suggested", "clusters=", "sweep()"),
     ],
 }
 """For each reason: how the names of the definitions begin, what they may advise, and to which callers."""

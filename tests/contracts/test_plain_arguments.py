@@ -121,6 +121,7 @@ CALLS = {
     ),
     "simulate with a file": lambda given: package.simulate(**given(data=OWN, seed=1, clusters=2)).result.clusters,
     "federate with files": lambda given: package.federate(**given(data=OWN, settings=TABLE)).classes_,
+    "sweep": lambda given: package.sweep("iris", vary=given(epsilon=[2.0]), **given(trials=1, seed=1)).rows,
     "compare": lambda given: package.compare(X=X, y=Y, **given(**ROUND, trials=2, seed=1)).rows,
     "measure": lambda given: [
         (row.cluster_size, row.flip_probability)

@@ -1,22 +1,18 @@
-"""Appends each finished row to a file of JSON lines, so that an interrupted sweep measures nothing twice.
+"""The rows that ``measure`` has saved in its ``row_file``.
 
-If the file system has locks, only one process can use the file at a time. A line that was cut off by a crash is dropped
-when the file is opened again. Rows of other configurations, tables, rules, seeds, numbers of trials or steps, and
-versions stay in the file and are ignored.
+Rows of other configurations, tables, rules, seeds, numbers of trials or steps, and versions stay there and are ignored.
 """
 
-import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from p2p_labeldp import durable_files
 from p2p_labeldp._version import __version__
+from p2p_labeldp.api import row_file
 from p2p_labeldp.api.measuring.result_files import FIGURE, OVERVIEW, TABLE
 from p2p_labeldp.api.measuring.row import Row, from_line, to_line
 from p2p_labeldp.api.measuring.settings import MeasureSettings
 from p2p_labeldp.config import config_hash
-from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.reports import plots
 
 NAME = "measure.jsonl"
@@ -34,11 +30,7 @@ class SavedRows:
 
     def append(self, row: Row) -> None:
         """Appends the results of one cluster size to the file, and flushes them to disk."""
-        line = to_line(row).encode()
-        written = os.write(self._descriptor, line)
-        if written != len(line):  # a full disk; the rest of the line is dropped when the file is next opened
-            raise OSError(f"{NAME}: {written} of {len(line)} bytes could be written")
-        durable_files.flush(self._descriptor)
+        row_file.append(self._descriptor, to_line(row).encode(), name=NAME)
         self._rows.append(row)
 
     def answers(self, question: MeasureSettings) -> dict[int, Row]:
@@ -85,31 +77,6 @@ def _start_of(file: Path) -> bytes:
 
 @contextmanager
 def opened(directory: Path) -> Iterator[SavedRows]:
-    """Opens the file of saved measurements in ``directory``. Creates the directory if it is missing.
-
-    Raises:
-        ConfigurationError: The directory cannot be written, another process uses it, a saved line is invalid, or the
-            table or figure of the measurement would replace another file.
-    """
-    with refusing_path(directory, "written to", field="--out"):
-        if not (directory / NAME).exists() and (taken := _foreign_files(directory)):
-            raise ConfigurationError(
-                f"{str(directory / taken[0])!r} exists already, and is of no measurement; choose another directory",
-                field="--out",
-            )
-        directory.mkdir(parents=True, exist_ok=True)
-        descriptor = os.open(directory / NAME, os.O_RDWR | os.O_CREAT | os.O_APPEND | durable_files.BINARY, 0o666)
-    try:
-        try:
-            durable_files.lock_if_possible(descriptor, directory)
-        except BlockingIOError as exc:
-            raise ConfigurationError(
-                f"{str(directory)!r} is in use by another measurement; wait, or choose another directory", field="--out"
-            ) from exc
-        content = (directory / NAME).read_bytes()
-        whole = content.rfind(b"\n") + 1
-        rows = [from_line(line) for line in content[:whole].splitlines()]
-        os.ftruncate(descriptor, whole)
-        yield SavedRows(descriptor, rows)
-    finally:
-        os.close(descriptor)
+    """Opens the file of saved measurements in ``directory``. ``row_file.opened`` has the errors."""
+    with row_file.opened(directory / NAME, from_line, work="measurement", foreign_files=_foreign_files) as file:
+        yield SavedRows(*file)

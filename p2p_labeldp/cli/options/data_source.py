@@ -186,7 +186,7 @@ class TableOptions:
         if own and command == "learner":
             # A configuration with a table must name a label, but a learner reads no column as such.
             source, data["label"] = sources.of_table(label="label"), None
-        elif own and self.label is None:
+        elif own and self.label is None and not any(one.key == "data.label" for one in more):
             raise missing_label(title)
         else:
             source = sources.of_table() if own else sources.read(title)

@@ -22,7 +22,8 @@ _MEANINGS = {
 }
 """The keys and options that a word can mean. Any other word can mean the option or the keys of its own name."""
 _ELSEWHERE = {
-    "loss": "only `run` and `audit` simulate lost messages",
+    "loss": "only `run`, `sweep` and `audit` simulate lost messages",
+    "vary": "`sweep --vary` tries several values",
     "epsilons": "`compare --epsilons` tries several values",
 }
 """Options that only other commands have."""
@@ -45,7 +46,7 @@ _COMMANDS = {
     **dict.fromkeys(("train", "fit", "start"), "run"),
     **dict.fromkeys(("server", "serve"), "learner"),
     **dict.fromkeys(("client", "node"), "peer"),
-    **dict.fromkeys(("plot", "sweep"), "compare --epsilons"),
+    "plot": "compare --epsilons",
 }
 """Our command for the usual words of other programs."""
 _LIKENESS = 0.75  # as of "sed" and "seed"; Typer's own limit would suggest --out for --rounds
@@ -55,6 +56,7 @@ def advice_for(unknown: str, *, command: str, options: Collection[str]) -> str |
     """Returns what to do in place of an ``unknown`` option of a command with these ``options``, if that is known."""
     name = unknown.removeprefix("--").replace("-", "_")
     word = meaning_of(name)
+    command = "run" if command == "sweep" else command  # it has the same settings
     if word == LOSS.name and "--tolerated-loss" in options:
         return f"{_ELSEWHERE[word]}; for members that fail, use --tolerated-loss"
     if advice := _ELSEWHERE.get(name) or _IN_COMMANDS.get((command, word)):

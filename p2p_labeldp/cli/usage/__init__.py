@@ -5,7 +5,7 @@ that has only the libraries of a peer. The work is done by ``main`` in the modul
 
 Each module has the name of its command:
 
-- ``run``, ``compare``, ``measure``, ``federate``: experiments on one computer
+- ``run``, ``sweep``, ``compare``, ``measure``, ``federate``: experiments on one computer
 - ``look``, ``predict``, ``examples``: read a table, score its rows, or write them as files for peers
 - ``learner``, ``peer``, ``shard``, ``join``: the parties of a real round or a study
 - ``deploy``, ``manifest``: all subcommands of these two

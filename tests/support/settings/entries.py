@@ -134,6 +134,26 @@ class Function(Entry):
         return f"{self.name.removesuffix('()')}({', '.join(filter(None, arguments))})"
 
 
+class _Varying:
+    """A sweep, which varies the first fraction among its settings over one value."""
+
+    def text(self, data, settings, named):
+        single = (key for key, value in settings.items() if isinstance(value, float))
+        if (key := next(single, None)) is None:
+            return None
+        vary = {key: [settings[key]]} if isinstance(self, Function) else f"{key}={settings[key]}"
+        fixed = {other: value for other, value in settings.items() if other != key}
+        return super().text(data, fixed, {**named, "vary": vary})
+
+
+class SweepCommand(_Varying, Command):
+    pass
+
+
+class SweepFunction(_Varying, Function):
+    pass
+
+
 class Loaded(Entry):
     """``load``, or ``run`` of its result."""
 
@@ -158,6 +178,7 @@ ENTRIES = {
     entry.name: entry
     for entry in (
         Command("run", "run", "run", _TABLE),
+        SweepCommand("sweep", "sweep", "run", _TABLE),
         Command("compare", "compare", "compare", _TABLE),
         Command("measure", "measure", "measure", _TABLE),
         Command("federate", "federate", "federate", _TABLE, ("updates",)),
@@ -169,6 +190,7 @@ ENTRIES = {
         Loaded("load()", "load()", "run", {}),
         Loaded("run()", "run()", "run", {}),
         Function("simulate()", "simulate()", "run", _ROWS),
+        SweepFunction("sweep()", "sweep()", "run", {data: _ROWS[data] for data in ("table", "frame")}),
         Function("compare()", "compare()", "compare", _ROWS),
         Function("measure()", "measure()", "measure", _ROWS),
         Function("federate()", "federate()", "federate", _ROWS, ("updates",)),

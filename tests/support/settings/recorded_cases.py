@@ -15,7 +15,7 @@ TOLERATED = "mechanism.tolerated_loss"
 TABLE = {"data.csv": "people.csv", "data.label": "ill"}
 BUNDLED = {"data.name": "breast-cancer", "data.peers": 60}
 
-ALL = tuple(ENTRIES)
+ALL = tuple(name for name in ENTRIES if not name.startswith("sweep"))  # another test shows that it equals `run`
 REAL = ("learner", "deploy compose", "open_round()")
 ROUNDS = ("run", "simulate()", *REAL)
 CLUSTERING = (*ROUNDS, "compare", "compare()")

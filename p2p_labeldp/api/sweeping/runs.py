@@ -1,0 +1,121 @@
+"""Runs those rounds of a sweep that are not saved yet, and writes its files.
+
+Saved runs of other settings, data or versions stay in their file, so that their own command finds them again.
+"""
+
+import json
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing, nullcontext
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from p2p_labeldp.api import row_file
+from p2p_labeldp.api.data_name import data_name
+from p2p_labeldp.api.sweeping import one_run
+from p2p_labeldp.api.sweeping.one_run import Outcome
+from p2p_labeldp.api.sweeping.plan import Plan
+from p2p_labeldp.api.sweeping.result import Sweep
+from p2p_labeldp.config.grid import Point
+from p2p_labeldp.config.origins import default_of
+from p2p_labeldp.engines import table as engines
+from p2p_labeldp.engines import tasks
+from p2p_labeldp.errors import ConfigurationError, check_integer, warn_caller
+from p2p_labeldp.reports import plots
+from p2p_labeldp.results.spreadsheet_text import as_csv
+from p2p_labeldp.wording import counted
+
+SAVED = "sweep.jsonl"
+TABLE = "runs.csv"
+FIGURES = ("sweep.png", "sweep.svg")
+
+
+def run_all(
+    plan: Plan, out: Path | None, *, jobs: int, dask: str | None, on_run: Callable[[int, int], None] | None = None
+) -> Sweep:
+    """Returns the finished sweep. ``on_run`` gets the number of new runs so far, and of all that were missing."""
+    jobs, dask = _workers(plan.engine, jobs, dask)
+    seeds = plan.grid.seeds
+    digests = {point: plan.digest_of(point) for point in plan.grid.points()}
+    file = out and row_file.opened(out / SAVED, _read_line, work="saved sweep", foreign_files=_existing_results)
+    with file or nullcontext((None, list[Outcome]())) as (descriptor, saved):
+        known = {(outcome.digest, outcome.seed): outcome for outcome in saved}
+        # One seed after the other, because the first runs then show how long the rest will take.
+        wanted = [(point, digest, seed) for seed in seeds for point, digest in digests.items()]
+        missing = [(point, digest, seed) for point, digest, seed in wanted if (digest, seed) not in known]
+        with closing(tasks.results(partial(one_run.run, plan), missing, jobs=jobs, dask=dask, ordered=False)) as new:
+            for number, outcome in enumerate(new, start=1):
+                known[outcome.digest, outcome.seed] = outcome
+                if descriptor is not None and outcome.error is None:  # an error can pass, as a lack of memory does
+                    line = json.dumps(msgspec.structs.asdict(outcome)) + "\n"
+                    row_file.append(descriptor, line.encode(), name=SAVED)
+                if on_run is not None:
+                    on_run(number, len(missing))
+        done = _collected(plan, [(point, known[digest, seed]) for point, digest in digests.items() for seed in seeds])
+        if out is not None:
+            _write(done, out, other_runs=len(known) - len(wanted))
+    return done
+
+
+def _workers(engine: str, jobs: int, dask: str | None) -> tuple[int, str | None]:
+    check_integer(jobs, "jobs", least=1)
+    if engines.named(engine).has_processes and (jobs > 1 or dask is not None):
+        warn_caller(["rounds of processes run here, one after another, so jobs and Dask have no effect"], UserWarning)
+        return 1, None
+    if jobs > 1 and dask is not None:
+        warn_caller(["the number of jobs has no effect, because Dask's workers run the rounds"], UserWarning)
+    return jobs, dask
+
+
+def _existing_results(directory: Path) -> list[str]:
+    return [name for name in (TABLE, *FIGURES) if (directory / name).exists()]
+
+
+def _read_line(line: bytes) -> Outcome:
+    try:
+        return msgspec.convert(json.loads(line), Outcome)
+    except (ValueError, RecursionError) as exc:
+        problem = f"{SAVED} has a line that is no saved run, {line[:30]!r}; remove it, or choose another directory"
+        raise ConfigurationError(problem, field="--out") from exc
+
+
+def _collected(plan: Plan, runs: Sequence[tuple[Point, Outcome]]) -> Sweep:
+    """Returns the result, and gives each warning once. If nothing could run, it raises the first reason instead."""
+    grid = plan.grid
+    finished = [outcome for _, outcome in runs if outcome.error is None]
+    if not finished:
+        raise ConfigurationError(str(runs[0][1].error))
+    warn_caller(dict.fromkeys(warning for outcome in finished for warning in outcome.warnings), UserWarning)
+    no_figures = dict.fromkeys(finished[0].figures)
+    rows = []
+    for point, outcome in runs:
+        settings = dict(zip(grid.varied, point, strict=True))
+        rows.append({**settings, "seed": outcome.seed, **no_figures, **outcome.figures, "error": outcome.error})
+    data = "Several data sets" if grid.varied.keys() & {"data.name", "data.csv"} else data_name(grid.first.config)
+    defaults = dict(_changing_defaults([outcome for outcome in finished if outcome.seed == finished[0].seed]))
+    clocks = grid.varied.get("network.clock", [grid.first.config.network.clock])
+    clock = " or ".join(map(str, clocks)) if engines.named(plan.engine).has_processes else "simulated"
+    return Sweep(data, plan.engine, clock, grid.varied, len(grid.seeds), defaults, rows)
+
+
+def _changing_defaults(points: Sequence[Outcome]) -> Iterator[tuple[str, list[Any]]]:
+    for key in dict.fromkeys(key for point in points for key in point.defaults):
+        values = {point.defaults.get(key, default_of(key)) for point in points} - {None}
+        if len(values) > 1:
+            yield key, sorted(values)
+
+
+def _write(done: Sweep, directory: Path, *, other_runs: int) -> None:
+    """Writes the table and the figure, each completely or not at all."""
+    for name in FIGURES:  # an old figure must not stay beside a new table
+        (directory / name).unlink(missing_ok=True)
+    unfinished = directory / f".{TABLE}.partial"
+    unfinished.write_bytes(as_csv(done.rows).encode())
+    unfinished.replace(directory / TABLE)
+    with plots.warning_of_failure(f"but {TABLE} has its numbers"):
+        plots.save(done.figure(), directory / FIGURES[0], without="pdf")
+    if other_runs > 0:
+        left_out = f"{TABLE} leaves out {counted(other_runs, 'saved run')} of other settings, seeds, data or versions"
+        warn_caller([f"{left_out}; {SAVED} keeps all runs, so repeat a sweep to see its own again"], UserWarning)

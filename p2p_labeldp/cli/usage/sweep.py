@@ -1,0 +1,97 @@
+"""The help and the options of ``sweep``."""
+
+import reprlib
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Annotated, Any
+
+import typer
+
+from p2p_labeldp.cli.help_layout import Layout
+from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.options.flattening import Options, Usage
+from p2p_labeldp.cli.options.settings import Settings
+from p2p_labeldp.cli.output import answers
+from p2p_labeldp.config import grid
+from p2p_labeldp.config.changes import Change, parsed
+from p2p_labeldp.errors import ConfigurationError
+
+HELP = """\
+--vary takes a common setting, such as loss, epsilon or cluster-size, or a key of the configuration. Several give every
+combination, and the first is the horizontal axis of the figure. The data and the fixed settings are those of `run`.
+
+--out gets runs.csv, with a row for each run, and the figure sweep.png. The same command continues after an
+interruption, and with more values or trials it runs only what is missing. The exit status is 1 if some combinations do
+not suit the data; their rows have the reason.
+
+A sweep uses seeds and the true labels, so it is not private. With --dask, the workers get your table with its labels.
+
+Examples:
+
+\b
+    p2p-labeldp sweep breast-cancer --peers 60 --vary loss=0,0.2,0.4 --out lossy
+    p2p-labeldp sweep iris --vary cluster-size=10,20,40 --vary epsilon=0.5,2
+"""
+_ENGINE_HELP = "Default: population, or virtual if a setting needs messages."
+
+
+@dataclass(frozen=True, kw_only=True)
+class SweepOptions(Options):
+    configuration: data_source.Configuration = None
+    vary: Annotated[list[str], typer.Option(metavar="NAME=V,V,...", help="A setting and its values; may be repeated.")]
+    table: data_source.TableOptions
+    settings: Settings
+    trials: Annotated[int, typer.Option(metavar="N", help="Runs of each combination.")] = grid.TRIALS
+    seed: Annotated[int, typer.Option(metavar="N", help="Seed of the first trial; the others count on.")] = 0
+    engine: Annotated[str | None, typer.Option(metavar="population|virtual|processes", help=_ENGINE_HELP)] = None
+    jobs: Annotated[int, typer.Option(metavar="N", help="Number of local worker processes.")] = 1
+    dask: answers.Dask = None
+    mechanism: data_source.Mechanism = None
+    overrides: data_source.Overrides = None
+    data_dir: data_source.DataDir = None
+    out: Annotated[str | None, typer.Option(metavar="DIR", help="Directory for runs.csv and the figure.")] = None
+    as_json: answers.Json = False
+    quiet: answers.Quiet = False
+    verbose: answers.Verbose = False
+
+    @cached_property
+    def points(self) -> grid.Grid:
+        """The data and the settings of all runs."""
+        varied = grid.varied_values(map(_name_and_values, self.vary))
+        kind = data_source.kind_of(self.mechanism)
+        more = [Change("mechanism.kind", kind and kind.key, "--mechanism"), *self.settings.changes()]
+        more += grid.changes_at(varied)
+        first = self.table.subject(
+            self.configuration, seed=self.seed, overrides=self.overrides, command="sweep", more=more
+        )
+        with answers.refusing():
+            return grid.Grid.of(first.resolved, varied, seed=self.seed, trials=self.trials)
+
+    def check(self) -> None:
+        _ = self.points
+
+
+def _name_and_values(text: str) -> tuple[str, list[Any]]:
+    name, _, values = (part.strip() for part in text.partition("="))
+    words = values.split(",")
+    if not all(map(str.strip, words)) or values.startswith("["):
+        raise ConfigurationError(f"{reprlib.repr(text)} given; use NAME=V,V,..., as in loss=0,0.1", field="--vary")
+    key = grid.key_of(name)
+    return name, [parsed(f"{key}={word}").value for word in words]
+
+
+USAGE = Usage(
+    module="sweep",
+    options=SweepOptions,
+    help=HELP,
+    layout=Layout(
+        headings={
+            "The sweep": "--vary --trials --seed --engine --jobs --dask",
+            "The round": "--peers --cluster-size --clusters --epsilon --flip --adversary --model --loss --mechanism"
+            " --set --data-dir",
+            "Your own table": f"--label --csv --classes {data_source.READING_OPTIONS}",
+            "Output": "--out --json --quiet --verbose",
+        },
+        common="--vary --trials --label --peers --engine --jobs --out",
+    ),
+)

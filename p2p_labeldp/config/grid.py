@@ -1,0 +1,115 @@
+"""The settings of a sweep. A *point* has one value for each varied key, and the *grid* is every combination of them."""
+
+import itertools
+import math
+import reprlib
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any, NamedTuple, TypeAlias
+
+from p2p_labeldp.common_settings import SETTINGS
+from p2p_labeldp.config import hints, protection, resolver, unused_keys
+from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.origins import KEYS
+from p2p_labeldp.config.resolved import Resolved
+from p2p_labeldp.config.scopes import SCOPES
+from p2p_labeldp.config.spellings import REPEATED
+from p2p_labeldp.config.uses import Use
+from p2p_labeldp.errors import ConfigurationError, check_integer
+from p2p_labeldp.remedies import with_options
+
+Point: TypeAlias = tuple[Any, ...]
+
+TRIALS = 5
+MAX_RUNS = 100_000
+_KEY_OF = {name: setting.key for setting in SETTINGS for name in setting.names}
+_NOT_VARIED = {
+    "seed": with_options("every point gets the same seeds; choose their number with {}", "--trials"),
+    "engine": with_options("one engine runs all points; choose it with {}", "--engine"),
+    "output.reports": "a sweep saves no reports; leave it out",
+    **{f"data.{name}": "its value is a list; run one sweep for each list" for name in ("classes", *REPEATED)},
+}
+
+
+def key_of(name: str) -> str:
+    """Returns the key of a varied setting, whose name is a common setting or the key itself."""
+    key = _KEY_OF.get(name.replace("-", "_"), name)
+    if key in _NOT_VARIED:
+        raise ConfigurationError(f"{name} given, but " + _NOT_VARIED[key], field="--vary")
+    if key not in KEYS:
+        section, _, word = name.rpartition(".")
+        meant = hints.meaning(section, word) or f"{name}.kind"
+        advice = f"did you mean {meant}?" if meant in KEYS else "name one such as loss, epsilon or conditions.delay"
+        raise ConfigurationError(f"{reprlib.repr(name)} is not a setting; {advice}", field="--vary")
+    return key
+
+
+def varied_values(given: Iterable[tuple[str, Any]]) -> dict[str, list[Any]]:
+    """Returns the distinct values of each setting in the given order, by its key."""
+    varied: dict[str, list[Any]] = {}
+    for name, values in given:
+        key = key_of(str(name))
+        if key in varied:
+            raise ConfigurationError(f"{name} given twice; give all its values in one list", field="--vary")
+        is_list = isinstance(values, Iterable) and not isinstance(values, str | Mapping)
+        typed = [Change.of(key, value).value for value in itertools.islice(values, MAX_RUNS + 1)] if is_list else []
+        if not typed or not all(isinstance(value, str | float | int | None) for value in typed):
+            problem = f"{reprlib.repr(values)} given for {name}; a list of numbers or words is needed"
+            raise ConfigurationError(problem, field="--vary")
+        varied[key] = list(dict.fromkeys(typed))
+    return varied
+
+
+def changes_at(varied: Mapping[str, Sequence[Any]], point: Point | None = None) -> list[Change]:
+    """Returns the values of a point for the resolver; by default those of the first."""
+    values = point or [values[0] for values in varied.values()]
+    return [Change(key, value, text=key, is_varied=True) for key, value in zip(varied, values, strict=True)]
+
+
+class Grid(NamedTuple):
+    """The ``varied`` values by key, and the ``seeds`` of each point.
+
+    The fixed settings come with the ``first`` point, because they need not be valid without the varied ones.
+    """
+
+    first: Resolved
+    varied: dict[str, list[Any]]
+    seeds: range
+
+    @classmethod
+    def of(cls, first: Resolved, varied: dict[str, list[Any]], *, seed: int, trials: int) -> "Grid":
+        """Returns the grid, unless it has too many runs."""
+        runs = check_integer(trials, "trials", least=1) * math.prod(map(len, varied.values()))
+        if runs > MAX_RUNS:
+            problem = f"{runs:,} runs are too many, because the limit is {MAX_RUNS:,}; use fewer values or trials"
+            raise ConfigurationError(problem, field="--vary")
+        check_integer(seed, "seed", least=0, most=2**64 - trials)
+        return cls(first, varied, range(seed, seed + trials))
+
+    def points(self) -> Iterator[Point]:
+        """Yields every combination. The last setting changes fastest."""
+        return itertools.product(*self.varied.values())
+
+    def at(self, point: Point) -> Resolved:
+        """Returns all settings of a point, with the first seed."""
+        first = self.first
+        fixed = [change for change in first.changes if not change.is_varied]
+        return resolver.merged(first.source, [*fixed, *changes_at(self.varied, point)], first.entry, seed=first.seed)
+
+    def default_engine(self) -> str:
+        """Returns ``virtual`` if a setting of any point needs messages, and otherwise ``population``."""
+        needs = (unused_keys.needing_peers(one.config, Use("run"), one.given) for one in map(self.at, self.points()))
+        return "virtual" if any(needs) else "population"
+
+    def check_keys(self, engine: str) -> list[str]:
+        """Checks each point as ``run`` would, and returns each warning once. A varied key must have some effect."""
+        use = Use("run", engine=engine)
+        for key in self.varied:
+            if not any(SCOPES[key].includes(self.at(point).config, use) for point in self.points()):
+                raise unused_keys.error_for(key, self.first.config, use)
+        counts = Counter(warning for point in self.points() for warning in protection.check(self.at(point), use))
+        points = math.prod(map(len, self.varied.values()))
+        warnings = [text if count >= points else "at some points, " + text for text, count in counts.items()]
+        if self.first.config.output.reports:
+            warnings.append("output.reports has no effect, because " + _NOT_VARIED["output.reports"])
+        return warnings
