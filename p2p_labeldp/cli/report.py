@@ -12,6 +12,7 @@ import typer
 from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.wording import shortened
 
 if TYPE_CHECKING:
     from p2p_labeldp.reports.plots import Band
@@ -21,6 +22,7 @@ HELP = """\
 DIR is a directory that `run --out`, `federate --out` or `learner --out` wrote. The report shows what was run, what each
 adversary can learn about a label, how the round went, the accuracy of the model, and warnings. The command prints the
 path of the page, then the warnings with what you can do about each, then the limits that come with the mechanism.
+Several rounds of labels also get a table of the settings in which they differ, with their duration and messages.
 
 You can share the report. It contains only totals: no peer's label, and not who requested whose label. It is a single
 file that loads nothing from the network and can be printed.
@@ -36,6 +38,7 @@ Examples:
 """
 
 NAME = "report.html"
+_WIDEST_CELL = 38  # two columns fit into a terminal; the page has the whole values
 
 
 def command(
@@ -62,7 +65,7 @@ def command(
     from p2p_labeldp.cli.output.progress import long_step
 
     with long_step("writing the page"):
-        html, warnings = _of_updates(directories) if all(of_updates) else _of_labels(directories)
+        html, warnings, table = _of_updates(directories) if all(of_updates) else _of_labels(directories)
     target = Path(directories[0]) / NAME if out is None else Path(out)
     new_file.write(str(target), html.encode(), mode=0o666, field="--out", kind=new_file.PAGE)
     if as_json:
@@ -77,12 +80,12 @@ def command(
             parts.append(layout.Bullets([f"What to do{f' ({one.option})' if one.option else ''}: {one.remedy}"]))
         else:
             parts.append(f"{name}: limit of the method: {one.text}")
-    layout.show([layout.TextSection("", parts)])
+    layout.show([layout.TextSection("", parts), layout.TextSection("", table)])
 
 
-def _of_labels(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution]]]:
-    """Returns the page of rounds of labels, and each warning with the name of its run."""
-    from p2p_labeldp.reports import result_warnings
+def _of_labels(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution]], list[layout.Part]]:
+    """Returns the page of rounds of labels, each warning with the name of its run, and the table of several runs."""
+    from p2p_labeldp.reports import result_warnings, run_differences
     from p2p_labeldp.reports.html import page
     from p2p_labeldp.results import saved_run
 
@@ -92,10 +95,12 @@ def _of_labels(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution
         for directory, run in zip(directories, runs, strict=True)
     ]
     warnings = [(run.name, one) for run in runs for one in result_warnings.due(run.result)]
-    return page.render(runs, measured), warnings
+    rows = [[shortened(cell, _WIDEST_CELL) for cell in row] for row in run_differences.rows(runs)]
+    table = layout.TextTable(rows, ("", *(run.name for run in runs)))
+    return page.render(runs, measured), warnings, [table] if len(runs) > 1 else []
 
 
-def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution]]]:
+def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution]], list[layout.Part]]:
     """Like ``_of_labels``, for runs of private updates. The page shows no epsilon of a run that fails ``verify``."""
     from msgspec.structs import replace
 
@@ -115,7 +120,7 @@ def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, Cautio
         for code, text in updates_summary.warnings(result, fault).items()
     ]
     title = "Private updates report: " + ", ".join(name for name, _ in runs)
-    return markup.filled("updates.html", title=title, runs=runs, faults=faults, summary=updates_summary), warnings
+    return markup.filled("updates.html", title=title, runs=runs, faults=faults, summary=updates_summary), warnings, []
 
 
 def _read_measurements(directory: Path, config_hash: str) -> Sequence[Band]:

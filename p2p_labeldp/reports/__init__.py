@@ -8,6 +8,7 @@
 - ``sweep_answer``, ``sweep_plot``: the printed means of a sweep, and their figure
 - ``adversary_view``: what a party, or a coalition, saw of a round
 - ``summary``: whether the model is of use, and how the round went, in the words that all of them show
+- ``run_differences``: the settings and costs that tell several runs apart
 - ``privacy_answer``: "How private are the labels?" in words
 - ``losses``: members, clusters and labels that a round lost, and what would have saved them
 - ``explanations``, ``result_warnings``: guarantees in plain language, and the warnings that belong to a result

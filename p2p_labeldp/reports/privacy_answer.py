@@ -76,6 +76,11 @@ class Claims:
     about_masks: list[str]
     unflipped_people: int
 
+    def lacks_proof(self, view: ViewResult) -> bool:
+        """Returns whether a guarantee needs the proof of the rule, and that proof does not cover this round."""
+        needs_proof_of_rule = view.view.startswith(LEARNER) and view.view != "learner+all"
+        return needs_proof_of_rule and (self.outside_proof or self.rule == RULES[None])
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Protection:

@@ -8,13 +8,35 @@ import math
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.remedies import Reader, Wording
 from p2p_labeldp.results import gossip_spread
-from p2p_labeldp.results.result import Result
+from p2p_labeldp.results.result import Result, infer_engine
 from p2p_labeldp.results.turnout import count_stranded
 
 
 def is_simulated(result: Result) -> bool:
     """Returns whether one computer played all parties. Only such a run has timed the preparation of its peers."""
     return "prepare" in result.seconds
+
+
+def has_simulated_clock(result: Result) -> bool:
+    """Returns whether the round's own clock was simulated."""
+    return infer_engine(result) != "processes" or result.clock == "simulated"
+
+
+def duration(result: Result, *, unit: str = "seconds") -> str:
+    """States the time until the last report, and whether it is simulated; empty if the result has no such time."""
+    if result.round_seconds is None:
+        return ""
+    clock = " simulated" if has_simulated_clock(result) else ""
+    return f"{result.round_seconds:,.1f}{clock} {unit}"
+
+
+def messages_per_peer(result: Result, *, unit: str = "messages per peer") -> str:
+    """States the mean number of messages for each peer; empty if none were counted. A real learner counts its own."""
+    peers = result.peers + count_stranded(result.turnout)
+    if not result.messages or not peers:
+        return ""
+    sender = "" if is_simulated(result) else " from the learner"
+    return f"{result.messages / peers:,.1f} {unit}{sender}"
 
 
 def question(result: Result) -> list[str]:

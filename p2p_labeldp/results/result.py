@@ -202,7 +202,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     ``report`` when all peers are done. On the virtual engine, these four are in simulated seconds. A real learner gives
     only ``total``."""
     messages: int | None
-    """Messages sent, requests and replies; null where there are none."""
+    """Messages sent, requests and replies; null where there are none. A real learner counts only its own, since its
+    last start."""
     bytes: int | None
     """Size of the messages; null without a real network."""
     config_hash: str
@@ -269,6 +270,15 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     def claim(self) -> str:
         """The words ``claimed by NAME, not proved`` if the mechanism is a user's; otherwise empty."""
         return next((view.method for view in with_codes(self).views if view.method_code == "claimed"), "")
+
+
+def infer_engine(result: Result) -> str:
+    """Returns the engine that a result comes from, judged by the traffic that it has counted."""
+    if result.messages is None:
+        return "population"
+    if result.bytes is None:
+        return "virtual"
+    return "processes"
 
 
 def with_codes(result: Result) -> Result:

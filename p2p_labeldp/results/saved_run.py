@@ -52,12 +52,14 @@ class Happened:
         reasons: Number of peers that did not report, by reason.
         holding: Minimum pool size of each cluster.
         refused: Number of refused messages.
+        last_report: Time of the last accepted report; None if there is none.
     """
 
     phases: Sequence[Phase]
     reasons: Mapping[str, int]
     holding: Mapping[int, int]
     refused: int
+    last_report: float | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -116,6 +118,8 @@ def read(directory: str | Path) -> SavedRun:
     if result.open_to_all is None and _is_of_real_peers(result):  # earlier versions saved only the setting
         key = config.get("policy", {}).get("enrolment_key")
         result = msgspec.structs.replace(result, open_to_all=key is None)
+    if result.round_seconds is None and result.messages is not None:  # earlier versions saved only the events
+        result = msgspec.structs.replace(result, round_seconds=happened.last_report)
     result = msgspec.structs.replace(result, verdict=corrected_verdict(result.verdict))
     return SavedRun(name=path.resolve().name, result=result, config=config, happened=happened)
 
@@ -156,7 +160,8 @@ def add_up(facts: Iterable[Event]) -> Happened:
         if isinstance(event, Signed | Ready | Tallied | Pooled | Accepted | Counted | Settled | SumEnded | Ended):
             first, last = times.get(type(event), (event.at, event.at))
             times[type(event)] = min(first, event.at), max(last, event.at)
-    return Happened(phases=_phases(times), reasons=reasons, holding=holding, refused=refused)
+    last_report = times[Accepted][1] if Accepted in times else None
+    return Happened(phases=_phases(times), reasons=reasons, holding=holding, refused=refused, last_report=last_report)
 
 
 def _phases(times: Mapping[type[Event], tuple[float, float]]) -> list[Phase]:

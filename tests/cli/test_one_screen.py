@@ -126,7 +126,7 @@ FACTS_OF_RUN = {
     "public features": ("short", FEATURES),
     "next commands": ("short", "deploy compose breast-cancer --peers 60 --shards 1 --out round"),
     "data and engine": ("verbose", "breast-cancer on the virtual engine: 60 peers, 60 reported;"),
-    "messages": ("verbose", " messages"),
+    "messages": ("short", "messages per peer"),
     "periods of gossip": ("verbose", "60 of 60 peers knew their whole cluster after"),
     "each cluster": ("verbose", "0 40 0.040972 1.000 6.25e-4 3.154 1 20 0.057754 1.000 2.50e-3 2.793"),
     "each class": ("verbose", "held-out rows correct always 'benign' malignant"),

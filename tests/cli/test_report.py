@@ -144,3 +144,15 @@ def test_the_page_of_an_earlier_run_compares_with_the_best_constant(one, capsys)
     page = html.unescape((one / "report.html").read_text())
     assert "The model is hardly useful at this epsilon" in page
     assert "always predicting 'benign' gets 75" in page
+
+
+@pytest.mark.slow
+def test_the_page_has_the_duration_even_if_the_result_was_saved_without_it(one, capsys):
+    result = json.loads((one / "result.json").read_text())
+    duration = f"{result.pop('round_seconds'):.1f} simulated seconds"
+    (one / "result.json").write_text(json.dumps(result))
+    asked(capsys, one)
+    text = (one / "report.html").read_text()
+    assert f"<td>{duration}</td>" in text
+    assert f"which took {duration}" in text
+    assert f"{result['messages'] / 60:.1f} messages per peer" in text

@@ -185,6 +185,9 @@ def test_restarted_learner_has_every_report(tmp_path, capsys, start):
     assert [one["outcome"] for one in ended] == ["reported"] * 3
     assert result["outcomes"] == {"reported": 3}
     assert "complete" not in result  # only incomplete results have this field
+    saved_events = map(json.loads, (tmp_path / "out" / "facts.jsonl").read_text().splitlines())
+    last = {event["fact"]: event["at"] for event in saved_events}
+    assert result["round_seconds"] == last["Accepted"] > last["Signed"] > 0  # the restart does not reset the clock
     assert json.loads((tmp_path / "out" / "result.json").read_text()) == result
     assert_that_it_can_be_shown(
         tmp_path / "out", ids[:3], learner=ids[3], capsys=capsys

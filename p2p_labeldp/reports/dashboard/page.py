@@ -13,7 +13,7 @@ from functools import cache
 from importlib import resources
 from typing import Any
 
-from p2p_labeldp.reports import losses, privacy_answer
+from p2p_labeldp.reports import losses, privacy_answer, summary
 from p2p_labeldp.reports.html.text_sections import tree_of
 from p2p_labeldp.reports.terminal import result_table
 from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSection, is_warning
@@ -70,6 +70,7 @@ def closing_of(result: Result) -> dict[str, Any]:
         "network": bad_network,
         "outcomes": losses.outcomes(result) if bad_network else result.outcomes,
         "seconds": result.seconds.get("total"),
+        "duration": summary.duration(result),
         "guarantee": [_row(protection) for protection in privacy_answer.protections(result)],
         "privacy": [(one.claim, one.reason) for one in privacy_answer.statements(result)],
         "scale": epsilon_scale.DESCRIPTION,

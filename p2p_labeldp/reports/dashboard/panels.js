@@ -93,11 +93,10 @@ function tick() {
 }
 
 function epilogue() {
-  const result = cells.get("result");
-  const round = Math.max(...spans().map(([, , , end]) => end), 0);
-  const phases = round ? ` Its phases took ${seconds(round)}.` : "";
-  const all = result && result.seconds >= round ? ` With the start and the training, it took ${seconds(result.seconds)}.` : "";
-  return `The round is over.${phases}${all} This page no longer changes.`;
+  const duration = cells.get("result")?.duration;
+  const lastReport = duration ? ` Its last report came after ${duration}.` : "";
+  const phases = cells.get("round").simulated ? " The phases above are in the computer's time." : "";
+  return `The round is over.${lastReport}${phases} This page no longer changes.`;
 }
 
 /* -- numbers -- */

@@ -34,7 +34,7 @@ def timeline(phases: Sequence[Phase], *, key: str, simulated: bool) -> str:
         key=f"{key}-timeline",
         title="Phases of the round",
         said="; ".join(f"{phase.name} from {phase.begin:.1f} to {phase.end:.1f} s" for phase in phases),
-        caption=f"The phases of the round, which took {total:.1f} {unit}.{clock}",
+        caption=f"The phases of the round, which took {total:,.1f} {unit}.{clock}",
     )
 
 

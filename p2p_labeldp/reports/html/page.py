@@ -7,7 +7,7 @@ took place. Its first lines are in ``templates/first_lines.html``.
 from collections.abc import Sequence
 
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.reports import losses, privacy_answer, result_warnings, summary
+from p2p_labeldp.reports import privacy_answer, result_warnings, run_differences, summary
 from p2p_labeldp.reports.html import figures, markup, sections
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.results.result import Accuracy
@@ -32,13 +32,16 @@ def comparison(runs: Sequence[SavedRun]) -> str:
     """Returns a table with one column for each run, and a figure of their accuracies."""
     guarantees: dict[str, list[str]] = {}  # by the name of the adversary, since one view can mean several
     for column, run in enumerate(runs):
+        claims = privacy_answer.decided(run.result)
         for one in privacy_answer.protections(run.result):
             stated = f"{markup.epsilon(one.guarantee.epsilon)} at δ {markup.delta(one.guarantee.delta)}"
             stated += f" ({run.result.claim})" if run.result.claim else ""
+            stated += ", not proved" if claims.lacks_proof(one.guarantee) else ""
             guarantees.setdefault(one.adversary, ["-"] * len(runs))[column] = stated
     sizes = [[cluster.size for cluster in run.result.clusters] for run in runs]
     aucs = [dict(summary.risk_lines(run.result)).get("AUC", "-") for run in runs]
     rows = [
+        *run_differences.rows(runs),
         ("Model", *("-" if run.result.verdict is None else run.result.verdict.usefulness.value for run in runs)),
         *([("AUC", *aucs)] if set(aucs) != {"-"} else []),
         ("Accuracy", *(_format_accuracy(run.result.accuracy) for run in runs)),
@@ -49,7 +52,6 @@ def comparison(runs: Sequence[SavedRun]) -> str:
         ("Mechanism", *(run.mechanism.replace("_", " ") for run in runs)),
         ("Trusted with true labels", *(TRUSTED.get(run.mechanism, "not known") for run in runs)),
         ("Participants", *(f"{run.result.peers:,}" for run in runs)),
-        ("Reported", *(f"{losses.outcomes(run.result).get('reported', 0):,}" for run in runs)),
         ("Clusters", *(f"{len(of):,}" for of in sizes)),
         ("Smallest cluster", *(f"{min(of):,}" if of else "-" for of in sizes)),
         ("Label changed", *(sections.flips(run.result.clusters).split(",")[0] for run in runs)),

@@ -1,13 +1,13 @@
 """The section of the report page about one run: the values for ``templates/run.html``."""
 
 import math
-from collections.abc import Mapping, Sequence
-from pathlib import PurePath
+from collections.abc import Sequence
 
 from p2p_labeldp.accounting.planning import holding_minimum
+from p2p_labeldp.config.origins import flat
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.remedies import plainly
-from p2p_labeldp.reports import explanations, losses, privacy_answer, result_warnings, summary
+from p2p_labeldp.reports import explanations, losses, privacy_answer, result_warnings, run_differences, summary
 from p2p_labeldp.reports.html import figures, markup
 from p2p_labeldp.reports.html.svg_charts import Row
 from p2p_labeldp.reports.plots import Band
@@ -78,11 +78,7 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
         # The result of masked feature sums has one (epsilon, delta), which gives only a loose curve.
         profile=privacy_curves.profile(run) if guaranteed and run.mechanism != "masked_feature_sums" else None,
         bands=sorted(bands, key=lambda band: band.cluster_size),
-        settings=[
-            (f"{section}.{name}", _setting(section, name, value))
-            for section, values in run.config.items()
-            for name, value in (values.items() if isinstance(values, Mapping) else [("", values)])
-        ],
+        settings=[(name, run_differences.shown_setting(name, value)) for name, value in flat(run.config)],
         not_protected=NOT_PROTECTED,
         outcomes=OUTCOMES,
         by_trust=mechanisms_by_trust(plainly),
@@ -129,11 +125,3 @@ def _accuracies(result: Result) -> list[Row]:
     majority = accuracy.majority if verdict is None else verdict.constant_accuracy
     shares = {"this model": accuracy.private, "without privacy": accuracy.non_private, "most frequent label": majority}
     return [figures.dot(name, share, accuracy.held_out) for name, share in shares.items() if share is not None]
-
-
-def _setting(section: str, name: str, value: object) -> str:
-    if value is None:
-        return "not set"
-    if (section, name) == ("data", "read") and value:
-        return "not shown, because a correction can name the label of one person"
-    return PurePath(str(value)).name if (section, name) == ("data", "csv") else str(value)

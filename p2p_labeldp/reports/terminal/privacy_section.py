@@ -13,7 +13,7 @@ from p2p_labeldp.reports import chances, privacy_answer
 from p2p_labeldp.reports.privacy_answer import Claims, Protection
 from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, TextTable, Tone, warning
 from p2p_labeldp.results import epsilon_scale
-from p2p_labeldp.results.adversaries import LEARNER, RULES, name_of
+from p2p_labeldp.results.adversaries import LEARNER, name_of
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.rounding import digits_up, places_up
@@ -119,9 +119,7 @@ def _is_only_local(claims: Claims) -> bool:
 
 def _rated(protection: Protection, claims: Claims, *, is_claimed: bool) -> tuple[str, ...]:
     view = protection.guarantee
-    needs_proof_of_rule = view.view.startswith(LEARNER) and view.view != _EVERYONE
-    is_unproved = needs_proof_of_rule and (claims.outside_proof or claims.rule == RULES[None])
-    rating = NOT_PROVED if is_claimed or is_unproved else ""
+    rating = NOT_PROVED if is_claimed or claims.lacks_proof(view) else ""
     return row(protection.adversary, view.epsilon, view.delta, rating, people=claims.unflipped_people)
 
 

@@ -79,10 +79,14 @@ def _whole_round(result: Result, title: str, reader: Reader) -> list[Part]:
 def _turnout(result: Result) -> str:
     reported = losses.outcomes(result).get("reported", 0)
     sentence = f"{reported:,} of {_all_peers(result):,} peers reported"
-    if (seconds := result.seconds.get("total")) is not None:
-        sentence += f" in {math.ceil(seconds):,} s"
+    if duration := summary.duration(result):
+        sentence += f" in {duration}"
+    if messages := summary.messages_per_peer(result):
+        sentence += f", with {messages}"
     if not summary.is_simulated(result):
         return f"{sentence}."
+    if (seconds := result.seconds.get("total")) is not None:
+        sentence += f". The computer took {math.ceil(seconds):,} s"
     if result.messages is None:
         return f"{sentence}, in a simulation with arrays."
     if result.bytes is None:

@@ -17,7 +17,7 @@ from p2p_labeldp.mechanisms.masked_counts import drawn_labels
 from p2p_labeldp.results import central_mechanisms, masked_rounds, saved_model, turnout
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.adversaries import mechanism_code
-from p2p_labeldp.results.result import Result
+from p2p_labeldp.results.result import Result, infer_engine
 from p2p_labeldp.results.statement import content, event_summary, evidence_checks, untrusted_files
 from p2p_labeldp.results.statement.check_result import Check, failed, passed, unchecked
 from p2p_labeldp.results.statement.content import MAX_BYTES, Engine, Statement
@@ -128,15 +128,6 @@ def _configuration(statement: Statement, saved: bytes) -> Check:
     return passed(name, f"is the configuration of the statement, {statement.config_hash[:16]}")
 
 
-def _infer_engine(result: Result) -> str:
-    """Returns the engine that a result comes from, judged by the traffic that it has counted."""
-    if result.messages is None:
-        return "population"
-    if result.bytes is None:
-        return "virtual"
-    return "processes"
-
-
 def _result(statement: Statement, result: Result) -> Check:
     name = "result.json"
     fields = ("peers", "outcomes", "config_hash", "seed", "versions", "complete", "rule")
@@ -154,7 +145,7 @@ def _result(statement: Statement, result: Result) -> Check:
         differing.append("clusters")
     if result.open_to_all not in (None, statement.open_to_all):  # earlier versions did not save it
         differing.append("open_to_all")
-    engine = _infer_engine(result)
+    engine = infer_engine(result)
     is_deployment = engine == "processes" and statement.engine is Engine.DEPLOYMENT
     if engine != statement.engine and not is_deployment:
         differing.append("engine")

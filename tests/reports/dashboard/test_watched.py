@@ -141,6 +141,8 @@ async def test_a_seeded_run_is_shown_with_its_phases_gossip_and_label_requests(t
         answer = await tab.run("document.getElementById('answer').textContent")
         assert answer.startswith("Round12 of 12 peers reported")
         assert answer.count("seed (0)") == 1
+        duration = re.search(r"reported in (.*? seconds)", answer)[1]
+        assert f"after {duration}." in await tab.run("document.getElementById('clock').textContent")
         processes = re.search(r"with (\d+ processes)", answer)[1]
         assert f"1 cluster, in {processes} on" in await tab.run("document.getElementById('about').textContent")
         cards = await tab.run("[...document.querySelectorAll('section h2')].map((title) => title.textContent)")

@@ -109,3 +109,20 @@ def test_the_short_form_says_what_is_missing(changes, said):
 def test_the_answer_counts_the_processes_unless_the_saved_result_lacks_their_number(count, said):
     result = msgspec.structs.replace(RESULT, messages=9, bytes=900, clock="simulated", peer_processes=count)
     assert f"in a simulation with {said}." in result_table.sections(result)[0].parts[0]
+
+
+@pytest.mark.parametrize(
+    ("changes", "said"),
+    [
+        ({"bytes": None}, " in 424.2 simulated seconds, with 2.0 messages per peer. The computer took 61 s"),
+        ({"clock": "simulated"}, " in 424.2 simulated seconds, with 2.0 messages per peer. The computer took 61 s"),
+        ({"clock": "real"}, " in 424.2 seconds, with 2.0 messages per peer. The computer took 61 s"),
+        ({"seconds": {"total": 5.0}}, " in 424.2 seconds, with 2.0 messages per peer from the learner."),
+        ({"seconds": {"total": 5.0}, "messages": 0}, " in 424.2 seconds."),
+        ({"round_seconds": None, "messages": None}, ". The computer took 61 s, in a simulation with arrays."),
+    ],
+    ids=["virtual", "simulated clock", "real clock", "real learner", "result so far", "arrays"],
+)
+def test_the_time_of_the_round_is_told_apart_from_that_of_the_computer(changes, said):
+    result = msgspec.structs.replace(RESULT, **{"round_seconds": 424.24, "messages": 2910, "bytes": 9, **changes})
+    assert f"peers reported{said}" in result_table.sections(result)[0].parts[0]

@@ -7,7 +7,8 @@ ESTIMATES = re.compile(r"accuracy|non-private|measured|99 % interval|at least|gu
 """Lines and columns whose numbers come from a training or a sample. Versions of a library change them a little."""
 TOLERANCE = 0.05
 _ELLIPSIS = "…"
-_SECONDS = re.compile(r"in \d+ s")
+_SECONDS = re.compile(r"(in|took) \d+ s\b")
+_COSTS_OF_PROCESSES = re.compile(r"[\d.]+ (simulated seconds|messages)(?=.* processes)")
 _PROCESSES = re.compile(r"with \d+ processes")
 _DECIMAL = re.compile(r"\(?(\d+\.\d+)")
 
@@ -28,8 +29,12 @@ def is_in_output(shown_lines: Sequence[str], output: str) -> bool:
 
 
 def _on_any_computer(line: str) -> str:
-    """Replaces the time and the number of processes, which depend on the computer's speed and memory."""
-    return _PROCESSES.sub("with N processes", _SECONDS.sub("in N s", line))
+    """Replaces the time and the number of processes, which depend on the computer's speed and memory.
+
+    Between processes, so does the order of the messages, and with it their number and the simulated time.
+    """
+    line = _COSTS_OF_PROCESSES.sub(r"N \1", line)
+    return _PROCESSES.sub("with N processes", _SECONDS.sub(r"\1 N s", line))
 
 
 def lines_match(shown: str, printed: str, header: str = "") -> bool:
