@@ -23,9 +23,10 @@ def with_best_constant(verdict: Verdict) -> Verdict:
     sentence = verdict.sentence.replace(f"{stated!r} gets {rows.get(stated)}", f"{stated!r} gets {rows[best]}")
     sentence = sentence.replace(f"always predicting {stated!r}", f"always predicting {best!r}")
     usefulness = verdict.usefulness
-    is_beaten = verdict.risk is None and verdict.accuracy <= verdict.constant_accuracy
+    lowest_accuracy = min(verdict.accuracy, *verdict.interval)
+    may_be_beaten = verdict.risk is None and lowest_accuracy <= verdict.constant_accuracy
     is_by_chance = sentence.startswith("useful only by chance")  # the model of a single cluster
-    if usefulness is Usefulness.USEFUL and (is_beaten or is_by_chance):
+    if usefulness is Usefulness.USEFUL and (may_be_beaten or is_by_chance):
         usefulness = Usefulness.HARDLY
         sentence = re.sub(r"^useful([^,:]*)[^:]*", r"hardly useful\1", sentence)
     return msgspec.structs.replace(verdict, usefulness=usefulness, sentence=sentence, commonest=best)

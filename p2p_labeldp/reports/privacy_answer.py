@@ -197,22 +197,22 @@ def statements(result: Result) -> list[Statement]:
         ]
     subject, verb = rated_subject(result.seed, result.notes)
     if local is not None and claims.outside_proof:
-        proved = Statement(f"{subject} that is proved {verb} {_rating(local)}", _explain_by_test(local))
+        proved = Statement(f"{subject} that is proved {verb} {_rating(local, claims)}", _explain_by_test(local))
         why = "calls between participants could fail in this run, and the proof does not cover that"
         return [
             *answer,
             proved,
             Statement(f"The smaller {_format_guarantee(learner)} against the learner is not proved", why),
         ]
-    if local is not None and local.epsilon <= learner.epsilon and local.delta <= learner.delta:
-        return [
-            *answer,
-            Statement(f"{subject} {verb} {_rating(local)}, whatever all others do", _explain_by_test(local)),
-        ]
+    rating = _rating(learner, claims)
+    if local is not None:
+        is_as_strong = local.epsilon <= learner.epsilon and local.delta <= learner.delta
+        if is_as_strong or epsilon_scale.RANKS[_rating(local, claims)] > epsilon_scale.RANKS[rating]:
+            against_all = f"{subject} {verb} {_rating(local, claims)}, whatever all others do"
+            return [*answer, Statement(against_all, _explain_by_test(local))]
     whom = claims.whom
     if claims.rule == RULES[None]:
         whom += " and no member is missing or late"
-    rating = epsilon_scale.rating(learner.epsilon, learner.delta, people=claims.unflipped_people)
     answer.append(Statement(f"{subject} {verb} {rating} against the {whom}", _explain_by_test(learner)))
     if claims.curator:
         answer.append(Statement(f"There {verb} none against the curator", "this trusted party sees all true labels"))
@@ -253,7 +253,7 @@ def _with_help(claims: Claims, local: ViewResult, verb: str, *, open_to_all: boo
         f"the same test can then say “yes” up to {detections} times in 100, and"
         f" {chances.about_guessing(local.epsilon, local.delta)} (local {_format_guarantee(local)})"
     )
-    return Statement(f"It {verb} {_rating(local)} if {case}", reason)
+    return Statement(f"It {verb} {_rating(local, claims)} if {case}", reason)
 
 
 def _explain_by_test(view: ViewResult) -> str:
@@ -270,8 +270,8 @@ def _detections_in_100(view: ViewResult) -> int:
     return chances.found_in_100(view.epsilon, view.delta)
 
 
-def _rating(view: ViewResult) -> str:
-    return epsilon_scale.rating(view.epsilon, view.delta)
+def _rating(view: ViewResult, claims: Claims) -> str:
+    return epsilon_scale.rating(view.epsilon, view.delta, people=claims.unflipped_people)
 
 
 def _format_guarantee(view: ViewResult) -> str:

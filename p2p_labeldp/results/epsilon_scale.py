@@ -29,6 +29,7 @@ DESCRIPTION = (
     f" in {_WEAK_ONE_IN}, it is weak."
 )
 """The scale in words, for the readers of a page."""
+RANKS = {"none": 0, "weak": 1, "moderate": 2, "strong": 3}
 SMALL_CLUSTER = 20
 """Number of members below which delta = 1/s^2 exceeds 1 in 400."""
 COST_OF_LARGER_CLUSTERS = "larger clusters can cost accuracy, and make a deployed round take longer"

@@ -111,8 +111,8 @@ def verdict_of(
 ) -> Verdict:
     """Judges the predictions for held-out rows.
 
-    A model is of use only if its mean recall over the classes is significantly above that of guessing. Accuracy alone
-    does not show this: a model that never predicts a class with 2 % of the rows can still be 98 % accurate.
+    A useful model is significantly better than the best constant, in accuracy and in mean recall. Accuracy alone
+    is not enough: a model that never predicts a class with 2 % of the rows can still be 98 % accurate.
 
     Args:
         predicted: Predicted classes, as indices, shape (n,).
@@ -145,7 +145,9 @@ def verdict_of(
     if missed:
         compared += f"; the model finds no row of {', '.join(missed)}"
     like_guessing = skill <= margin if risk is None else risk.auc.low <= 0.5
-    if like_guessing:
+    interval = share_interval(hits, total)
+    beats_constant = interval[0] > baseline / total
+    if like_guessing and not beats_constant:
         usefulness = Usefulness.NONE
         reason = f"no better than {other}, as far as {total} {source} show"
     elif risk is not None:
@@ -153,7 +155,7 @@ def verdict_of(
     elif skill < SMALL_SKILL or hits <= baseline:
         usefulness = Usefulness.HARDLY
         reason = compared
-    elif _chance_of_guessing(hits, rows, predicted) > _LUCK:
+    elif like_guessing or not beats_constant or _chance_of_guessing(hits, rows, predicted) > _LUCK:
         usefulness = Usefulness.HARDLY
         reason = f"{compared}, but the {source} are too few to be sure"
     else:
@@ -170,7 +172,7 @@ def verdict_of(
             for name, all_, right in zip(names, rows, correct, strict=True)
         ],
         commonest=names[commonest],
-        interval=share_interval(hits, total),
+        interval=interval,
         advice=[],
         plain_advice=plain_words(other_mechanisms()),
         risk=risk,
@@ -204,7 +206,7 @@ def _chance_of_guessing(hits: int, rows: npt.NDArray[np.int64], predicted: Label
 def _by_ranking(
     risk: RiskFigures, names: Sequence[str], rows: npt.NDArray[np.int64], source: str
 ) -> tuple[Usefulness, str]:
-    """Rates a model whose AUC is significantly above 1/2, and gives the reason."""
+    """Rates a model that is significantly better than guessing by its AUC, and gives the reason."""
     auc = risk.auc
     other = names[1 - names.index(risk.case)]
     reason = f"a row with {risk.case!r} ranks above a row with {other!r} in {100 * auc.value:.0f} of 100 pairs"

@@ -84,7 +84,7 @@ def counted(rows, found, **arguments):
 
 
 @pytest.mark.parametrize(
-    ("found", "usefulness"), [((39, 25), "hardly useful"), ((39, 36), "hardly useful"), ((39, 37), "useful")]
+    ("found", "usefulness"), [((39, 25), "hardly useful"), ((39, 36), "hardly useful"), ((39, 46), "useful")]
 )
 def test_a_model_must_beat_the_best_constant_whichever_class_is_named(found, usefulness):
     verdict = counted((39, 75), found, commonest=0)
@@ -190,3 +190,29 @@ def test_a_model_that_ranks_well_is_shown_beside_a_constant_with_more_right_rows
     verdict = ranked(risks, np.arange(1000) >= 900)
     assert verdict.usefulness is Usefulness.USEFUL
     assert "Always predicting 'no' gets 0.900" in result_table.rated(verdict, "The accuracy is 0.849.").rest
+
+
+def of_counts(rows, found):
+    labels = np.repeat(np.arange(len(rows)), rows)
+    is_right = np.concatenate([np.arange(total) < right for total, right in zip(rows, found, strict=True)])
+    predicted = np.where(is_right, labels, (labels + 1) % len(rows))
+    return verdict_of(predicted, labels, label_space=LabelSpace(classes=tuple("abcd"[: len(rows)])), flip=FLIP)
+
+
+def test_a_model_whose_interval_contains_the_constant_is_not_useful_even_if_it_was_saved_so():
+    verdict = of_counts([71, 43], [45, 33])
+    assert verdict.usefulness is Usefulness.HARDLY
+    assert verdict.sentence.endswith("gets 71, but the held-out rows are too few to be sure")
+    saved = msgspec.structs.replace(verdict, usefulness=Usefulness.USEFUL, sentence="useful at this epsilon: 78 of 114")
+    assert corrected_verdict(saved).sentence == "hardly useful at this epsilon: 78 of 114"
+
+
+@pytest.mark.parametrize("found", [37, 45])
+def test_a_lead_within_the_interval_is_not_enough(found):
+    assert of_counts([39, 75], [39, found]).usefulness is Usefulness.HARDLY
+
+
+def test_a_model_whose_interval_is_above_the_constant_is_not_called_no_better():
+    verdict = of_counts([40, 40, 3, 3], [27, 27, 0, 0])
+    assert verdict.interval[0] > verdict.constant_accuracy
+    assert verdict.usefulness is Usefulness.HARDLY

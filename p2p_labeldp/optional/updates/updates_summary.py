@@ -51,11 +51,15 @@ def statements(result: SharedResult) -> list[Statement]:
     subject, verb = privacy_answer.rated_subject(result.seed, result.notes)
     rated_epsilon = central.epsilon_changed_row or central.epsilon  # the scale is explained by a row that is changed
     rating = epsilon_scale.rating(rated_epsilon, central.delta, people=result.peers)
+    implied = ""
+    if epsilon_scale.RANKS[epsilon_scale.rating(local.epsilon)] > epsilon_scale.RANKS[rating]:
+        rating = epsilon_scale.rating(local.epsilon)
+        implied = "; the rating is that of the local epsilon, which holds against them too"
     published = Statement(
         f"{subject} {verb} {rating} against anyone who sees the models without knowing which peers took part in a"
         " round",
         f"the central epsilon is {places_up(central.epsilon)} at delta {digits_up(central.delta)};"
-        f" {compared_rows(central.epsilon_changed_row)}",
+        f" {compared_rows(central.epsilon_changed_row)}{implied}",
     )
     if math.isinf(central.epsilon):
         published = Statement("There is no central guarantee", "the learner added no noise to the models")

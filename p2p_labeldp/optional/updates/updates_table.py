@@ -99,17 +99,16 @@ def _seeded_privacy(done: FederatedResult, *, verbose: bool) -> list[Part]:
             sentences.append(_about_reports(local.participations, local.epsilon_report))
             sentences.append("It has no budget." if local.budget is None else f"Its budget is {local.budget:g}.")
     else:
+        with_all = "the learner and any number of malicious peers"
         rows = [
             _central_row(f"the learner and {counted(done.masks.colluders, 'malicious peer')}", central, done.peers),
-            privacy_section.row(
-                "the learner and any number of malicious peers", done.masks.epsilon_with_all, central.delta
-            ),
+            privacy_section.row(with_all, done.masks.epsilon_with_all, central.delta, people=done.peers),
         ]
         sentences = [_about_central(central, is_masked=True), "The last row is the local epsilon."]
     if verbose:
         sentences.append(f"The noise has a sigma of {central.sigma:.4g}.")
     sentences.append("The held-out rows are not protected.")
-    parts: list[Part] = [_first_line(done.seed), privacy_section.table(rows, _HEADING), " ".join(sentences)]
+    parts: list[Part] = [_first_line(done.seed), *privacy_section.rated_table(rows, (), _HEADING), " ".join(sentences)]
     if central.reduced:
         needed = f"epsilon {central.target_epsilon:g} takes a sigma of {central.honest_sigma:.4g}"
         parts.append(layout.warning(f"the noise is reduced to {central.sigma:.4g}; {needed}."))

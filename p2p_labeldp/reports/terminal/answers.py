@@ -45,7 +45,7 @@ def accounted(record: Mapping[str, Any], *, mechanism: str = "resampling", verbo
     local = f"The local epsilon, {places_up(record['local_epsilon'])}, holds whatever all others do."
     if math.isinf(record["local_epsilon"]):
         local = privacy_section.NO_LOCAL
-    privacy: list[Part] = [privacy_section.SMALLER_IS_BETTER.format("label"), privacy_section.table(rows)]
+    privacy: list[Part] = [privacy_section.SMALLER_IS_BETTER.format("label"), *privacy_section.rated_table(rows)]
     privacy.append(f"{condition} {local} {privacy_section.PUBLIC_FEATURES}")
     if any(view["view"].startswith("learner+") and view["epsilon"] < record["epsilon"] for view in views):
         privacy.append(_LARGER_DELTA)
@@ -98,7 +98,7 @@ def planned(
     return [
         TextSection("Plan", [" ".join(sentences)]),
         TextSection("Pool", [" ".join(pool)] if pool else []),
-        TextSection(privacy_section.TITLE, [privacy_section.table(rows), " ".join(conditions)]),
+        TextSection(privacy_section.TITLE, [*privacy_section.rated_table(rows), " ".join(conditions)]),
     ]
 
 

@@ -5,6 +5,7 @@ Only a proved guarantee is rated as strong, moderate or weak.
 """
 
 import math
+import re
 from collections.abc import Iterable, Iterator, Sequence
 
 from p2p_labeldp.mechanisms import kinds
@@ -13,7 +14,7 @@ from p2p_labeldp.reports import chances, privacy_answer
 from p2p_labeldp.reports.privacy_answer import Claims, Protection
 from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, TextTable, Tone, warning
 from p2p_labeldp.results import epsilon_scale
-from p2p_labeldp.results.adversaries import LEARNER, name_of
+from p2p_labeldp.results.adversaries import LEARNER, NAMES, name_of
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.rounding import digits_up, places_up
@@ -26,6 +27,7 @@ NO_LOCAL = "There is no local epsilon: with the help of others, the learner can 
 SHUFFLER = "The first row needs a trusted shuffler."
 NOT_PROVED = "not proved"
 PER_ROW = "per row"
+_IMPLIED = "* Rated by a later row, whose guarantee also holds against this party."
 _EVERYONE = "learner+all"
 _HEADINGS = ("a label is protected against the", "epsilon", "delta", "")
 
@@ -38,23 +40,27 @@ def seeded(seed: int) -> Marked:
 def row(
     adversary: str, epsilon: float, delta: float, rating: str = "", *, people: int = 0
 ) -> tuple[str, str, str, str]:
-    """Returns a guarantee as a row for ``table``. A given ``rating`` replaces that of the scale for ``people``."""
+    """Returns a guarantee as a row of a table. A given ``rating`` replaces that of the scale for ``people``."""
     rating = rating or ("none" if math.isinf(epsilon) else epsilon_scale.rating(epsilon, delta, people=people))
     return adversary, places_up(epsilon), digits_up(delta), rating
 
 
-def rated_table(rows: Sequence[Sequence[str]], notes: Iterable[str], heading: str = _HEADINGS[0]) -> list[Part]:
-    """Returns the ``table``. If the ``notes`` warn of several rows of one person, it is not praised, and says why."""
-    limit = privacy_answer.several_rows(notes)
-    if limit is None:
-        return [table(rows, heading)]
-    rows = [(*cells, PER_ROW if rating in ("strong", "moderate") else rating) for *cells, rating in rows]
-    return [table(rows, heading), Marked(Tone.WARNING, f"{limit.claim}:", f"{limit.reason}.")]
+def rated_table(rows: Sequence[Sequence[str]], notes: Iterable[str] = (), heading: str = _HEADINGS[0]) -> list[Part]:
+    """Returns the table of guarantees. If the ``notes`` warn of several rows of one person, it is not praised."""
+    rows = [(*cells, _implied_rating(rating, rows[place + 1 :])) for place, (*cells, rating) in enumerate(rows)]
+    remarks: list[Part] = [_IMPLIED] if any(rating.endswith("*") for *_, rating in rows) else []
+    if limit := privacy_answer.several_rows(notes):
+        rows = [(*cells, re.sub("strong|moderate", PER_ROW, rating)) for *cells, rating in rows]
+        remarks.append(Marked(Tone.WARNING, f"{limit.claim}:", f"{limit.reason}."))
+    return [TextTable(rows, (heading, *_HEADINGS[1:]), sides="<>><"), *remarks]
 
 
-def table(rows: Sequence[Sequence[str]], heading: str = _HEADINGS[0]) -> TextTable:
-    """Returns the table of guarantees."""
-    return TextTable(rows, (heading, *_HEADINGS[1:]), sides="<>><")
+def _implied_rating(own: str, later_rows: Sequence[Sequence[str]]) -> str:
+    """Returns a row's rating, or with a star the better one of a stronger adversary. Those are in the later rows."""
+    ranks = epsilon_scale.RANKS
+    stronger = [rating for adversary, *_, rating in later_rows if adversary != NAMES["mates"] and rating in ranks]
+    best = max(stronger, key=lambda rating: ranks[rating], default="none")
+    return f"{best}*" if own in ranks and ranks[best] > ranks[own] else own
 
 
 def of_result(result: Result, *, verbose: bool, reader: Reader, strict_epsilon: float | None = None) -> TextSection:

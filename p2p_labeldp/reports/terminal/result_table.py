@@ -58,7 +58,7 @@ def rated(verdict: Verdict, more: str = "") -> Marked:
     if tone is Tone.GOOD and rating != "useful at this epsilon":  # it has a reservation, such as a missed class
         tone = Tone.WARNING
     is_judged_by_ranking = verdict.risk is not None and verdict.usefulness is not Usefulness.NONE
-    if more and is_judged_by_ranking and verdict.accuracy <= verdict.constant_accuracy:
+    if more and is_judged_by_ranking and verdict.interval[0] <= verdict.constant_accuracy:
         more += f" Always predicting {verdict.commonest!r} gets {verdict.constant_accuracy:.3f}, but ranks nobody."
     return Marked(tone, f"{rating[0].upper()}{rating[1:]}:", f"{reason} {more}")
 
