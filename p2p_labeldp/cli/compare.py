@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 
 import numpy as np
@@ -29,118 +30,65 @@ _USUAL_EPSILONS = (0.25, 0.5, 1, 2, 4, 8)
 
 
 def main(options: CompareOptions) -> None:
-    """Compares the mechanisms at one epsilon, or at each of ``--epsilons``."""
+    """Compares the mechanisms at one epsilon, or at each of ``--epsilons``. It saves the figure before it prints."""
     kind = data_source.kind_of(options.mechanism)
-    if options.epsilon_list:
-        _compare_at_several_epsilons(options, kind)
-    else:
-        _compare_at_one_epsilon(options, kind)
-
-
-def _compare_at_one_epsilon(options: CompareOptions, kind: Kind | None) -> None:
-    """Chooses the clusters, runs the trials of all mechanisms, and prints the comparison."""
     source = options.source
-    with answers.refusing(**source.options):  # errors name the option, and not its key
-        comparing.check(source.config, seed=source.seed, trials=options.trials)
-        _describe_data(options)
-        config = _choose_clusters(options)
-        comparison = _run_trials(options, config, kind)
-    if not options.quiet:
-        _say_if_clusters_are_larger(source, options.data_dir)
-    if options.as_json:
-        answers.answer(comparing.plain(comparison), as_json=True)
-    else:
-        _show_answer(options, config, comparison)
-
-
-def _compare_at_several_epsilons(options: CompareOptions, kind: Kind | None) -> None:
-    """Takes the same steps for all epsilons at once, and saves the figure before it prints the curves."""
-    source = options.source
-    with answers.refusing("epsilons", **source.options), ExitStack() as until_saved:
+    with answers.refusing("epsilons", **source.options), ExitStack() as until_saved:  # errors name options, not keys
         comparing.check(source.config, seed=source.seed, trials=options.trials)
         check_epsilons(options.epsilon_list)
         directory = None if options.out is None else until_saved.enter_context(run_directory.claimed(options.out))
-        _describe_data(options)
-        configs = _choose_clusters_for_each_epsilon(options)
-        curves = _run_trials_at_each_epsilon(options, configs, kind)
-        with progress.long_step("drawing the figure", say=not options.quiet):
-            has_figure = directory is not None and curves_files.write(curves, directory)
+        if source.has_table:
+            table_notes.read_aloud(source.config, say=not options.quiet, brief=not options.verbose)
+        configs = _choose_clusters(options)
+        result = _run_trials(options, configs, kind)
+        has_figure = False
+        if isinstance(result, comparing.Curves):
+            with progress.long_step("drawing the figure", say=not options.quiet):
+                has_figure = directory is not None and curves_files.write(result, directory)
     if not options.quiet:
         _say_if_clusters_are_larger(source, options.data_dir)
-    _show_curves(options, curves, has_figure=has_figure)
+    if isinstance(result, comparing.Curves):
+        _show_curves(options, result, has_figure=has_figure)
+    elif options.as_json:
+        answers.answer(comparing.plain(result), as_json=True)
+    else:
+        _show_answer(options, configs[0], result)
 
 
-def _describe_data(options: CompareOptions) -> None:
-    """Says how a table is read, and warns of what its columns reveal."""
-    if options.source.has_table:
-        table_notes.read_aloud(options.source.config, say=not options.quiet, brief=not options.verbose)
-
-
-def _are_clusters_suggested(options: CompareOptions) -> bool:
-    note = None if options.quiet else table_notes.note
-    return default_count.is_suggested(options.source.resolved, engine="population", note=note)
-
-
-def _choose_clusters(options: CompareOptions) -> Config:
-    """Returns the configuration, with the suggested clusters if the user has chosen none."""
+def _choose_clusters(options: CompareOptions) -> list[Config]:
+    """Returns the configuration of each epsilon, with the suggested clusters if the user has chosen none."""
     source = options.source
     config = source.config
-    if not _are_clusters_suggested(options):
-        return config
+    configs = [with_epsilon(config, epsilon) for epsilon in options.epsilon_list] or [config]
+    note = None if options.quiet else table_notes.note
+    if not default_count.is_suggested(source.resolved, engine="population", note=note):
+        return configs
+    if options.epsilon_list:  # the suggested number of clusters can depend on epsilon
+        return [default_count.with_suggested(one, engine="population", seed=source.seed) for one in configs]
     split = experiment.split_of(config, seed=source.seed)
     suggestion = table_notes.suggestion_for(config, split, seed=source.seed, say=not options.quiet, engine="population")
     if not options.quiet:
         table_notes.say_suggestion(suggestion, noise=True, verbose=options.verbose)
-    return with_value(config, "clusters.count", suggestion.count)
+    return [with_value(config, "clusters.count", suggestion.count)]
 
 
-def _choose_clusters_for_each_epsilon(options: CompareOptions) -> list[Config]:
-    """Returns the configuration of each epsilon. The suggested number of clusters can depend on it."""
-    source = options.source
-    configs = [with_epsilon(source.config, epsilon) for epsilon in options.epsilon_list]
-    if not _are_clusters_suggested(options):
-        return configs
-    return [default_count.with_suggested(one, engine="population", seed=source.seed) for one in configs]
-
-
-def _run_trials(options: CompareOptions, config: Config, kind: Kind | None) -> comparing.Comparison:
+def _run_trials(
+    options: CompareOptions, configs: list[Config], kind: Kind | None
+) -> comparing.Comparison | comparing.Curves:
     trials = options.trials
-    with progress.long_step(f"0 of {trials} trials done", say=not options.quiet) as step:
-
-        def on_trial(number: int) -> None:
-            last = "; DP-SGD is left" if number == trials else ""  # it runs after all trials
-            step.update(f"{number} of {trials} trials done{last}", number / (trials + 1))
-
-        return comparing.compare(
-            config,
-            seed=options.source.seed,
-            trials=trials,
-            data_directory=options.data_dir,
-            on_trial=on_trial,
-            kind=kind,
-            dask=options.dask,
-        )
-
-
-def _run_trials_at_each_epsilon(options: CompareOptions, configs: list[Config], kind: Kind | None) -> comparing.Curves:
-    trials = options.trials
-    epsilons = counted(len(configs), "epsilon")
-    with progress.long_step(f"0 of {trials} trials done, each at {epsilons}", say=not options.quiet) as step:
+    each = f", each at {counted(len(configs), 'epsilon')}" if options.epsilon_list else ""
+    with progress.long_step(f"0 of {trials} trials done{each}", say=not options.quiet) as step:
 
         def on_step(steps: int) -> None:
             done = steps // len(configs)
-            rest = "; DP-SGD is left" if done == trials else f", each at {epsilons}"
+            rest = "; DP-SGD is left" if done == trials else each  # it runs after all trials
             step.update(f"{done} of {trials} trials done{rest}", steps / len(configs) / (trials + 1))
 
-        return comparing.compare_epsilons(
-            configs,
-            seed=options.source.seed,
-            trials=trials,
-            data_directory=options.data_dir,
-            on_step=on_step,
-            kind=kind,
-            dask=options.dask,
-        )
+        at_one = partial(comparing.compare, configs[0], on_trial=on_step)
+        at_several = partial(comparing.compare_epsilons, configs, on_step=on_step)
+        run = at_several if options.epsilon_list else at_one
+        seed = options.source.seed
+        return run(seed=seed, trials=trials, data_directory=options.data_dir, kind=kind, dask=options.dask)
 
 
 def _say_if_clusters_are_larger(source: data_source.Subject, data_dir: str | None) -> None:
