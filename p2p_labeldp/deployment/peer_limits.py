@@ -14,6 +14,7 @@ import msgspec
 from p2p_labeldp.accounting import masked_sums
 from p2p_labeldp.accounting.planning import RosterPlan, holding_minimum, roster_delta
 from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
+from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.deployment.shard import ShardLimits
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
@@ -46,13 +47,9 @@ def with_raised_minimum(prepared: PreparedRun, *, shards: int) -> PreparedRun:
     in_one_shard = math.ceil(size / shards) if shards > 1 else 0
     remaining = min(holding_minimum(size, prepared.deployed_terms.tolerated_loss), size - in_one_shard)
     minimum_size = max(remaining, USUAL_MINIMUM_SIZE)
-    clusters = msgspec.structs.replace(config.clusters, minimum_size=minimum_size)
+    config = with_value(config, "clusters.minimum_size", minimum_size)
     parameters = msgspec.structs.replace(parameters, minimum_size=minimum_size)
-    return replace(
-        prepared,
-        config=msgspec.structs.replace(config, clusters=clusters),
-        study=replace(prepared.study, terms=parameters),
-    )
+    return replace(prepared, config=config, study=replace(prepared.study, terms=parameters))
 
 
 def of_round(prepared: PreparedRun, sizes: Sequence[int], colluders: int) -> ShardLimits:

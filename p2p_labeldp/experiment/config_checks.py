@@ -2,8 +2,6 @@
 
 import math
 
-import msgspec
-
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config, Updates, unused_keys
 from p2p_labeldp.config.origins import with_value
@@ -48,8 +46,7 @@ def check_supported(config: Config, engine: str) -> None:
     kind = config.mechanism.kind
     has_peers = table.named(engine).has_peers
     # A deployed learner prepares its round as a run of processes, and it does take an enrolment key.
-    policy = msgspec.structs.replace(config.policy, enrolment_key=None)
-    unused_keys.refuse(msgspec.structs.replace(config, policy=policy), Use("run", engine=engine))
+    unused_keys.refuse(with_value(config, "policy.enrolment_key", None), Use("run", engine=engine))
     check_discovery(config, quorum=config.exchange.quorum != 0)
     if has_peers and kind not in central_mechanisms.RUN_BY_PEERS:
         keys = " and ".join(map(repr, central_mechanisms.RUN_BY_PEERS))

@@ -124,8 +124,7 @@ def of(prepared: PreparedRun) -> PublicRound:
     ``of_table`` and ``of_features`` make a ``PublicRound`` from data without labels.
     """
     # The default period depends on the number of cores, and a learner can resume its round on another computer.
-    network = msgspec.structs.replace(prepared.config.network, gossip_period=prepared.pace.gossip_period)
-    config = _without_data(msgspec.structs.replace(prepared.config, network=network))
+    config = _without_data(with_value(prepared.config, "network.gossip_period", prepared.pace.gossip_period))
     if prepared.config.clusters.size is not None and prepared.config.data.name in SOURCES:
         config = msgspec.structs.replace(config, data=prepared.config.data)
     return PublicRound(
@@ -196,8 +195,7 @@ def of_table(
         )
 
     def sizes_with(count: int) -> list[int]:
-        clusters = msgspec.structs.replace(config.clusters, count=count)
-        return of_features(msgspec.structs.replace(config, clusters=clusters), rows, reading, suggest=False).sizes
+        return of_features(with_value(config, "clusters.count", count), rows, reading, suggest=False).sizes
 
     expected_peers = config.exchange.quorum or len(rows)
     rows_are_sample = expected_peers != len(rows)  # `of_features` has then left a margin on the minimum size
@@ -345,8 +343,7 @@ def of_features(
                 preparation.with_deployed_adversary(config), rows.shape[1], reading.classes
             ),
         )
-        clusters = msgspec.structs.replace(config.clusters, count=min(usual, len(rows) // minimum_rows))
-        config = msgspec.structs.replace(config, clusters=clusters)
+        config = with_value(config, "clusters.count", min(usual, len(rows) // minimum_rows))
     rows = rows[np.lexsort(rows.T)]  # tables are often sorted by their label, and the centres would depend on that
     if config.clusters.size is None:
         manifest_size.check_count(min(config.clusters.count, len(rows)), rows.shape[1], reading.classes)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts, colluders_among, groups_for_peers
 from p2p_labeldp.wording import counted
 
@@ -36,13 +37,12 @@ def adopt_signed_threshold(prepared: PreparedRun, signed: Manifest | None) -> Pr
     if not (colluders or planned.colluders):
         return prepared
     assert isinstance(mechanism, MaskedCounts)
-    section = msgspec.structs.replace(prepared.config.mechanism, colluders=colluders)
     parameters = msgspec.structs.replace(
         prepared.study.terms, masking=msgspec.structs.replace(planned, colluders=colluders)
     )
     return replace(
         prepared,
-        config=msgspec.structs.replace(prepared.config, mechanism=section),
+        config=with_value(prepared.config, "mechanism.colluders", colluders),
         mechanism=replace(mechanism, colluders=colluders),
         study=replace(prepared.study, terms=parameters),
     )

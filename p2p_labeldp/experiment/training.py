@@ -18,6 +18,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.config import Learner, Mechanism, unused_keys
+from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import user_tables
@@ -60,8 +61,7 @@ def choose_method(prepared: PreparedRun) -> LearnerMethod:
 
 def with_method(prepared: PreparedRun, method: LearnerMethod) -> PreparedRun:
     """Returns the same run with another method."""
-    learner = msgspec.structs.replace(prepared.config.learner, method=method)
-    return replace(prepared, config=msgspec.structs.replace(prepared.config, learner=learner))
+    return replace(prepared, config=with_value(prepared.config, "learner.method", method))
 
 
 def has_risks(prepared: PreparedRun) -> bool:

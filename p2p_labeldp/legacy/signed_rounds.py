@@ -14,6 +14,7 @@ from dataclasses import replace
 import msgspec
 
 from p2p_labeldp.config import Config, tolerated_loss
+from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.experiment import preparation
 from p2p_labeldp.experiment.preparation import PreparedRun
@@ -60,8 +61,7 @@ def _with_earlier_loss(planned: PreparedRun, signed: Manifest, say: Callable[[st
     if not planned.config.resamples or (signed.tolerated_loss, planned.study.terms.tolerated_loss) != change:
         return planned
     loss = signed.tolerated_loss
-    mechanism = msgspec.structs.replace(planned.config.mechanism, tolerated_loss=loss)
-    config = msgspec.structs.replace(planned.config, mechanism=mechanism)
+    config = with_value(planned.config, "mechanism.tolerated_loss", loss)
     parameters = msgspec.structs.replace(planned.study.terms, tolerated_loss=loss)
     say(f"note: this round was signed with the defaults of version 0.2.0, so it keeps its tolerated loss of {loss:g}")
     return replace(planned, config=config, study=replace(planned.study, terms=parameters))
