@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from contextlib import ExitStack
+from dataclasses import asdict
 from functools import partial
 from pathlib import Path
 
@@ -11,7 +12,7 @@ import numpy as np
 
 from p2p_labeldp import experiment
 from p2p_labeldp.api import comparing
-from p2p_labeldp.api.comparing import curves_files, curves_result
+from p2p_labeldp.api.comparing import curves_result
 from p2p_labeldp.api.comparing.curves import check_epsilons
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.output import answers, next_commands, progress, run_command, table_notes
@@ -22,11 +23,15 @@ from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.experiment import cluster_remarks, default_count, fitted_clusters
 from p2p_labeldp.mechanisms import no_privacy
 from p2p_labeldp.mechanisms.kinds import Kind
+from p2p_labeldp.reports import plots
 from p2p_labeldp.reports.terminal import comparison_table, curves_table, layout
 from p2p_labeldp.results import run_directory
+from p2p_labeldp.results.spreadsheet_text import as_csv
 from p2p_labeldp.wording import counted
 
 _USUAL_EPSILONS = (0.25, 0.5, 1, 2, 4, 8)
+TABLE = "compare.csv"
+FIGURE = "compare.png"
 
 
 def main(options: CompareOptions) -> None:
@@ -44,7 +49,7 @@ def main(options: CompareOptions) -> None:
         has_figure = False
         if isinstance(result, comparing.Curves):
             with progress.long_step("drawing the figure", say=not options.quiet):
-                has_figure = directory is not None and curves_files.write(result, directory)
+                has_figure = directory is not None and _save_curves(result, directory)
     if not options.quiet:
         _say_if_clusters_are_larger(source, options.data_dir)
     if isinstance(result, comparing.Curves):
@@ -107,16 +112,33 @@ def _say_if_clusters_are_larger(source: data_source.Subject, data_dir: str | Non
         layout.say(f"note: {remark}")
 
 
+def _save_curves(curves: comparing.Curves, directory: run_directory.RunDirectory) -> bool:
+    """Writes the table and the figure, each completely or not at all. Returns whether the figure could be drawn."""
+    directory.write_files({TABLE: table_of(curves)})
+    picture = b""
+    with plots.warning_of_failure(f"but {TABLE} has its numbers"):
+        picture = plots.as_png(curves.figure(), dpi=plots.DPI)
+    if picture:
+        directory.write_files({FIGURE: picture})
+    return bool(picture)
+
+
+def table_of(curves: comparing.Curves) -> str:
+    """Returns a line of CSV for each point. The file may be passed on alone, so it says what its scores rest on."""
+    about = {"data": curves.data, "trials": curves.comparisons[0].trials, "scores_from": "true labels, not private"}
+    return as_csv([asdict(point) | about for point in curves.points])
+
+
 def _show_curves(options: CompareOptions, curves: comparing.Curves, *, has_figure: bool) -> None:
     """Prints the curves, and where their files are, or how to get them."""
     record = curves_result.plain(curves)
     if options.out is None:
         files = layout.TextSection("Next", ["Add --out DIR to save the figure, and all means with their intervals."])
     elif has_figure:
-        figure = Path(options.out, curves_files.FIGURE)
-        files = layout.TextSection("Saved", [f"{figure}, and all means with their intervals in {curves_files.TABLE}."])
+        figure = Path(options.out, FIGURE)
+        files = layout.TextSection("Saved", [f"{figure}, and all means with their intervals in {TABLE}."])
     else:
-        files = layout.TextSection("Saved", [f"{Path(options.out, curves_files.TABLE)} has the numbers."])
+        files = layout.TextSection("Saved", [f"{Path(options.out, TABLE)} has the numbers."])
     if not options.as_json:
         layout.show([*curves_table.sections(record, verbose=options.verbose), files])
         return

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import ipaddress
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from p2p_labeldp.cli.deploy_planning import Planned, about_losses, held_out_file, note_files, plan_round
-from p2p_labeldp.cli.options import images
 from p2p_labeldp.cli.options.shard_count import Platform
 from p2p_labeldp.cli.output import next_commands, planned_effort, planned_round, progress
 from p2p_labeldp.cli.output.table_notes import note
 from p2p_labeldp.cli.usage.deploy import ComposeOptions
-from p2p_labeldp.deployment import compose, files, needs
-from p2p_labeldp.deployment.plan import Plan, check_machine
+from p2p_labeldp.deployment import build_context, compose, files, needs
+from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE, Plan, check_machine
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.runtime.processes import machine_limits
 
@@ -22,7 +22,7 @@ def main(options: ComposeOptions) -> None:
     """Plans the round, chooses its images, writes its files and prints how to start it."""
     memory_mib = _memory_mib(options)
     planned = plan_round(options, _platform(options, memory_mib))
-    used = images.for_compose(
+    used = _choose_images(
         options.image, options.shard_image, updates=planned.plan.updates, is_typed="image" in options.given
     )
     held_out = _write_files(options, planned, used)
@@ -54,7 +54,32 @@ def _platform(options: ComposeOptions, memory_mib: int | None) -> Platform:
     return Platform(learner=compose.LEARNER, shard_host=compose.shard_host, check=check, warns=warns)
 
 
-def _write_files(options: ComposeOptions, planned: Planned, used: images.Images) -> dict[str, str]:
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Images:
+    """The images of the learner and of the shards. Compose builds those in ``built``, from these ``files``."""
+
+    learner: str
+    shards: str
+    built: tuple[str, ...] = ()
+    files: Mapping[str, str] = field(default_factory=dict)
+
+
+def _choose_images(image: str, shard_image: str | None, *, updates: bool, is_typed: bool) -> Images:
+    """Returns the images for ``--image`` and ``--shard-image``. A named image is used as it is, and never built."""
+    usual_for_shards = image
+    if image == IMAGE and shard_image is None and not updates:  # private updates need SciPy
+        usual_for_shards = SHARD_IMAGE
+    if image != IMAGE or is_typed:
+        return Images(learner=image, shards=shard_image or usual_for_shards)
+    context = build_context.files()
+    tag = build_context.tag_of(context)
+    learner = f"{IMAGE}:{tag}"
+    shards = shard_image or f"{usual_for_shards}:{tag}"
+    built = (learner,) if shard_image or shards == learner else (learner, shards)
+    return Images(learner=learner, shards=shards, built=built, files=build_context.in_deployment(context))
+
+
+def _write_files(options: ComposeOptions, planned: Planned, used: Images) -> dict[str, str]:
     """Writes compose.yaml, the learner's settings and the secrets. Returns the file of held-out rows among them."""
     plan = planned.plan
     uid, gid = files.secrets_owner()

@@ -11,9 +11,9 @@ import typer
 
 from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.errors import ConfigurationError, refusing_path
-from p2p_labeldp.network.options import keys_in, keys_of, peer_id
+from p2p_labeldp.network.options import bytes_of, keys_in, keys_of, peer_id
 from p2p_labeldp.reports.terminal import layout
-from p2p_labeldp.wording import counted
+from p2p_labeldp.wording import as_typed, counted
 
 HELP = """\
 The peer presents this file to join rounds that require enrolments. A round requires them if its manifest names the id
@@ -37,6 +37,10 @@ Example:
     p2p-labeldp enrol PEER_ID --key enrolment.key --out alice.enrolment
     p2p-labeldp enrol ids --key enrolment.key --out enrolments
 """
+_FIELD = "PEER_ID"
+_LONGEST_BYTES = 1024  # an id with its host and port, in UTF-16
+_OTHER_FILES = (".key", ".state", ".state-wal", ".used", ".enrolment", "thumbs.db", "desktop.ini")
+"""Endings of files that hold no id. A key looks like one, and its enrolment would publish the secret."""
 
 
 def command(
@@ -73,12 +77,11 @@ def command(
 
 
 def _enrol_folder(folder: str, key: str, out: str, *, as_json: bool) -> None:
-    from p2p_labeldp.cli.options import id_files
     from p2p_labeldp.network import secret_or_id
     from p2p_labeldp.protocol import admission
 
     keys = keys_in(key)
-    ids, skipped = id_files.read(Path(folder), signer=keys.peer_id)
+    ids, skipped = _read_ids(Path(folder), signer=keys.peer_id)
     secret_or_id.check_secret_is_not_an_id(keys_of(key)[0], ids.values())
     files = {name: Path(out, name + new_file.ENROLMENT.ending) for name in ids}
     signed = {files[name]: admission.enrol(one, keys) for name, one in ids.items()}
@@ -94,3 +97,47 @@ def _enrol_folder(folder: str, key: str, out: str, *, as_json: bool) -> None:
     peers = [{"peer": one.hex(), "file": str(files[name])} for name, one in ids.items()]
     summary = f"{counted(len(ids), 'peer')} enrolled by key {keys.peer_id.hex()}; the enrolments are in {out!r}"
     typer.echo(json.dumps({"enrolment_key": keys.peer_id.hex(), "peers": peers}) if as_json else summary)
+
+
+def _read_ids(folder: Path, *, signer: bytes) -> tuple[dict[str, bytes], list[str]]:
+    """Reads a folder in which an organiser has collected the ids of the peers, one in each file.
+
+    Returns the ids by the names of their owners, and the names of the files that were left out.
+
+    Hidden files are ignored, and the id of the enrolment key, ``signer``, is left out.
+
+    Raises:
+        ConfigurationError: A file holds no id, an id or a name occurs twice, or there is no id.
+    """
+    with refusing_path(folder, "read", field=_FIELD):
+        files = sorted(file for file in folder.iterdir() if not file.name.startswith("."))
+    ids: dict[str, bytes] = {}
+    first: dict[bytes | str, Path] = {}  # the file of each id, and of each name
+    skipped: list[str] = []
+    for file in files:
+        if not file.is_file() or file.name.lower().endswith(_OTHER_FILES) or (found_id := _id_in(file)) == signer:
+            skipped.append(file.name)
+            continue
+        name = file.name.removesuffix(".txt").removesuffix(".id")
+        if (other := first.setdefault(found_id, file)) != file:
+            problem = f"the id {found_id.hex()} occurs twice, in {other.name!r} and {file.name!r}"
+            raise ConfigurationError(f"{problem}; each owner needs their own key, so remove one file", field=_FIELD)
+        if (other := first.setdefault(name.casefold(), file)) != file:
+            problem = f"{other.name!r} and {file.name!r} would get enrolments of the same name; rename one"
+            raise ConfigurationError(problem, field=_FIELD)
+        ids[name] = found_id
+    if not ids:
+        raise ConfigurationError(f"{str(folder)!r} has no id file; save each id there as NAME.id", field=_FIELD)
+    return ids, skipped
+
+
+def _id_in(file: Path) -> bytes:
+    from p2p_labeldp.network import secret_or_id
+
+    with refusing_path(file, "read", field=_FIELD), file.open("rb") as opened:
+        text = as_typed(opened.read(_LONGEST_BYTES).decode("latin-1"))
+    if (found_id := bytes_of(text.partition("@")[0])) is None:  # its content is not shown, as it may be secret
+        problem = f"{str(file)!r} holds no id of 64 hexadecimal digits; correct the file, or move it out of the folder"
+        raise ConfigurationError(problem, field=_FIELD)
+    secret_or_id.check_id(found_id, field=f"{_FIELD} in {file.name!r}", beside=file)
+    return found_id

@@ -29,7 +29,7 @@ from p2p_labeldp.cli.usage.learner import LearnerOptions
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import PreparedRun, Run, deployed_learner, learner_start, promised_flips
+from p2p_labeldp.experiment import PreparedRun, Run, deployed_learner, learner_start
 from p2p_labeldp.experiment.organiser import Organiser
 from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.network.learner import Farewell, LearnerSetup, pending_manifest_envelope, signed_manifest
@@ -172,7 +172,7 @@ def _lead_round(
     """
     farewells: list[Farewell] = []  # gets at most one
     if options.source.has_owners(learner.plan):
-        promising_setup = replace(learner.setup, least_flip=promised_flips.least_flip(prepared))
+        promising_setup = replace(learner.setup, least_flip=learner_start.promised_flip(prepared))
         learner = replace(learner, setup=promising_setup)
     announce = partial(_announce_round, options, learner, prepared, warnings)  # called once the learner listens
     setup = replace(learner.setup, announce=announce, on_missing=farewells.append)

@@ -35,14 +35,13 @@ The round and its result:
 The learner of a real round:
 
 - ``public_round``: all that it needs to open a round, without any label
-- ``learner_start``: prepares the round, or resumes it with its ``signed_times``; ``ignored_settings`` names the
-  settings that then come too late
-- ``deployed_learner``: runs the round, with the events of ``kept_events``
+- ``learner_start``: prepares the round, or resumes it with its signed times; it also promises the fewest flips that the
+  learner will sign, so that owners can limit their local epsilon
+- ``deployed_learner``: runs the round, and names the settings that come too late for a resumed one
 - ``organiser``: shows who has joined, and starts the round early; ``low_turnout`` tells what absent peers would cost
 - ``learner_status``: its lines of progress; ``waiting_lines`` says what the waiting clusters will do
 - ``result_so_far``: saves a result while some clusters still wait
 - ``tolerated_colluders``, ``needed_members``: how many malicious members a masked sum tolerates, and how many must come
-- ``promised_flips``: the fewest flips that the learner will sign, so that owners can limit their local epsilon
 """
 
 from p2p_labeldp.experiment.config_checks import ENGINES, MAX_PROCESSES, check_engine, with_kind

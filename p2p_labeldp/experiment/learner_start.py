@@ -6,29 +6,37 @@ spent their labels on it, so the plan must follow the manifest: first ``with_sig
 ``plan_or_resume``. What the user has changed stays in the plan, and the learner then refuses it.
 """
 
+import math
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Protocol, TypeVar
+
+import msgspec
 
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.origins import Origin
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.experiment import default_count, signed_times
-from p2p_labeldp.experiment.preparation import PreparedRun
+from p2p_labeldp.engines import phase_lengths
+from p2p_labeldp.experiment import default_count
+from p2p_labeldp.experiment.preparation import PreparedRun, SignedTimes
 from p2p_labeldp.experiment.public_round import PublicRound, prepare_deployed
 from p2p_labeldp.network import changed_settings
 from p2p_labeldp.network.learner import stored_round
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.manifest import Manifest
+from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.results.run_directory import RunDirectory, claimed
 from p2p_labeldp.wording import counted
 
 _Say = Callable[[str], None]
 _Labels = Config | PublicRound  # the plan of a round of labels
 _Plan = TypeVar("_Plan", bound=Any)  # that, or the plan of private updates, which this layer cannot import
+_GROWTH = 2  # the public rows are only a sample of the peers, so a cluster can well have twice its planned size
 
 
 class RoundSource(Protocol):
@@ -120,4 +128,68 @@ def with_signed_defaults(planned: _Labels, signed: Manifest | None, say: _Say, *
         from p2p_labeldp.legacy import signed_rounds  # legacy: versions up to 0.3.0 signed no patience
 
         prepared = signed_rounds.as_signed(prepared, planned, signed, loss_is_given=loss_is_given, say=say)
-    return signed_times.adopt(prepared, signed, say)
+    return _adopt_signed_times(prepared, signed, say)
+
+
+def _adopt_signed_times(prepared: PreparedRun, signed: Manifest, say: Callable[[str], None]) -> PreparedRun:
+    """Gives a round that the learner has already signed the times of its manifest, wherever the user has set none.
+
+    The default times follow the number of cores and the sizes of the clusters, and some have changed with the version.
+    A learner that resumes would thus plan other times than its peers have accepted, although its user has changed
+    nothing. A time that the user has set stays as it is, so that the learner refuses the round if that time differs.
+
+    Returns the round with the ``signed`` times. ``say`` hears which of them differ from today's defaults.
+    """
+    config = prepared.config
+    planned = prepared.deployed_terms
+    given_lengths = {
+        phase: seconds
+        for phase, seconds in msgspec.structs.asdict(config.exchange.deadlines).items()
+        if seconds is not None
+    }
+    lengths = signed.deadlines.lengths() | given_lengths
+    period = signed.gossip_period if config.network.gossip_period is None else planned.gossip_period
+    pace = phase_lengths.Pace(
+        gossip_period=period, **lengths, clock=prepared.pace.clock, processes=prepared.pace.processes
+    )
+    has_other_length = bool(changed_settings.of_deadlines(pace.deadlines(), signed.deadlines))
+    times = SignedTimes(
+        gossip_period=period,
+        deadlines=pace.deadlines() if has_other_length else signed.deadlines,  # a sum of lengths rounds differently
+        patience=signed.patience if config.exchange.patience is None else planned.patience,
+    )
+    if times == SignedTimes(planned.gossip_period, planned.deadlines, planned.patience):
+        return prepared
+
+    resumed = replace(prepared, pace=pace, signed_times=times)
+    if not changed_settings.of_round(resumed.deployed_terms, signed):
+        kept = ", ".join(f"{change.setting}={change.signed}" for change in changed_settings.of_times(planned, signed))
+        if kept:
+            say(f"note: the round keeps the times that it was signed with: {kept}")
+    return resumed
+
+
+def promised_flip(prepared: PreparedRun) -> float:
+    """The smallest flip probability that a learner promises to the owners, before it knows how many will come.
+
+    Against a curious learner, a peer that does not trust it can limit only the local epsilon. A larger cluster needs
+    fewer flips, so a limit that fits the planned clusters would refuse a larger one, and a limit that fits every size
+    would hardly protect. The learner therefore promises the flips that its planned clusters need, with room for them to
+    grow. A cluster that grows even more gets these flips too, although fewer would meet the target.
+
+    Returns the flip probability below which the learner signs no roster; 0 if it promises none.
+    """
+    parameters = prepared.deployed_terms
+    if parameters.target_epsilon is None or parameters.adversary != "curious":
+        return parameters.flip_probability or 0.0
+
+    rows = int(prepared.sizes.sum())
+    peers = parameters.quorum or rows
+    planned_size = math.ceil(int(prepared.sizes.max()) * peers / rows)
+    grown_size = _GROWTH * max(planned_size, parameters.minimum_size)
+    if parameters.quorum:
+        grown_size = min(grown_size, parameters.quorum)
+    # The smallest cluster can need the fewest flips, because its delta is the largest.
+    sizes = {parameters.minimum_size, planned_size, grown_size}
+    possible_sizes = {min(size, MAX_CLUSTER_SIZE) for size in sizes if size >= parameters.minimum_size}
+    return min(roster.plan_for(size, parameters).flip_probability for size in possible_sizes)

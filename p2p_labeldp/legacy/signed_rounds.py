@@ -3,7 +3,7 @@
 A learner refuses a manifest or a state file that differs from its configuration. But real parties now tolerate a larger
 loss by default. And version 0.1.0 did not sort a table before it split it, so it found other clusters. The same command
 must still finish the round that it began before the update, so the learner keeps what was signed wherever that is what
-the earlier version would have chosen. ``experiment.signed_times`` keeps the times of a round of any version.
+the earlier version would have chosen. ``experiment.learner_start`` keeps the times of a round of any version.
 """
 
 from __future__ import annotations

@@ -8,7 +8,6 @@ reachability.py          lets a peer join only after a request of the learner ha
 leaving.py               takes a peer out of its round at its owner's request
 manifest_request.py      asks the learner for the manifest, and for the description of its columns
 manifest_wait.py         how long a peer asks; scout.py limits how many peers ask at once
-learner_silence.py       notices that the learner has stopped answering during a round
 simulated_faults.py      what a peer of a local run does on a bad network
 secret_or_id.py          notices an id that is given as a key, and a key that is given as an id
 own_features.py          converts or checks the row of a peer's owner with that description

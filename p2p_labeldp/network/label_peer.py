@@ -3,6 +3,7 @@
 import asyncio
 import logging
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 
@@ -13,7 +14,6 @@ from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, PrivacyError, ProtocolError
 from p2p_labeldp.events import Ended, Event, Explained, Outcome, Reason, Rejected, RosterDue
 from p2p_labeldp.network import leaving, reachability, visits
-from p2p_labeldp.network.learner_silence import LearnerSilence
 from p2p_labeldp.network.manifest_wait import wait_for_round
 from p2p_labeldp.network.peer_causes import explain_outcome
 from p2p_labeldp.network.peer_context import Ending, PeerContext
@@ -29,6 +29,7 @@ from p2p_labeldp.runtime.sockets.host import Host
 _log = logging.getLogger("p2p_labeldp.network.peers")  # the released name, by which programs configure it
 
 FINISH_SECONDS = 1.0  # for the last receipt, after SIGTERM; the whole process has three seconds to end
+SILENT_SECONDS = 60.0  # a restart takes less
 
 
 async def run_label_peer(
@@ -205,3 +206,33 @@ def _store_and_publish(context: PeerContext, setup: PeerSetup, events: list[Even
 def crash_event(setup: PeerSetup | PollingPeer) -> Ended:
     """Returns the final event of a peer that has crashed, or cannot store its state."""
     return Ended(peer=setup.name, outcome=Outcome.FAILED, reason=Reason.CRASHED)
+
+
+class LearnerSilence:
+    """Notices that the learner of an outbound-only peer has stopped answering.
+
+    Such a peer keeps asking until the round's time limit, which can be a day away, because a learner that restarts is
+    silent too. Its owner should learn of the silence much sooner. The peer polls the learner whatever its label and its
+    selection are, so the notice shows neither.
+
+    Calls ``on_change(True)`` when all requests to the learner have failed for a minute, and later with False.
+    """
+
+    def __init__(self, learner: Address, on_change: Callable[[bool], None]) -> None:
+        self._learner_id = learner.peer_id
+        self._on_change = on_change
+        self._failing_since: float | None = None
+        self._is_silent = False
+
+    def note_request(self, to: Address, is_answered: bool, now: float) -> None:
+        """Takes the end of a request. Only failures count, so a peer that has nothing to ask reports no silence."""
+        if to.peer_id != self._learner_id:
+            return
+        if is_answered:
+            self._failing_since = None
+        elif self._failing_since is None:
+            self._failing_since = now
+        is_silent = self._failing_since is not None and now - self._failing_since >= SILENT_SECONDS
+        if is_silent != self._is_silent:
+            self._is_silent = is_silent
+            self._on_change(is_silent)

@@ -4,7 +4,7 @@
 - ``trials``, ``one_trial``: run the mechanisms; ``flip_likelihood`` has a strong fit for randomized response
 - ``summary``, ``row``: the results at one epsilon
 - ``confidence_interval``, ``difference``: bound a mean score, and resampling's lead over randomized response
-- ``curves``, ``curves_result``, ``curves_files``: a comparison at several epsilons, its results, and its files
+- ``curves``, ``curves_result``: a comparison at several epsilons, and its results
 
 A comparison reads all true labels, and its accuracies are not private. Show it only to people who may see the labels.
 """

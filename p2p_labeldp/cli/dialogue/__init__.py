@@ -3,21 +3,17 @@
 The organiser runs the learner, and may be malicious. So the organiser supplies only an address, everything that comes
 from that address is quoted, and the limits are the program's own. The peer's state machine is the same as with a file.
 
-    conversation      the order of the steps; start here
-    options           the few options that the dialogue accepts
+    conversation      the order of the steps, with enrolling and leaving; start here
     terminal          prompts that a paste cannot answer, and hidden input
     quoting           shows the organiser's text so that it cannot pose as the program's
     organiser         reads the pasted address
     preview           fetches the round with a key that is thrown away
     limits            which rounds a person can join, and how they loosen a limit
-    offer             what the learner prints, if its round meets those limits
     own_folder        the person's key, ledger, enrolments and receipts
     earlier_answers   the person's names for their questions, and the choice of a label id
-    enrolment         the exchange with the enrolling party of a closed round
     typed_choices     finds the choice that a hurried person means
     class_keys        the number or letter that selects each class
     public_answers    asks for the features
     private_answer    asks for consent, and then for the label
     participation     runs the peer in the round that was shown, and says how it has ended
-    withdrawal        leaves an unfinished round
 """

@@ -7,17 +7,18 @@ person has agreed. Until then the person's key has sent nothing, and the round i
 import time
 from dataclasses import dataclass, replace
 
+from msgspec import structs
+
+from p2p_labeldp import durable_files
 from p2p_labeldp.cli.app import INTERRUPTED
 from p2p_labeldp.cli.dialogue import (
     earlier_answers,
-    enrolment,
     limits,
     own_folder,
     participation,
     preview,
     private_answer,
     public_answers,
-    withdrawal,
 )
 from p2p_labeldp.cli.dialogue.organiser import Organiser, ask_organiser, parse_organiser
 from p2p_labeldp.cli.dialogue.quoting import quote
@@ -25,16 +26,18 @@ from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
 from p2p_labeldp.cli.usage.peer import PeerOptions
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.data.user_tables import column_description
-from p2p_labeldp.errors import MalformedMessage, PeerUnreachable
+from p2p_labeldp.errors import ConfigurationError, MalformedMessage, PeerUnreachable
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.peer_setup import PeerSetup
+from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.peer.policy import disagreement
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.stored_events import Described
 from p2p_labeldp.runtime.sockets import event_loop
 
 _REASON_COLUMNS = 300
+_NOTHING_TO_LEAVE = "You are in no round, so there is nothing to leave."
 
 
 class _Refused(Exception):
@@ -52,7 +55,7 @@ def run_dialogue(terminal: Terminal, *, address: str | None, tls_authority: str 
     """Holds the whole dialogue, takes part in the round or leaves it, and returns the exit status."""
     try:
         if leave:
-            withdrawal.withdraw(terminal, address=address, tls_authority=tls_authority)
+            _withdraw(terminal, address=address, tls_authority=tls_authority)
             return 0
         organiser = (
             ask_organiser(terminal, tls_authority) if address is None else parse_organiser(address, tls_authority)
@@ -139,7 +142,7 @@ class _Interview:
         self.terminal.say(
             f"You have joined this round with {earlier_answers.describe_question(self.folder, label_id)}."
         )
-        signed_enrolment = enrolment.obtain(self.terminal, self.folder, opened.manifest.enrolment_key)
+        signed_enrolment = _obtain_enrolment(self.terminal, self.folder, opened.manifest.enrolment_key)
         label = participation.UNUSED_LABEL
         if not self.folder.is_released(label_id):
             self.terminal.say(f"Ctrl-C stops here. {participation.TO_WITHDRAW}")
@@ -158,7 +161,7 @@ class _Interview:
             terminal.say(f"You are still in the round of {question}, and can be in only one round at a time.")
             terminal.require("leave", "to leave that round for good, or press Enter to stop")
         label_id = earlier_answers.choose_label_id(terminal, folder)
-        signed_enrolment = enrolment.obtain(terminal, folder, opened.manifest.enrolment_key)
+        signed_enrolment = _obtain_enrolment(terminal, folder, opened.manifest.enrolment_key)
         answers = public_answers.ask_all(terminal, columns, has_one_cluster=opened.clustering.count == 1)
         name = earlier_answers.ask_name(terminal)
         private_answer.ask_consent(terminal, opened.manifest, answers)
@@ -231,3 +234,80 @@ class _Interview:
             round_id=opened.round_id,
         )
         return replace(setup, policy=limits.agreed_policy(opened.manifest), enrolment=signed_enrolment)
+
+
+def _obtain_enrolment(terminal: Terminal, folder: own_folder.OwnFolder, enrolment_key: bytes | None) -> bytes:
+    """Gets the person's enrolment for a closed round: they send their id to the enrolling party, and paste the reply.
+
+    The exchange could be saved if that party handed out keys, but it could then act in people's names.
+
+    Returns the enrolment by this key, and asks for it unless it is stored. An open round needs none.
+    """
+    if enrolment_key is None:
+        return b""
+    keys = folder.keys
+
+    def is_valid(enrolment: bytes) -> bool:
+        return admission.why_not(enrolment, peer_id=keys.peer_id, enrolment_key=enrolment_key, keys=keys) is None
+
+    file = folder.path / f"{enrolment_key.hex()}.enrolment"
+    if file.exists() and is_valid(stored := file.read_bytes()):
+        return stored
+    terminal.say("Only enrolled people can join this round. Send this id to whoever enrols them; it is not secret:")
+    terminal.show(f"  {keys.peer_id.hex()}")
+    while not is_valid(pasted := _parse_hex(terminal.ask("Paste the reply: "))):
+        terminal.say("That is not an enrolment of your id for this round. It must be one line, as `enrol` prints it.")
+    durable_files.replace(file, pasted)
+    return pasted
+
+
+def _parse_hex(line: str) -> bytes:
+    try:
+        return bytes.fromhex("".join(line.split()))
+    except ValueError:
+        return b""
+
+
+def _withdraw(terminal: Terminal, *, address: str | None, tls_authority: str | None) -> None:
+    """``peer --leave`` without a file: takes the person out of their round, even if its learner has gone.
+
+    Says whether the last answer was used, and leaves its round if that is unfinished and the person confirms it.
+
+    If the person has left already but the learner could not be told, the notice is repeated. An ``address`` replaces
+    the stored one, for a learner that has moved.
+    """
+    with own_folder.open_or_create() as folder:
+        past = folder.last_round()
+        if past is None:
+            terminal.say(_NOTHING_TO_LEAVE)
+            return
+        terminal.say(earlier_answers.describe_last_answer(folder, past))
+        label_id = past.joined.label_id
+        question = earlier_answers.read_questions(folder).get(label_id)
+        has_ended = past.ended is not None
+        if has_ended and (question is None or not question.is_notice_due):
+            terminal.say(_NOTHING_TO_LEAVE)
+            return
+        if question is None:
+            raise ConfigurationError("the address of your round is lost; to stay out of that round, do not continue it")
+        organiser = parse_organiser(address or question.address, tls_authority)
+        if not has_ended:
+            terminal.require("leave", "to leave that round for good, or press Enter to stop")
+        setup = participation.build_setup(
+            folder,
+            Example(features=(), label=participation.UNUSED_LABEL, label_id=label_id),
+            label_space=LabelSpace(classes=question.classes),
+            learner=organiser.learner,
+            round_id=past.joined.round_id,
+        )
+        is_told = False
+        try:
+            is_told = participation.leave(setup, organiser.tls)
+        finally:  # Ctrl-C can interrupt the notice
+            is_notice_due = not is_told and not setup.is_in_a_round
+            earlier_answers.record(folder, label_id, structs.replace(question, is_notice_due=is_notice_due))
+        terminal.say(f"You have left the round. {earlier_answers.describe_use(folder, label_id)}")
+        if is_told:
+            terminal.say("The organiser has been told.")
+        else:
+            terminal.say(f"{participation.NOT_TOLD} To try again, run `p2p-labeldp peer --leave`.")

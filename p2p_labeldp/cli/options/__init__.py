@@ -11,14 +11,14 @@ Data and settings:
 Real rounds:
 
 - ``round_source``: the round of a learner, and its state file; ``manifest_file`` reads a signed manifest
-- ``own_example``: a peer's example; ``policy``: its limits; ``id_files``: a folder with the ids of peers
+- ``own_example``: a peer's example; ``policy``: its limits
 - ``serving``: addresses, TLS and the log; ``dashboard`` and ``exit_status``: the options of these names
-- ``images``, ``shard_count``: the images and the number of shards of a deployment
+- ``shard_count``: the number of shards of a deployment
 - ``garbage_collection``: collects less often while a process runs many peers
 
 Every command:
 
 - ``flattening``: gives Typer one parameter for each field of a dataclass of options
-- ``paths``: resolves the paths among the arguments; ``one_letter``: adds ``-o`` and ``-v``
+- ``paths``: resolves the paths among the arguments
 - ``misplaced``: what to type in place of an unknown option; ``repeated``: warns of an option that is given twice
 """

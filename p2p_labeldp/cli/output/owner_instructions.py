@@ -19,27 +19,34 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from p2p_labeldp.cli.dialogue import offer
+from p2p_labeldp.cli.dialogue import limits
 from p2p_labeldp.cli.output import next_commands, owner_limits
 from p2p_labeldp.data import class_lists, datasets
-from p2p_labeldp.data.user_tables.column_description import describe_allowed_values, has_median, quote, quote_list
+from p2p_labeldp.data.user_tables.column_description import (
+    Columns,
+    describe_allowed_values,
+    has_median,
+    quote,
+    quote_list,
+)
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.own_row import BLANK
 from p2p_labeldp.experiment import public_round
 from p2p_labeldp.network import own_features
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.reports.terminal import layout
-from p2p_labeldp.runtime.address import format_place, is_loopback
+from p2p_labeldp.runtime.address import Address, format_place, is_loopback
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import TableReading
     from p2p_labeldp.experiment import PreparedRun
-    from p2p_labeldp.runtime.address import Address
 
 _TO_COPY = " " * 4  # begins a line that is pasted, and so is never wrapped
 _USUAL_PORT = 7801
 _MAX_DESCRIBED_NUMBERS = 4  # more columns of plain numbers share one line, so that the text fits on a screen
 _SPECIAL_IN_DOUBLE_QUOTES = re.compile(r'[$`!"“”„]|%\w|%.*%|\\(?!,)')
 """What a POSIX shell, PowerShell or cmd does not take literally between double quotes."""
+_EVERY_INTERFACE = ("0.0.0.0", "::")  # noqa: S104  they are only compared
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -90,7 +97,7 @@ def for_labels(prepared: PreparedRun, learner: Address, *, has_tls: bool, least_
     )
     if joining.data_set is not None:
         return lines(joining)
-    return [*lines(joining), *offer.lines(parameters, joining.reading.columns, learner, has_tls=has_tls)]
+    return [*lines(joining), *offer_dialogue(parameters, joining.reading.columns, learner, has_tls=has_tls)]
 
 
 def lines(joining: Joining) -> list[str]:
@@ -213,3 +220,29 @@ def _lines_for_windows(classes: str) -> list[str]:
     for_powershell = re.sub("['‘’‚‛]", r"\g<0>\g<0>", classes)
     for_cmd = classes.replace('"', '""')
     return [f"  In PowerShell, write --classes '{for_powershell}' instead, and in cmd --classes \"{for_cmd}\"."]
+
+
+def offer_dialogue(parameters: RoundParameters, columns: Columns, learner: Address, *, has_tls: bool) -> list[str]:
+    """Tells the organiser about the dialogue: the address to send, or the settings that the round lacks.
+
+    It offers an address and never a command, so that people do not learn to paste what an organiser sends.
+
+    Returns the lines to print. There are none if no setting could make the round fit.
+    """
+    if not own_features.encode_description(columns):
+        return []
+    if settings := limits.missing_settings(parameters):
+        return [f"note: for people to answer in a dialogue, without a file, a new round needs {' '.join(settings)}"]
+    address = str(learner).replace("@", "@https://") if has_tls else str(learner)
+    invitation = [
+        "send everybody else your question, and ask them to run `p2p-labeldp peer` and paste this address:",
+        f"    {address}",
+    ]
+    if has_tls:
+        invitation.append("  Unless their computers know your certificate's authority, they need --tls-authority FILE.")
+    if is_loopback(learner.host) or learner.host in _EVERY_INTERFACE:
+        invitation.append(
+            f"note: other computers cannot reach {learner.host}; for them, give this computer's name or network address"
+            " in --listen"
+        )
+    return invitation

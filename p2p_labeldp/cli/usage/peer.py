@@ -1,6 +1,7 @@
 """The help and the options of ``peer``."""
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Annotated, cast
 
@@ -68,6 +69,9 @@ Example:
 """
 _SEE_HELP = "; see p2p-labeldp peer --help"
 _LEARNER_ID = re.compile("[0-9a-fA-F]{64}@")
+_OPTIONS_OF_DIALOGUE = frozenset(("learner", "tls_authority", "leave"))
+"""Two only say how to reach the learner, whose messages are signed and whom the peer does not trust anyway. Leaving
+must be confirmed, and frees no answer that is spent."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -177,7 +181,7 @@ class PeerOptions(Options):
         return cast("tuple[str, str, str, str]", tuple(needed.values()))
 
     def _check_dialogue(self) -> None:
-        from p2p_labeldp.cli.dialogue import options, terminal
+        from p2p_labeldp.cli.dialogue import terminal
 
         is_called_by_program = "example" in self.given  # a command line cannot give None
         if is_called_by_program or not terminal.is_available():
@@ -185,7 +189,24 @@ class PeerOptions(Options):
                 "Missing argument 'EXAMPLE'; only in a terminal can the command ask instead (in Git Bash, type"
                 f" `winpty p2p-labeldp peer`, or use PowerShell){_SEE_HELP}"
             )
-        options.refuse_others(option.name for option in parameters_of(PeerOptions) if option.name in self.given)
+        _refuse_in_dialogue(option.name for option in parameters_of(PeerOptions) if option.name in self.given)
+
+
+def _refuse_in_dialogue(given: Iterable[str]) -> None:
+    """Refuses every option of ``peer`` that is not known to be harmless in the dialogue.
+
+    The organiser may have written the command line. An option such as ``--state`` or ``--max-epsilon`` would then get a
+    second flip, or a weaker one. The harmless options are listed, so that a new option is refused until it is examined.
+
+    Raises ``ConfigurationError`` if the command line has any other option, even with its default value.
+    """
+    for name in given:
+        if name not in _OPTIONS_OF_DIALOGUE:
+            raise ConfigurationError(
+                "given without EXAMPLE; to answer in a dialogue, type only `p2p-labeldp peer`, and never paste a"
+                " command that somebody has sent you",
+                field="--json" if name == "as_json" else f"--{name.replace('_', '-')}",
+            )
 
 
 def _describe_missing(options: list[str], *, has_port: bool) -> str:

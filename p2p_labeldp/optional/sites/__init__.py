@@ -11,7 +11,7 @@ Signed data, without I/O:
 - ``study``: the settings of a study, within the sizes of ``limits``; ``invitation``: these with the office's signature
 - ``site_list``: the applications of sites, and their admission; ``codes``: fingerprints to compare by telephone
 - ``roll_call``: whom each site has reached; ``opening``: the announcement of a round
-- ``messages``: what the parties send, on the base class of ``record``
+- ``messages``: what the parties send
 
 The network:
 

@@ -31,7 +31,6 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.crypto.sealing import box_info
 from p2p_labeldp.errors import MalformedMessage, RemoteProtocolError
 from p2p_labeldp.optional.sites.limits import MAX_CLUSTERS, MAX_ROWS, MAX_SITES
-from p2p_labeldp.optional.sites.record import Record as Record
 from p2p_labeldp.protocol.messages import MAX_MESSAGE_BYTES, Cluster, Hash, RecordBytes, Seconds
 from p2p_labeldp.protocol.wire import decode_payload
 
@@ -48,6 +47,10 @@ Small = Annotated[bytes, Meta(max_length=8192)]  # an application with the most 
 BySite = Annotated[tuple[RecordBytes, ...], Meta(max_length=MAX_SITES)]
 Batch = Annotated[tuple[tuple[Nonce, bytes], ...], Meta(max_length=MAX_BATCH)]
 BLOCK_BYTES = 2048  # the label requests, probes and replies of an earlier invitation all have one block
+
+
+class Record(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag=True):
+    """Base class of messages and signed records. The name of a class is part of its format."""
 
 
 class Opening(Record, frozen=True):

@@ -12,7 +12,8 @@ from matplotlib.figure import Figure
 from sklearn.datasets import load_iris, make_classification
 
 from p2p_labeldp import ConfigurationError, compare, simulate
-from p2p_labeldp.api.comparing import curves_files, curves_result
+from p2p_labeldp.api.comparing import curves_result
+from p2p_labeldp.cli.compare import table_of
 from p2p_labeldp.experiment import fitted_clusters, training
 from p2p_labeldp.reports import plots
 from p2p_labeldp.reports.terminal import curves_table, layout
@@ -131,7 +132,7 @@ def test_a_mechanism_that_cannot_reach_an_epsilon_leaves_a_gap(curves):
 
 def test_a_users_text_is_no_formula_and_no_markup(curves):
     named = replace(curves, data="=$\\frac$<b>患者")
-    assert {row["data"] for row in csv.DictReader(io.StringIO(curves_files.table_of(named)))} == {f"'{named.data}"}
+    assert {row["data"] for row in csv.DictReader(io.StringIO(table_of(named)))} == {f"'{named.data}"}
     assert "&lt;b&gt;" in named._repr_html_()
     assert plots.as_png(named.figure()).startswith(b"\x89PNG")  # a formula would raise, and so would a warning
 

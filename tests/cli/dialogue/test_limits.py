@@ -6,7 +6,8 @@ from support.commands.scripted_dialogue import AGE, question
 from support.rounds.round_setup import LEARNER_ADDRESS
 
 from p2p_labeldp.cli import main
-from p2p_labeldp.cli.dialogue import offer, terminal
+from p2p_labeldp.cli.dialogue import terminal
+from p2p_labeldp.cli.output.owner_instructions import offer_dialogue
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
 from p2p_labeldp.runtime.address import Address
 
@@ -105,7 +106,7 @@ def test_without_a_terminal_or_with_a_file_nothing_is_asked(capsys, arguments, e
 
 @pytest.mark.parametrize(("has_tls", "place"), [(False, "learner:1"), (True, "https://learner:1")])
 def test_the_learner_offers_an_address(has_tls, place):
-    lines = offer.lines(question().terms, (AGE,), LEARNER_ADDRESS, has_tls=has_tls)
+    lines = offer_dialogue(question().terms, (AGE,), LEARNER_ADDRESS, has_tls=has_tls)
     assert lines[1].strip() == f"{LEARNER_ADDRESS.peer_id.hex()}@{place}"
 
 
@@ -122,11 +123,11 @@ def test_the_learner_offers_an_address(has_tls, place):
 )
 def test_the_learner_names_the_missing_settings_instead(terms, settings):
     parameters = msgspec.structs.replace(question().terms, **terms)
-    [line] = offer.lines(parameters, (AGE,), LEARNER_ADDRESS, has_tls=False)
+    [line] = offer_dialogue(parameters, (AGE,), LEARNER_ADDRESS, has_tls=False)
     assert line.endswith(f"a new round needs {settings}")
 
 
 @pytest.mark.parametrize("host", ["0.0.0.0", "::", "127.0.0.1", "::1", "localhost", "learner.example"])
 def test_the_learner_says_if_other_computers_cannot_reach_its_address(host):
-    lines = offer.lines(question().terms, (AGE,), Address(bytes(32), host, 1), has_tls=False)
+    lines = offer_dialogue(question().terms, (AGE,), Address(bytes(32), host, 1), has_tls=False)
     assert ("other computers cannot reach" in lines[-1]) == (host != "learner.example")
