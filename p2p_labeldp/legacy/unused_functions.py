@@ -6,15 +6,20 @@ importing them loads most of the package.
 
 import asyncio
 import dataclasses
-from collections.abc import Awaitable, Callable, Sequence
+import json
+import reprlib
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
 from typing import Any
 
+import msgspec
 import numpy as np
 
 from p2p_labeldp.api import own_mechanism
+from p2p_labeldp.api.arguments import dotted_settings
+from p2p_labeldp.api.chosen_data import DataArguments
 from p2p_labeldp.api.comparing.methods import DP_SGD, MAJORITY, logits
 from p2p_labeldp.api.measuring.cluster_audit import silent
 from p2p_labeldp.api.measuring.one_size import Playing, _cluster_audit, _code_to_audit
@@ -23,18 +28,21 @@ from p2p_labeldp.auditing.audit import Audit
 from p2p_labeldp.cli.options.data_source import Subject, TableOptions
 from p2p_labeldp.cli.options.round_source import CommandSource, RoundOptions
 from p2p_labeldp.cli.output import table_notes
-from p2p_labeldp.config import Config, load
+from p2p_labeldp.config import Clusters, Config, Learner, load
+from p2p_labeldp.config.changes import parsed
 from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.datasets import Split
+from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.data.user_tables.csv_reader import parse
 from p2p_labeldp.data.user_tables.file_kinds import content
 from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.engines.peer_source import unwatched
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event
-from p2p_labeldp.experiment import PreparedRun, Progress, Run, config_checks, preparation
+from p2p_labeldp.experiment import PreparedRun, Progress, Run, config_checks, default_count, preparation
 from p2p_labeldp.experiment.deployed_learner import lead
 from p2p_labeldp.experiment.learner_start import with_signed_defaults
 from p2p_labeldp.experiment.public_round import PublicRound
@@ -201,3 +209,62 @@ def read_text_table(path: str | Path, *, encoding: str | None = None, separator:
     if found.kind != "text":
         raise table_error(f"{str(path)!r} is not a text file")
     return parse(found.data, encoding=encoding, separator=separator)
+
+
+# Version 0.2.0 released these helpers of the Python functions. `config/resolver.py` does their work today.
+def with_settings(
+    base: Config,
+    table: UserTable | None,
+    *,
+    epsilon: float,
+    clusters: int | None,
+    minimum_size: int,
+    tolerated_loss: float,
+    test_size: float,
+    model: str,
+    seed: int | None,
+    method: str | None = None,
+    engine: str = "population",
+) -> Config:
+    """Returns ``base`` with these values. For a ``table``, the number of clusters defaults to one that suits it."""
+    config = msgspec.structs.replace(
+        base,
+        data=msgspec.structs.replace(base.data, test_share=test_size),
+        clusters=Clusters(count=base.clusters.count if clusters is None else clusters, minimum_size=minimum_size),
+        mechanism=msgspec.structs.replace(
+            base.mechanism, flip_probability=None, target_epsilon=epsilon, tolerated_loss=tolerated_loss
+        ),
+        learner=Learner(model=model, method=method or base.learner.method),  # type: ignore[arg-type]  # checked there
+    )
+    if clusters is not None or table is None:
+        return config
+    return default_count.with_suggested(config, engine=engine, seed=seed, table=table)
+
+
+def chosen_data(
+    X: Any,  # noqa: N803  as released
+    y: Any,
+    data: str | Path | None,
+    classes: Sequence[Any] | None,
+    overrides: Sequence[str] = (),
+) -> tuple[Config, UserTable | None]:
+    """Returns the configuration named by ``data``, or a default one with the table of ``X`` and ``y``."""
+    source = DataArguments(X=X, y=y, file=data)
+    resolved = source.resolved(list(map(parsed, overrides)), "load()", classes=classes)
+    return resolved.config, source.table(resolved, classes)
+
+
+def overrides_of(settings: Mapping[str, Any] | None) -> list[str]:
+    """Converts values of a configuration, by their keys, to the texts that ``--set`` takes."""
+    return [f"{key}={_as_text(key, value)}" for key, value in dotted_settings(settings).items()]
+
+
+def _as_text(key: str, value: object) -> str:
+    if isinstance(value, float):
+        return repr(float(value))  # JSON has other words than TOML for infinity and NaN
+    try:
+        return "none" if value is None else json.dumps(value, ensure_ascii=False)
+    except (TypeError, ValueError) as exc:
+        raise ConfigurationError(
+            f"{reprlib.repr(value)} given for {key}; a number, a text, a path or a list is needed", field="settings"
+        ) from exc

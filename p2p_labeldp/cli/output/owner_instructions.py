@@ -22,13 +22,8 @@ from typing import TYPE_CHECKING
 from p2p_labeldp.cli.dialogue import limits
 from p2p_labeldp.cli.output import next_commands, owner_limits
 from p2p_labeldp.data import class_lists, datasets
-from p2p_labeldp.data.user_tables.column_description import (
-    Columns,
-    describe_allowed_values,
-    has_median,
-    quote,
-    quote_list,
-)
+from p2p_labeldp.data.user_tables import column_description
+from p2p_labeldp.data.user_tables.column_description import describe_allowed_values, has_median, quote, quote_list
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.own_row import BLANK
 from p2p_labeldp.experiment import public_round
@@ -222,7 +217,9 @@ def _lines_for_windows(classes: str) -> list[str]:
     return [f"  In PowerShell, write --classes '{for_powershell}' instead, and in cmd --classes \"{for_cmd}\"."]
 
 
-def offer_dialogue(parameters: RoundParameters, columns: Columns, learner: Address, *, has_tls: bool) -> list[str]:
+def offer_dialogue(
+    parameters: RoundParameters, columns: column_description.Columns, learner: Address, *, has_tls: bool
+) -> list[str]:
     """Tells the organiser about the dialogue: the address to send, or the settings that the round lacks.
 
     It offers an address and never a command, so that people do not learn to paste what an organiser sends.
