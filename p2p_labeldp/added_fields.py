@@ -8,8 +8,6 @@ decorate the class with ``fills_added_fields``.
 A ``msgspec.Struct`` needs only the default, because it is restored by its constructor.
 """
 
-from __future__ import annotations
-
 from dataclasses import MISSING, Field, fields
 from typing import Any, TypeVar
 

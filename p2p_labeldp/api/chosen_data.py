@@ -4,8 +4,6 @@ The data can be rows with their labels (``X`` and ``y``), a table with the name 
 ``label``), or a configuration (``data``). Whatever comes by position arrives as ``X``, so its type says what it is.
 """
 
-from __future__ import annotations
-
 import os
 import reprlib
 from collections.abc import Mapping, Sequence

@@ -4,8 +4,6 @@ A caller can say the same thing in several ways, for example as ``flip``, as ``f
 ``settings``. A function has every name in its signature, and this module turns them into changes for the resolver.
 """
 
-from __future__ import annotations
-
 import reprlib
 from collections.abc import Mapping
 from typing import Any, TypeVar, get_args

@@ -1,7 +1,5 @@
 """The argument ``epsilons`` of ``compare``, with which that function returns ``Curves`` and not a ``Comparison``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, ParamSpec, Protocol, cast, overload
 

@@ -6,8 +6,6 @@ that it imports, are read once. These texts give the digest, travel to workers, 
 of its own. Installed libraries are imported as usual.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import hashlib

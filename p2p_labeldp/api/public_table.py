@@ -4,8 +4,6 @@ A frame with strings or missing values is read like the file of the command ``le
 it is, because its peers can give lists, which rely on the number and the order of its columns.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -27,13 +27,7 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warn_of_default
 from p2p_labeldp.api import array_warnings, class_values, own_mechanism
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
-from p2p_labeldp.api.arguments import (
-    Default,
-    DefaultShare,
-    is_given,
-    own_errors,
-    warn_of_unused,
-)
+from p2p_labeldp.api.arguments import Default, DefaultShare, is_given, own_errors, warn_of_unused
 from p2p_labeldp.api.common_arguments import one_value
 from p2p_labeldp.api.groups import BESIDE_GROUPS
 from p2p_labeldp.api.seeds import Seed, seed_of

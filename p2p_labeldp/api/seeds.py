@@ -1,7 +1,5 @@
 """Converts the ``seed`` and ``random_state`` arguments of the Python functions to integers."""
 
-from __future__ import annotations
-
 from numbers import Integral
 from typing import TypeAlias
 

@@ -1,7 +1,5 @@
 """``audit``: measures epsilon of one cluster, and checks the implementation."""
 
-from __future__ import annotations
-
 import inspect
 from dataclasses import asdict
 from typing import Annotated, Any, Literal

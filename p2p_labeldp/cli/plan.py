@@ -1,7 +1,5 @@
 """``plan``: smallest flip probability for a target epsilon, or smallest cluster for a flip probability."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 import typer

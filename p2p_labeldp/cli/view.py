@@ -1,7 +1,5 @@
 """``view``: prints the data of a saved run that an adversary saw."""
 
-from __future__ import annotations
-
 import json
 import sys
 from typing import Annotated

@@ -1,22 +1,15 @@
 """The containers of one round: their ports and images, and the ``Plan`` with their settings, keys and needs."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
 from p2p_labeldp.config.protection import UPDATES_SUFFIX
 from p2p_labeldp.deployment import duration, needs
 from p2p_labeldp.deployment.shard import Shard
 from p2p_labeldp.deployment.shard_losses import ShardLosses
-from p2p_labeldp.experiment import (
-    public_round,
-)
+from p2p_labeldp.experiment import public_round
 from p2p_labeldp.network.learner import MAX_CONNECTIONS
 from p2p_labeldp.protocol.manifest import Masking
-
-if TYPE_CHECKING:
-    from p2p_labeldp.results.peer_guarantee import PeerGuarantee
+from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 
 LEARNER_PORT = 7800
 FIRST_PORT = 10_000

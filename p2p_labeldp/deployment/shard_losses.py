@@ -5,8 +5,6 @@ than half of them must also remain to vote for the pool, however large the toler
 votes, but its peers refuse a round whose tolerated loss leaves too few members to confirm the sum.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, replace
 

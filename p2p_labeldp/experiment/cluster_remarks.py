@@ -1,7 +1,5 @@
 """Says if the clusters have become much larger than the user asked for, and why. It reads no label."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from p2p_labeldp.config import Config

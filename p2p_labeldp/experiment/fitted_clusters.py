@@ -1,7 +1,5 @@
 """Fits the clusters that a configuration asks for: those of k-means, or those of ``clusters.size``."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from p2p_labeldp.config import Clusters

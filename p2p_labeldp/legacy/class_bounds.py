@@ -37,8 +37,6 @@ Added to delta: ``TAIL`` for each side of each window, and ``SUMS`` for rounding
 probabilities.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 

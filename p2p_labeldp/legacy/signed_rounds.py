@@ -6,8 +6,6 @@ must still finish the round that it began before the update, so the learner keep
 the earlier version would have chosen. ``experiment.learner_start`` keeps the times of a round of any version.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -14,8 +14,6 @@ The numbers of an encoded row are used as they are in both cases, with a warning
 again, because a learner could then change its features in the middle of a round.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 from collections.abc import Callable

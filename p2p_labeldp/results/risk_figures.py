@@ -3,8 +3,6 @@
 These labels are not protected. The figures still have two digits only, because further digits would identify rows.
 """
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

@@ -9,8 +9,6 @@ Neither file can contain code. This module calculates scores from the saved arra
 version of scikit-learn.
 """
 
-from __future__ import annotations
-
 import io
 import zipfile
 import zlib

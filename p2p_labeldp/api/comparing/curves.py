@@ -1,7 +1,5 @@
 """Compares the mechanisms at several epsilons, on the same trials."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from statistics import fmean

@@ -1,7 +1,5 @@
 """Sums up the trials at one epsilon: the mean scores of each mechanism, and resampling's lead over flipping alone."""
 
-from __future__ import annotations
-
 import dataclasses
 import math
 from collections.abc import Sequence

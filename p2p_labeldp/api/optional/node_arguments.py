@@ -1,7 +1,5 @@
 """Checks the arguments of ``run_nodes`` and ``serve_node``, and converts them to what the engines take."""
 
-from __future__ import annotations
-
 import inspect
 import reprlib
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Sized

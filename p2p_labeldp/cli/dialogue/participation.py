@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from p2p_labeldp import events
 from p2p_labeldp.cli.dialogue.earlier_answers import describe_use
@@ -21,10 +20,8 @@ from p2p_labeldp.randomness import secure
 from p2p_labeldp.reports.chances import about_guessing
 from p2p_labeldp.runtime.address import MERGEABLE, Address
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
+from p2p_labeldp.runtime.sockets.tls import Tls
 from p2p_labeldp.wording import rounded_up
-
-if TYPE_CHECKING:
-    from p2p_labeldp.runtime.sockets.tls import Tls
 
 _SHORT_ID_DIGITS = 4  # as in the learner's list of those who have joined
 _CAUSE_COLUMNS = 300

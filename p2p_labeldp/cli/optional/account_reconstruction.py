@@ -1,7 +1,5 @@
 """``account reconstruction``: bound on attacks that reconstruct an update, and a simulated attack."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 import typer

@@ -10,6 +10,7 @@ import typer
 from p2p_labeldp.cli.optional.study_options import InvitationFile, KeyFile
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.options import keys_in
+from p2p_labeldp.wording import counted
 
 HELP = """\
 Call the site at a number that you already had. Never take a code from a mail or from a caller: anyone with the
@@ -39,7 +40,6 @@ def command(
     from p2p_labeldp.optional.sites.services import ServiceClient
     from p2p_labeldp.optional.sites.site_list import SiteList
     from p2p_labeldp.runtime.address import format_place
-    from p2p_labeldp.wording import counted
 
     invited = invitation.read(file)
     study = invited.study

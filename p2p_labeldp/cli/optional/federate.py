@@ -111,7 +111,6 @@ def _heading(prepared: Prepared) -> str:
 
 
 def _print_json(result: SharedResult | FederatedResult) -> None:
-
     if result.seed is not None:
         layout.say(f"{STUDY} (seed {result.seed} determines every update)")
     if isinstance(result, shared_result.SharedResult):
@@ -121,7 +120,6 @@ def _print_json(result: SharedResult | FederatedResult) -> None:
 
 
 def _sections(result: SharedResult | FederatedResult, *, title: str, verbose: bool) -> list[layout.TextSection]:
-
     if isinstance(result, SharedResult):
         return updates_table.of_shared(result, verbose=verbose)
     return updates_table.of_seeded(result, title=f"{title} on the {result.engine} engine", verbose=verbose)

@@ -7,8 +7,6 @@ The example of a table has only the names of the columns. A row would disclose a
 somebody forgot to change it.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex
@@ -17,24 +15,19 @@ import sys
 import textwrap
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 from p2p_labeldp.cli.dialogue import limits
 from p2p_labeldp.cli.output import next_commands, owner_limits
 from p2p_labeldp.data import class_lists, datasets
-from p2p_labeldp.data.user_tables import column_description
+from p2p_labeldp.data.user_tables import TableReading, column_description
 from p2p_labeldp.data.user_tables.column_description import describe_allowed_values, has_median, quote, quote_list
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.own_row import BLANK
-from p2p_labeldp.experiment import public_round
+from p2p_labeldp.experiment import PreparedRun, public_round
 from p2p_labeldp.network import own_features
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.runtime.address import Address, format_place, is_loopback
-
-if TYPE_CHECKING:
-    from p2p_labeldp.data.user_tables import TableReading
-    from p2p_labeldp.experiment import PreparedRun
 
 _TO_COPY = " " * 4  # begins a line that is pasted, and so is never wrapped
 _USUAL_PORT = 7801

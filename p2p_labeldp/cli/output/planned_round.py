@@ -1,16 +1,17 @@
 """The answer of ``deploy``: what it wrote, what the round will protect, and the commands that run it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING
 
+from p2p_labeldp import experiment
 from p2p_labeldp.accounting.planning import RosterPlan, holding_minimum, plan_rosters, roster_delta
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.cli.output.next_commands import NextCommand
 from p2p_labeldp.cli.output.progress import long_step
+from p2p_labeldp.config import Config
 from p2p_labeldp.deployment import peer_limits
+from p2p_labeldp.deployment.plan import Plan
+from p2p_labeldp.experiment import preparation
 from p2p_labeldp.optional.updates import updates_table
 from p2p_labeldp.optional.updates.update_plan import UpdatesPlan
 from p2p_labeldp.reports import privacy_answer
@@ -18,10 +19,6 @@ from p2p_labeldp.reports.terminal import layout, privacy_section
 from p2p_labeldp.results import worst_cluster
 from p2p_labeldp.results.peer_guarantee import proof_of_sum
 from p2p_labeldp.results.rounding import places_up
-
-if TYPE_CHECKING:
-    from p2p_labeldp.config import Config
-    from p2p_labeldp.deployment.plan import Plan
 
 
 def show(
@@ -61,8 +58,6 @@ def show(
 
 
 def _guarantee(plan: Plan, chosen: Config, *, verbose: bool) -> list[layout.Part]:
-    from p2p_labeldp import experiment
-
     limits = plan.shards[0].limits
     if isinstance(plan, UpdatesPlan):
         return updates_table.of_plan(*plan.guarantees, plan.notes, peers=plan.peers)
@@ -129,8 +124,6 @@ def _rosters(plan: Plan, chosen: Config, sizes: Iterable[int]) -> list[RosterPla
 
 def _planning(plan: Plan, chosen: Config) -> list[NextCommand]:
     """Returns the command that plans for peers that leave. In private updates, they cost only their own reports."""
-    from p2p_labeldp.experiment import preparation
-
     if plan.updates:
         return []
     epsilon = chosen.mechanism.target_epsilon or 1

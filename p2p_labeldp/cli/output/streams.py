@@ -4,8 +4,6 @@ Stderr has only progress, notes and errors, so a failed write there is ignored. 
 there ends the command. A command therefore saves its files before it prints, and a learner erases its state afterwards.
 """
 
-from __future__ import annotations
-
 import errno
 import io
 import os

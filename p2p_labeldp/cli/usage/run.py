@@ -1,10 +1,8 @@
 """The help and the options of ``run``."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
@@ -19,9 +17,7 @@ from p2p_labeldp.config.changes import Change
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-
-if TYPE_CHECKING:
-    from p2p_labeldp.mechanisms.kinds import Kind
+from p2p_labeldp.mechanisms.kinds import Kind
 
 HELP = """\
 Each row of the data becomes a peer. The peers flip and exchange their labels, and a learner trains a model on their

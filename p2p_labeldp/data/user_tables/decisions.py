@@ -1,7 +1,5 @@
 """Input and result of the functions that decide how one column is read."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TypeAlias
 

@@ -6,8 +6,6 @@ the header alone gives the form of the file, the position of a row decides wheth
 rows are examined further. A protected row is read by rules that look at no other row, and it is never left out.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
@@ -17,7 +15,7 @@ from typing import TypeAlias
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.user_tables import csv_reader
+from p2p_labeldp.data.user_tables import csv_reader, table_layout
 from p2p_labeldp.data.user_tables.choices import Choices, chosen_rows
 from p2p_labeldp.data.user_tables.file_kinds import Content, content
 from p2p_labeldp.data.user_tables.findings import UnsettledTable, table_error
@@ -25,15 +23,6 @@ from p2p_labeldp.data.user_tables.label_column import checked_name
 from p2p_labeldp.data.user_tables.records import Body, Record, collected
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import MIN_ROWS
-from p2p_labeldp.data.user_tables.table_layout import (
-    NO_HEADER,
-    SAMPLE,
-    checked_header_place,
-    header_of,
-    table_of,
-    texts_of,
-    unique,
-)
 from p2p_labeldp.errors import ConfigurationError
 
 _Positions: TypeAlias = npt.NDArray[np.int64]
@@ -110,15 +99,15 @@ def _of_body(body: Body, *, label: str, choices: Choices, share: float, words: W
     lines = held_out + body.line + 1
     records = [body.records[i] for i in held_out.tolist()]
     if records:
-        _check_header(body, records[:SAMPLE], label)
-    sample = [(body.line, body.header), *zip(lines[:SAMPLE].tolist(), records, strict=False)]
-    header = header_of(sample, len(body.header), place=0)
-    names, _ = unique([name or f"column {place + 1}" for place, name in enumerate(header.names)])
+        _check_header(body, records[: table_layout.SAMPLE], label)
+    sample = [(body.line, body.header), *zip(lines[: table_layout.SAMPLE].tolist(), records, strict=False)]
+    header = table_layout.header_of(sample, len(body.header), place=0)
+    names, _ = table_layout.unique([name or f"column {place + 1}" for place, name in enumerate(header.names)])
 
     held_out_rows = None
     if records:
         separator = csv_reader.SEPARATORS.get(body.separator, "space")
-        table = table_of([(records, lines)], header, separator=separator, classes=choices.classes or ())
+        table = table_layout.table_of([(records, lines)], header, separator=separator, classes=choices.classes or ())
         hidden = {place + len(names) - len(body.header) for place in body.hidden_columns}
         held_out_rows = Rows(
             names=table.names,
@@ -140,16 +129,16 @@ def _of_body(body: Body, *, label: str, choices: Choices, share: float, words: W
 
 def _check_header(body: Body, held_out: list[Record], label: str) -> None:
     """Raises an error if the line that names the label is a person's row. The error neither quotes nor locates it."""
-    cells = texts_of([*body.above, body.header, *held_out])
-    place = checked_header_place(cells, len(body.above), len(body.header), None)
+    cells = table_layout.texts_of([*body.above, body.header, *held_out])
+    place = table_layout.checked_header_place(cells, len(body.above), len(body.header), None)
     if place == len(body.above):
         return
     if place is not None:
-        names, _ = unique(cells[place])
+        names, _ = table_layout.unique(cells[place])
         records = [_fit_to_width(record, len(names)) for record in held_out]
         columns = collected([(records, np.arange(len(records)))], len(names)).columns
         checked_name(label, Rows(names=names, columns=columns, separator=body.separator, notes=[]))
-    raise table_error(NO_HEADER)
+    raise table_error(table_layout.NO_HEADER)
 
 
 def _participating_positions(body: Body, present: _Positions, choices: Choices) -> _Positions:

@@ -4,8 +4,6 @@ A column of people's codes is recognised by its name here, or else by its values
 labels. The warning is saved with the notes of a result, where ``findings.about_several_rows`` finds it again.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence

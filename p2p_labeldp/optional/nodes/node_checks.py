@@ -1,7 +1,5 @@
 """Finds mistakes in a user's nodes that would otherwise show late, or only as a run in which nothing happens."""
 
-from __future__ import annotations
-
 import difflib
 import inspect
 import operator

@@ -4,8 +4,6 @@ Both are MessagePack, with extensions for types that it lacks. Only this codec k
 protocol neither sends nor accepts an array.
 """
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict, defaultdict
 from typing import Any, get_args
 

@@ -1,7 +1,5 @@
 """Runs a user's nodes in a deterministic simulation, injects crashes and restarts, and calls a watcher."""
 
-from __future__ import annotations
-
 import copy
 import gc
 import math
@@ -10,8 +8,9 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import Any, TypeAlias
 
+from p2p_labeldp.config.conditions import Conditions
 from p2p_labeldp.engines.link_faults import faults_of
 from p2p_labeldp.optional.nodes.node import Group, Kept, Node, NodeMachine
 from p2p_labeldp.randomness import Stream, node_generator
@@ -19,9 +18,6 @@ from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.codec import Message
 from p2p_labeldp.runtime.virtual.faults import Down, Duplication, NodeFault, Stop
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
-
-if TYPE_CHECKING:
-    from p2p_labeldp.config.conditions import Conditions
 
 Watch: TypeAlias = Callable[[Mapping[int, Any], float], object]
 

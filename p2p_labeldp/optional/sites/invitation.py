@@ -7,8 +7,6 @@ With more than two classes, it allows a range of flip probabilities (``flips``).
 that they do not know, so the lower end of that range is a comment in the last line that the signature covers.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

@@ -19,8 +19,6 @@ an ephemeral key for its reply, which the sender drops afterwards. That gives re
 which can have a sealed label in it, cannot be opened with keys that are stolen later.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Annotated, Any, TypeAlias, TypeVar
 

@@ -3,8 +3,6 @@
 A *reading* is the fitted encoding of a table: its column types, ranges, medians and classes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -3,8 +3,6 @@
 The learner process of a local run and a deployed learner both use ``served``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

@@ -4,8 +4,6 @@ A learner makes it from a configuration or a public table, or reads it from a fi
 protected rows it has only their number.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Literal
 

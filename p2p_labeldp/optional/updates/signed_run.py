@@ -1,7 +1,5 @@
 """Compares the plan of a learner of private updates with the manifest of the run that it has already signed."""
 
-from __future__ import annotations
-
 import math
 
 import msgspec

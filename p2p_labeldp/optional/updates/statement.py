@@ -4,8 +4,6 @@ File format and signature are those of a round of labels; see ``results.statemen
 parameters from which both epsilons follow, and the digests of the run's files. Nothing in it is trusted.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import math

@@ -5,8 +5,6 @@ client. Effects are carried out in order, and a reply is sent after all of them.
 that depends on a stored event is sent before the event is on disk.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable

@@ -25,8 +25,6 @@ post-processing.
 Source: Bhowmick et al., arXiv 1812.00984, sections 2 and 4.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ its range, the update is first scaled by a power of two, so that the norm of 1e3
 not 0.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from typing import Any

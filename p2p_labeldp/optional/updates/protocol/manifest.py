@@ -8,8 +8,6 @@ A contribution is encrypted for the learner and has the same length with and wit
 learner may know who takes part in a round, because the central guarantee relies on it.
 """
 
-from __future__ import annotations
-
 import hashlib
 import math
 from dataclasses import dataclass
