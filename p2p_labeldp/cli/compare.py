@@ -42,7 +42,7 @@ def main(options: CompareOptions) -> None:
         comparing.check(source.config, seed=source.seed, trials=options.trials)
         check_epsilons(options.epsilon_list)
         directory = None if options.out is None else until_saved.enter_context(run_directory.claimed(options.out))
-        if source.has_table:
+        if source.has_table:  # says how it is read, and warns of what its columns reveal
             table_notes.read_aloud(source.config, say=not options.quiet, brief=not options.verbose)
         configs = _choose_clusters(options)
         result = _run_trials(options, configs, kind)
