@@ -72,10 +72,10 @@ def claim_directory(
 def with_signed_columns(source: RoundSource, planned: _Plan, envelope: bytes | None, keys: Keys) -> Iterator[_Plan]:
     """Yields the plan with the columns of the manifest in ``envelope``. The block reads its table in the same way."""
     if envelope is not None:
-        from p2p_labeldp.legacy import signed_columns  # legacy: earlier versions chose other columns of a small table
+        from p2p_labeldp.legacy import signed_rounds  # legacy: earlier versions chose other columns of a small table
 
-        if warning := signed_columns.warning_if_earlier(planned, envelope, keys, source.plan):
-            with signed_columns.earlier_rules():
+        if warning := signed_rounds.warning_if_earlier(planned, envelope, keys, source.plan):
+            with signed_rounds.earlier_rules():
                 yield source.plan_with_warning(warning)
             return
     yield planned

@@ -1,7 +1,7 @@
 """Runs the peers and the learner of ``protocol`` over real sockets (``runtime.sockets``), with their state files.
 
 peers.py, learner.py     run the peers of a process, or a learner
-label_peer.py            runs one peer of labels, and update_peer.py one of updates; peer_context.py has what they share
+label_peer.py            runs one peer of labels; peer_context.py has what it shares with peers of updates
 deployed_peers.py        sets up peers with keys and state files; options.py reads their options
 peer_setup.py            all that a peer of labels needs to join; polling_peer.py has that for one of updates
 reachability.py          lets a peer join only after a request of the learner has reached it

@@ -10,7 +10,7 @@ from support.network.free_ports import free_ports
 
 from p2p_labeldp import open_round
 from p2p_labeldp.cli import main
-from p2p_labeldp.legacy.signed_columns import earlier_rules
+from p2p_labeldp.legacy.signed_rounds import earlier_rules
 from p2p_labeldp.runtime.sockets.host import Host
 
 pytestmark = pytest.mark.slow

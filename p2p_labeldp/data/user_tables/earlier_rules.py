@@ -1,4 +1,4 @@
-"""The switch with which ``legacy.signed_columns`` reads a table as versions up to 0.7.0 did."""
+"""The switch with which ``legacy.signed_rounds`` reads a table as versions up to 0.7.0 did."""
 
 from contextvars import ContextVar
 
