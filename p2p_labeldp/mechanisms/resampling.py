@@ -46,8 +46,10 @@ def mate_indices(words: Words, sizes: int | npt.NDArray[np.integer[Any]]) -> Wor
     factors = np.asarray(sizes).astype(np.uint64)
     half_bits = np.uint64(32)
     low_products = (words & np.uint64(0xFFFFFFFF)) * factors  # below 2^64, since size < 2^32
-    high_products = (words >> half_bits) * factors
-    indices: Words = (high_products + (low_products >> half_bits)) >> half_bits
+    low_products >>= half_bits  # in place, because a new array can cost more than the arithmetic
+    indices: Words = (words >> half_bits) * factors
+    indices += low_products
+    indices >>= half_bits
     return indices
 
 

@@ -64,7 +64,7 @@ class Tape:
     def undo(self, rows: Any) -> None:
         """Takes the last ``redraw`` back in the rows that a boolean mask selects."""
         for block, before in self._before:
-            block[rows] = before[rows]
+            np.copyto(block, before, where=rows[:, None])
 
     def __getattr__(self, name: str) -> Any:
         if not hasattr(np.random.Generator, name) or name.startswith("_"):
@@ -88,9 +88,7 @@ class Tape:
             self._draws.append((name, copy.deepcopy(arguments), self._first(name, arguments)))
         recorded_name, recorded, values = self._draws[self._next]
         same = (name, arguments.keys()) == (recorded_name, recorded.keys())
-        if not same or not all(
-            new is recorded[key] or np.array_equal(new, recorded[key]) for key, new in arguments.items()
-        ):
+        if not same or not all(_are_equal(new, recorded[key]) for key, new in arguments.items()):
             raise NoInterval("the calls of rng depend on the labels or on earlier draws")
         self._next += 1
         return values if self._takes_stacks else values.copy()
@@ -102,3 +100,9 @@ class Tape:
         if size[:1].tolist() != [self._rows] or not alike:
             raise NoInterval(f"rng.{name} needs a size with one row for each round, and entries that are drawn alike")
         return np.asarray(getattr(self._rng, name)(**arguments))
+
+
+def _are_equal(new: Any, recorded: Any) -> bool:
+    if isinstance(new, tuple) and isinstance(recorded, tuple):  # usually a shape, which NumPy compares slowly
+        return new == recorded
+    return new is recorded or np.array_equal(new, recorded)

@@ -190,6 +190,8 @@ class _Chains:
         """Returns probabilities, shape (group, data set, whether the victim reports the rare label, count)."""
         weights = np.zeros((_GROUPS, 2, 2, self.size + 1))
         rows = len(self.rows)
+        # Where each chain's part of the weights begins, for both data sets. Flat indices are several times faster.
+        first_cells = np.ravel_multi_index((self.rows % _GROUPS, np.arange(2)[:, None], 0, 0), weights.shape)
         for step in range(-(-steps // rows)):
             self._progress(f"{stage}: {step * rows:,} of {steps:,} steps done")
             self._tape.redraw(0.5 / math.log(max(self.size, 2)))
@@ -197,9 +199,9 @@ class _Chains:
             proposed = self._observe(victims if step % 4 else self._state[4])
             old_boost = boost[self._state[:2]].sum(0)
             new_boost = boost[proposed[:2]].sum(0)
-            for state in (self._state, proposed):  # rejected proposals count too (waste recycling)
-                cells: Any = (self.rows % _GROUPS, [[0], [1]], state[2:4], state[:2])
-                np.add.at(weights, cells, 1 / (old_boost + new_boost))
+            states = np.array([self._state, proposed])  # rejected proposals count too (waste recycling)
+            cells = first_cells + states[:, 2:4] * (self.size + 1) + states[:, :2]
+            np.add.at(weights.ravel(), cells.ravel(), np.concatenate([1 / (old_boost + new_boost)] * 4))
             rejected = self._rng.random(rows) * old_boost > new_boost
             self._tape.undo(rejected)
             self._state = np.where(rejected, self._state, proposed)
@@ -214,7 +216,7 @@ class _Chains:
         counts = rare.view(np.uint8).sum(2, dtype=np.uint16)  # several times faster than with 64 bits
         if self.scored is not None:
             counts = self.scored.scores(counts, (outputs != UNSEEN).view(np.uint8).sum(2, dtype=np.uint16))
-        return np.array([*counts, *rare[:, self.rows, victims], victims])
+        return np.concatenate([counts, rare[:, self.rows, victims], victims[None]])
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
