@@ -1,13 +1,13 @@
 """The rows that ``measure`` has saved in its ``row_file``.
 
-Rows of other configurations, tables, rules, seeds, numbers of trials or steps, and versions stay there and are ignored.
+Rows of other configurations, tables, rules, seeds, numbers of trials or steps, and versions stay there and are ignored,
+with the exceptions of ``MeasureSettings.accepts_audit_of``.
 """
 
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from p2p_labeldp._version import __version__
 from p2p_labeldp.api import row_file
 from p2p_labeldp.api.measuring.result_files import FIGURE, OVERVIEW, TABLE
 from p2p_labeldp.api.measuring.row import Row, from_line, to_line
@@ -35,20 +35,14 @@ class SavedRows:
 
     def answers(self, question: MeasureSettings) -> dict[int, Row]:
         """Returns the rows that were measured with these settings, by cluster size."""
-        wanted = (
-            *question.measured,
-            config_hash(question.config),
-            question.seed,
-            question.confidence,
-            __version__,
-        )
+        wanted = (*question.measured, config_hash(question.config), question.seed, question.confidence)
         return {
             row.cluster_size: row
             for row in self._rows
-            if (row.engine, row.peers, row.mechanism, row.config_hash, row.seed, row.confidence, row.version) == wanted
+            if (row.engine, row.peers, row.mechanism, row.config_hash, row.seed, row.confidence) == wanted
             and row.table == question.table_digest
             and row.adversary == question.adversary_at(row.cluster_size)
-            and row.trials == question.trials_at(row.cluster_size)
+            and question.accepts_audit_of(row)
             and row.small_clusters == question.small_clusters_at(row.cluster_size)
             and row.steps == (question.steps if row.peers is None else 0)
         }

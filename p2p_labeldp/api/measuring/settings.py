@@ -6,6 +6,7 @@ import hashlib
 from dataclasses import dataclass, field
 
 from p2p_labeldp import experiment, randomness
+from p2p_labeldp._version import __version__
 from p2p_labeldp.accounting import targets
 from p2p_labeldp.accounting.planning import least_roster_flip, roster_delta
 from p2p_labeldp.accounting.ranges import check_count
@@ -14,14 +15,12 @@ from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import own_mechanism
 from p2p_labeldp.api.measuring import model_quality, peer_plan
 from p2p_labeldp.api.measuring.cluster_audit import RELEASES
+from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.own_mechanism import Code
 from p2p_labeldp.auditing import pools
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE
-from p2p_labeldp.config import (
-    Config,
-    unused_keys,
-)
+from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.user_tables import UserTable
@@ -36,6 +35,8 @@ from p2p_labeldp.results import central_mechanisms
 
 POPULATION = "population"
 TRIALS = 1_000_000
+_AUDITED_LABELS = 32 * TRIALS  # of each size by default; the cost, and the power against a wrong flip rate, follow them
+_LEAST_TRIALS = 20_000  # a fault that affects only a few rounds needs rounds, however many labels they have
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -45,9 +46,9 @@ class MeasureSettings:
     Args:
         config: Configuration with the data, the model, and the flip probability or target epsilon. Its cluster settings
             are ignored. With ``conditions.leaving``, this fraction of each cluster is missing from its pool.
-        trials: Number of audited rounds of a cluster. Default: ``TRIALS``; with the engines ``virtual`` and
-            ``processes``, as many clusters as an interval needs, in whole rounds; for other mechanisms than resampling,
-            20,000.
+        trials: Number of audited rounds of a cluster. Default: ``TRIALS``, and for built-in resampling fewer above 32
+            members; with the engines ``virtual`` and ``processes``, as many clusters as an interval needs, in whole
+            rounds; for other mechanisms than resampling, 20,000.
         seed: Seed of all random choices.
         confidence: Confidence of each lower bound and interval.
         accuracy: Whether to measure the accuracy too.
@@ -195,9 +196,19 @@ class MeasureSettings:
 
     def trials_at(self, size: int) -> int:
         """Returns how many clusters of this size are audited. Engines with a network round up to fill each round."""
-        if not self.has_peers:
+        if self.has_peers:
+            return self.plan_at(size).trials
+        if self.code or self.kind:  # a user's variant can have rare faults, which only many plain rounds find
             return self.trials or (TRIALS if self.resamples else RELEASES)
-        return self.plan_at(size).trials
+        return self.trials or min(TRIALS, max(_LEAST_TRIALS, _AUDITED_LABELS // size))
+
+    def accepts_audit_of(self, row: Row) -> bool:
+        """Returns whether the version and the trials of a saved row are good enough for these settings."""
+        # Version 0.10.0 computed the same from arrays, by default with ``TRIALS``. It checked less of real peers.
+        if row.version != __version__ and (row.version != "0.10.0" or self.has_peers):
+            return False
+        has_full_trials = self.trials is None and row.trials == TRIALS
+        return has_full_trials or row.trials == self.trials_at(row.cluster_size)
 
     def small_clusters_at(self, size: int) -> int:
         """Returns how many small clusters of real peers run after the trials of this size."""

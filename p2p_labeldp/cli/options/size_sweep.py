@@ -1,6 +1,6 @@
 """The sizes and the length of a measurement, and the quick one that shows epsilon falling with the cluster size.
 
-The usual defaults give narrow intervals, and take minutes. The bundled configuration ``QUICK_CONFIGURATION`` is a first
+The usual defaults give narrow intervals, and take longer. The bundled configuration ``QUICK_CONFIGURATION`` is a first
 look, so it has defaults of its own. They are not keys of its file, because saved rows are recognised by the hash of the
 configuration, which must stay the same when the user adds a size.
 """

@@ -95,8 +95,9 @@ class MeasureOptions(Options):
         int | None,
         typer.Option(
             metavar="N",
-            help="Rounds of a cluster for each lower bound. Default: 1,000,000; for cluster-sizes,"
-            f" {size_sweep.QUICK.trials:,}; with peers, enough for an interval.",
+            help="Rounds of a cluster for each lower bound. Default: 1,000,000, falling to 20,000 for large clusters"
+            " unless the code is your own;"
+            f" for cluster-sizes, {size_sweep.QUICK.trials:,}; with peers, enough for an interval.",
         ),
     ] = None
     engine: measuring.Engine = "population"
