@@ -24,6 +24,8 @@ from p2p_labeldp.results.result import NoisyReports
 
 ACCURACY_ROUNDS = 5
 """Number of runs whose accuracy is averaged. Each has its own seed, and so its own split, clusters and flips."""
+Baselines = dict[int, tuple[dict[str, float], bool]]
+"""For each seed, the scores of the model that is trained on the true labels, and whether its fit converged."""
 
 
 def pool_size(size: int, leaving: float) -> int:
@@ -36,6 +38,7 @@ def measured(
     release: Callable[[int], experiment.Release | None],
     *,
     seed: int,
+    baselines: Baselines,
     leaving: float = 0.0,
 ) -> dict[str, Any]:
     """Returns the fields of ``Row`` about the models: their accuracy and AUC, their method, and whether they converged.
@@ -43,6 +46,7 @@ def measured(
     Args:
         prepare: Returns the round of a seed, for the population engine.
         release: Returns a user's mechanism for a seed, or None if the engine runs the round.
+        baselines: Those that are known already. The missing ones are added.
         leaving: Fraction of each cluster's members that are not in its pool.
     """
     trials = []
@@ -57,7 +61,12 @@ def measured(
             noisy = _reports(prepared, leaving) if own is None else run_round.released(prepared, own)
             if (model := training.fit(prepared, noisy)) is None:
                 return {"no_accuracy": "in one of the runs, no peer reported"}
-            trials.append((_scores(prepared, model), _scores(prepared, training.non_private_model(prepared))))
+            if own_seed not in baselines:
+                with convergence.watched() as true_fit:
+                    baselines[own_seed] = (_scores(prepared, training.non_private_model(prepared)), true_fit.converged)
+            true_scores, has_converged = baselines[own_seed]
+            fits.converged &= has_converged
+            trials.append((_scores(prepared, model), true_scores))
             constants.append(constant_accuracy(prepared.split.test_labels))
             sizes += prepared.sizes.tolist()
             if len(prepared.sizes) == 1:

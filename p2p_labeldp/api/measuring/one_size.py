@@ -30,16 +30,11 @@ from p2p_labeldp.api.measuring.settings import POPULATION, MeasureSettings, plan
 from p2p_labeldp.api.measuring.settings import TRIALS as TRIALS
 from p2p_labeldp.auditing.mechanism import Mechanism as OwnMechanism
 from p2p_labeldp.auditing.observations import Array
-from p2p_labeldp.config import (
-    Clusters,
-    Conditions,
-    Mechanism,
-    Network,
-    Policy,
-    Topology,
-    config_hash,
-)
+from p2p_labeldp.config import Clusters, Conditions, Mechanism, Network, Policy, Topology, config_hash
+from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
 from p2p_labeldp.engines.peer_source import NetworkSource, unwatched
+from p2p_labeldp.experiment import fitted_clusters
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
 from p2p_labeldp.results import central_mechanisms
@@ -64,8 +59,7 @@ def measure(
     with nullcontext() if question.code is None else own_mechanism.blaming(question.code):
         record = _of_resampling(question, audit, playing) if question.resamples else _of_stated(question, audit)
     engine, peers, mechanism = question.measured
-    progress(f"size {size}: training the models")
-    record |= _accuracy(question, size, record.get("flip_probability"))
+    record |= _accuracy(question, size, record.get("flip_probability"), audit.progress)
     record |= {"cluster_size": size, "trials": audit.trials, "engine": engine, "peers": peers}
     record["small_clusters"] = audit.small_clusters
     record |= {"config_hash": config_hash(question.config), "seed": question.seed, "version": __version__}
@@ -155,12 +149,13 @@ def _of_stated(settings: MeasureSettings, audit: ClusterAudit) -> dict[str, Any]
     return record | {"local_epsilon": local, "counted": audit.trials, "steps": audit.steps}
 
 
-def _accuracy(settings: MeasureSettings, size: int, flip: float | None) -> dict[str, Any]:
+def _accuracy(settings: MeasureSettings, size: int, flip: float | None, show: Callable[[str], None]) -> dict[str, Any]:
     """Returns the fields of ``Row`` about accuracy and AUC, or the reason why there are none."""
     if not settings.accuracy:
         return {}
     config = settings.config
     table = settings.table
+    kind = settings.kind
     split = experiment.split_of(config, seed=settings.seed, table=table)
     peers = len(split.train_labels)
     if size > peers:
@@ -169,7 +164,7 @@ def _accuracy(settings: MeasureSettings, size: int, flip: float | None) -> dict[
         return {"no_accuracy": f"peers refuse a cluster below policy.minimum_size, {config.policy.minimum_size}"}
     if not len(split.test_labels):
         return {"no_accuracy": "no rows are held out to test a model; set data.test_share above 0"}
-    clustered = msgspec.structs.replace(
+    sized = msgspec.structs.replace(
         config,
         clusters=Clusters(size=size, minimum_size=size, pixels=config.clusters.pixels),
         conditions=Conditions(),
@@ -178,10 +173,23 @@ def _accuracy(settings: MeasureSettings, size: int, flip: float | None) -> dict[
         policy=Policy(minimum_size=config.policy.minimum_size),
         mechanism=config.mechanism if flip is None else Mechanism(flip_probability=flip),
     )
+    clusterings: list[Clustering] = []
+
+    def prepare(seed: int) -> experiment.PreparedRun:
+        show(f"training the models, run {len(clusterings) + 1} of {model_quality.ACCURACY_ROUNDS}")
+        known = None
+        if clusterings and config.data.name in IMAGE_SETS:  # their split is fixed, so a seed only shuffles the rows
+            features = experiment.split_of(config, seed=seed, table=table).train_features
+            known = fitted_clusters.kept(clusterings[0], features, sized.clusters)
+        prepared = experiment.prepare(sized, engine=POPULATION, seed=seed, table=table, kind=kind, clustered=known)
+        clusterings.append(Clustering.from_payload(prepared.study.terms.clustering))
+        return prepared
+
     return model_quality.measured(
-        lambda seed: experiment.prepare(clustered, engine=POPULATION, seed=seed, table=table, kind=settings.kind),
+        prepare,
         lambda seed: _release(settings, size, flip, seed),
         seed=settings.seed,
+        baselines=settings.baselines,
         leaving=config.conditions.leaving,
     )
 

@@ -82,6 +82,8 @@ class MeasureSettings:
     """Number of classes of the data."""
     table_digest: str | None = field(init=False, default=None, repr=False)
     """Identifies the features and labels of a user's table, so that saved rows of another table are not reused."""
+    baselines: model_quality.Baselines = field(init=False, default_factory=dict, repr=False, compare=False)
+    """The results on true labels so far. They do not depend on the clusters, so all sizes share them."""
 
     def __post_init__(self) -> None:
         kind, code = own_mechanism.audited(self.config.mechanism.kind if self.mechanism is None else self.mechanism)
