@@ -99,7 +99,8 @@ def _measure_sizes(
 ) -> list[Row]:
     """Returns a row for each size, and shows in ``step`` how many are done."""
     sizes = options.cluster_sizes
-    saved_sizes = sorted(set(sizes) & set(saved.answers(settings)))
+    known = saved.answers(settings)
+    saved_sizes = sorted(set(sizes) & set(known))
     count = len(set(sizes))
     done_count = len(saved_sizes)
 
@@ -112,7 +113,8 @@ def _measure_sizes(
         show()
 
     again = f", {', '.join(map(str, saved_sizes))} measured already" if saved_sizes else ""
-    step.announce(f"sizes: {count}, {_trials_text(settings, sizes)}{again}")
+    trials = [known[size].trials if size in known else settings.trials_at(size) for size in sizes]
+    step.announce(f"sizes: {count}, {_trials_text(trials)}{again}")
     return measuring.sweep(
         settings,
         sizes=sizes,
@@ -125,9 +127,9 @@ def _measure_sizes(
     )
 
 
-def _trials_text(settings: MeasureSettings, sizes: Sequence[int]) -> str:
+def _trials_text(of_sizes: Sequence[int]) -> str:
     """Returns the number of trials per cluster size as text: one number, or a range if it depends on the size."""
-    trials = sorted({settings.trials_at(size) for size in sizes})
+    trials = sorted(set(of_sizes))
     return f"{trials[0]:,} trials each" if len(trials) == 1 else f"{trials[0]:,} to {trials[-1]:,} trials"
 
 
@@ -161,7 +163,7 @@ def _show_answer(options: MeasureOptions, settings: MeasureSettings, rows: Seque
     data = data_name(settings.config)
     if options.verbose:
         runs = options.mechanism or (f"{options.engine} engine" if settings.kind is None else settings.kind.key)
-        trials = _trials_text(settings, options.cluster_sizes)
+        trials = _trials_text([row.trials for row in rows])
         names = source.title if source.own or source.title == data else f"{source.title} on {data}"
         about = f"{names}, {runs}, {trials}, confidence {options.confidence:g}, seed {options.seed}"
         tables = printed_tables.sections(rows, resamples=settings.resamples)
