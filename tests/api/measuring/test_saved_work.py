@@ -1,0 +1,58 @@
+"""A measurement runs fewer plain rounds in large clusters, and fits only once what its sizes or runs share."""
+
+from dataclasses import replace
+from unittest.mock import Mock
+
+import pytest
+from support.bugs import planted_faults
+
+from p2p_labeldp import config
+from p2p_labeldp.api.measuring import MeasureSettings, one_size
+from p2p_labeldp.experiment import fitted_clusters, training
+from p2p_labeldp.learning import convergence
+
+pytestmark = pytest.mark.usefixtures("two_accuracy_runs")
+
+
+def settings(data="breast-cancer", **rest):
+    configured = config.from_mapping({"data": {"name": data}, "mechanism": {"flip_probability": 0.1}})
+    return MeasureSettings(config=configured, steps=0, **rest)
+
+
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        ({}, [1_000_000, 500_000, 31_250, 20_000]),
+        ({"trials": 1_000_000}, [1_000_000] * 4),
+        ({"mechanism": planted_faults.SometimesTrue}, [1_000_000] * 4),
+    ],
+)
+def test_only_the_default_trials_of_built_in_resampling_fall(given, expected):
+    assert list(map(settings(**given).trials_at, (8, 64, 1024, 4096))) == expected
+
+
+@pytest.mark.slow
+def test_all_sizes_share_the_models_on_true_labels_and_their_convergence(monkeypatch):
+    fit = training.non_private_model
+    unconverged = Mock(side_effect=lambda prepared: convergence.report() or fit(prepared))
+    monkeypatch.setattr(training, "non_private_model", unconverged)
+    shared = settings(trials=20)
+    one_size.measure(shared, 100)
+    row = one_size.measure(shared, 200)
+    assert unconverged.call_count == 2
+    assert row.converged is False
+    assert row == one_size.measure(replace(shared), 200)
+    assert unconverged.call_count == 4
+
+
+@pytest.mark.slow
+def test_the_runs_of_an_image_set_share_their_clusters_and_are_counted(tiny, monkeypatch):
+    monkeypatch.setenv("P2P_LABELDP_DATA", str(tiny))
+    monkeypatch.setattr(fitted_clusters, "fit", fit := Mock(wraps=fitted_clusters.fit))
+    shown = []
+    row = one_size.measure(settings("mnist", trials=20), 8, progress=shown.append)
+    assert fit.call_count == 1
+    assert shown[-2:] == [f"size 8: training the models, run {number} of 2" for number in (1, 2)]
+
+    monkeypatch.setattr(fitted_clusters, "kept", lambda *_: None)
+    assert one_size.measure(settings("mnist", trials=20), 8) == row
