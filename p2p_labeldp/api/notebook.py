@@ -255,9 +255,11 @@ def measure(
     measuring.check(question, sizes=list(sizes), jobs=jobs, dask=dask)
     array_warnings.warn_of_table(table or own_table(config), names=True)
     with tempfile.TemporaryDirectory() as temporary, saved_rows.opened(Path(out or temporary)) as kept:
-        rows = measuring.sweep(question, sizes=list(sizes), kept=kept, jobs=jobs, dask=dask)
-        if out is not None:
-            result_files.write(rows, Path(out))
+        try:
+            rows = measuring.sweep(question, sizes=list(sizes), kept=kept, jobs=jobs, dask=dask)
+        finally:  # also after Ctrl-C
+            if out is not None and (finished := measuring.finished(question, sizes=sizes, kept=kept)):
+                result_files.write(finished, Path(out), question)
     if text := printed_tables.unconverged(rows):
         convergence.report(text)
     by_size = {row.cluster_size: row for row in rows}

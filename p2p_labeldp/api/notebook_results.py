@@ -5,14 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
-import msgspec
-
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.api.accountant import Accountant, conditions_of_rounds
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.measuring import Row, printed_tables, result_files, short_answer
+from p2p_labeldp.api.measuring.row import columns
 from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.terminal.layout import TextSection
 from p2p_labeldp.results.rounding import digits_up, places_up
@@ -83,8 +82,7 @@ class MeasureResult(Tabular):
     fixed_epsilon: float | None = field(default=None, compare=False)
 
     def _rows(self) -> list[dict[str, Any]]:
-        records = map(msgspec.structs.asdict, self.rows)
-        return [{key: value for key, value in record.items() if key != "table"} for record in records]
+        return [columns(row) for row in self.rows]
 
     def plot(self, ax: Any = None) -> Any:
         """Draws the calculated and the measured epsilon against the cluster size, and returns the Matplotlib axes.
@@ -108,7 +106,7 @@ class MeasureResult(Tabular):
         if self.fixed_epsilon is None:
             return []
         return [
-            f"Epsilon is fixed at {self.fixed_epsilon:g}, so only the flips depend on the size.",
+            f"Epsilon is fixed at {self.fixed_epsilon:g}, so only delta and the flips depend on the size.",
             "To see epsilon fall instead, give flip_probability=0.1.",
         ]
 
@@ -118,11 +116,8 @@ class MeasureResult(Tabular):
         return html_of([*sections, TextSection("Next", [" ".join([*self._about_fixed_epsilon, methods])])])
 
     def __repr__(self) -> str:
-        notes = (
-            [f"- the models were trained on {self.data}"]
-            if self.data and any(row.accuracy for row in self.rows)
-            else []
-        )
+        has_models = any(row.accuracy for row in self.rows)
+        notes = [f"- the models were trained on {self.data}"] if self.data and has_models else []
         if self._about_fixed_epsilon:
             notes += ["", *self._about_fixed_epsilon]
         return "\n".join([printed_tables.text(self.rows, resamples=self._resamples), *notes])

@@ -20,6 +20,7 @@ from p2p_labeldp.api.measuring import (
     result_files,
     saved_rows,
     short_answer,
+    size_choice,
 )
 from p2p_labeldp.api.measuring.row import Row, plain
 from p2p_labeldp.cli.options import data_source, size_sweep
@@ -50,16 +51,30 @@ def main(options: MeasureOptions) -> None:
     with saved_rows.opened(directory) as saved, answers.refusing(**source.options):
         if not options.quiet:
             _say_if_epsilon_is_fixed(source, settings)
-        with progress.long_step("measuring", say=not options.quiet) as step:
-            rows = _measure_sizes(options, settings, saved, step)
-            step.update("drawing the figure")
-            has_figure = result_files.write(rows, directory)
+        try:
+            with progress.long_step("measuring", say=not options.quiet) as step:
+                rows = _measure_sizes(options, settings, saved, step)
+                step.update("drawing the figure")
+                has_figure = result_files.write(rows, directory, settings)
+        except KeyboardInterrupt:
+            if finished := measuring.finished(settings, sizes=options.cluster_sizes, kept=saved):
+                _save_and_show_part(options, settings, finished)
+            raise
     if options.as_json:
-        _show_json(rows, _saved(directory, has_figure=has_figure), quiet=options.quiet)
+        _show_json(rows, _saved(options, has_figure=has_figure), quiet=options.quiet)
     else:
         _show_answer(options, settings, rows, has_figure=has_figure)
     if options.exit_status and any(row.verdict == "fail" for row in rows):
         raise typer.Exit(1)
+
+
+def _save_and_show_part(options: MeasureOptions, settings: MeasureSettings, rows: Sequence[Row]) -> None:
+    """Writes the table and the figures of an interrupted measurement, and prints its answer so far."""
+    with progress.long_step("drawing the finished sizes", say=not options.quiet):
+        has_figure = result_files.write(rows, Path(options.out), settings)
+    if not options.as_json:  # a script could take some rows for all
+        _show_answer(options, settings, rows, has_figure=has_figure)
+    layout.say(f"note: the files have only {captions.sizes(rows)}; the same command continues")
 
 
 def _settings(options: MeasureOptions) -> MeasureSettings:
@@ -102,14 +117,14 @@ def _measure_sizes(
     known = saved.answers(settings)
     saved_sizes = sorted(set(sizes) & set(known))
     count = len(set(sizes))
-    done_count = len(saved_sizes)
+    done = set(saved_sizes)
 
     def show(doing: str = "") -> None:
-        step.update(f"{done_count} of {count} sizes done{doing and '; '}{doing}", done_count / count)
+        step.update(f"{len(done)} of {count} sizes done{doing and '; '}{doing}", len(done) / count)
 
-    def on_row(_row: Row) -> None:
-        nonlocal done_count
-        done_count += 1
+    def on_row(row: Row) -> None:
+        done.add(row.cluster_size)
+        step.announce(short_answer.one_line(row, resamples=settings.resamples), verbose=True)
         show()
 
     again = f", {', '.join(map(str, saved_sizes))} measured already" if saved_sizes else ""
@@ -133,17 +148,14 @@ def _trials_text(of_sizes: Sequence[int]) -> str:
     return f"{trials[0]:,} trials each" if len(trials) == 1 else f"{trials[0]:,} to {trials[-1]:,} trials"
 
 
-def _saved(directory: Path, *, has_figure: bool) -> str:
+def _saved(options: MeasureOptions, *, has_figure: bool) -> str:
+    directory = Path(options.out)
     if not has_figure:
         return f"{directory / 'measure.csv'} has the numbers."
-    return f"{directory / 'measure.png'} has the figure, and measure.csv its numbers."
-
-
-def _saved_in_answer(directory: Path, *, has_figure: bool, verbose: bool) -> str:
-    if not has_figure:
-        return _saved(directory, has_figure=False)
+    if options.as_json:
+        return f"{directory / 'measure.png'} has the figure, and measure.csv its numbers."
     overview = directory / f"{result_files.OVERVIEW}.png"
-    if not verbose:
+    if not options.verbose:
         return f"{overview}, and more in measure.png and measure.csv."
     return f"{overview} is a simple figure. measure.png, .svg and .pdf show all, and measure.csv has the numbers."
 
@@ -169,21 +181,18 @@ def _show_answer(options: MeasureOptions, settings: MeasureSettings, rows: Seque
         tables = printed_tables.sections(rows, resamples=settings.resamples)
         sections = short_answer.with_verdict(rows, [layout.TextSection("", [about]), *tables])
     else:
-        more = "Add --verbose to print all figures."
+        more = "--verbose has more."
         sections = short_answer.sections(rows, resamples=settings.resamples, data=data, more=more)
-    saved = _saved_in_answer(Path(options.out), has_figure=has_figure, verbose=options.verbose)
-    sections.append(layout.TextSection("Saved", [saved]))
+    sections.append(layout.TextSection("Saved", [_saved(options, has_figure=has_figure)]))
     following = _next(options, settings, rows)
     layout.show([*sections, next_commands.section(following)] if following else sections)
 
 
 def _next(options: MeasureOptions, settings: MeasureSettings, rows: Sequence[Row]) -> list[next_commands.NextCommand]:
-    """Suggests planning and running a round with one of the measured sizes, of which the data have several clusters."""
+    """Suggests planning and running a round with the size that the answer has named."""
     if settings.code is not None or any(row.verdict == "fail" for row in rows):
         return []
-    with_model = [row for row in rows if row.accuracy is not None and not row.single_cluster_runs]
-    possible = with_model or rows
-    chosen = possible[len(possible) // 2]
+    chosen, _ = size_choice.choose(rows)
     size = ["--cluster-size", str(chosen.cluster_size)]
     commands = []
     if settings.resamples:

@@ -36,7 +36,7 @@ STYLE: Any = {
     "svg.fonttype": "none",
     "svg.hashsalt": "p2p_labeldp",
 }
-_OVERVIEW_STYLE = STYLE | {"font.size": 10, "legend.fontsize": 10}
+_OVERVIEW_STYLE = STYLE | {"font.size": 10, "legend.fontsize": 9, "axes.titlesize": 10}
 _WITHOUT_DATE: dict[str, dict[str, Any]] = {"png": {}, "svg": {"Date": None}, "pdf": {"CreationDate": None}}
 BAND = "tab:blue"
 SHUFFLE = "tab:blue"
@@ -48,8 +48,9 @@ FLIPPING = "tab:orange"
 DP_SGD = "tab:purple"
 _PAPER = "tab:brown"
 _FAILED = "tab:red"
-_NOTE: Any = {"loc": "right", "color": LOCAL, "fontsize": 8, "pad": 3}
-_RING: Any = {"marker": "o", "linestyle": "none", "color": "black", "markersize": 10, "markerfacecolor": "none"}
+_NOTE: Any = {"ha": "right", "va": "bottom", "color": LOCAL, "fontsize": 8}
+_LEAST_ACCURACY_RANGE = 0.25  # on a shorter axis, differences of a few held-out rows would look like a trend
+_RING: Any = {"color": "black", "markersize": 10, "markerfacecolor": "none"}
 _POINTS: Any = {"fmt": "o", "color": "black", "markersize": 2.5, "capsize": 3, "elinewidth": 1}
 
 
@@ -73,6 +74,10 @@ class Band:
         paper: The order of magnitude of epsilon that arXiv 2110.02159 gives; infinite or None where it gives none.
         has_single_cluster_runs: Whether a run behind the accuracy had only one cluster.
         has_failed: Whether the rounds failed a check, so that ``exact`` may not hold for them.
+        auc: AUC of models trained on reports.
+        delta: The delta at which ``exact`` holds.
+        accuracy_constant: Accuracy of always predicting the most frequent class.
+        has_larger_clusters: Whether the clusters behind the accuracy were much larger than ``cluster_size``.
     """
 
     cluster_size: int
@@ -90,6 +95,10 @@ class Band:
     paper: float | None = None
     has_single_cluster_runs: bool = False
     has_failed: bool = False
+    auc: float | None = None
+    delta: float = 0.0
+    accuracy_constant: float | None = None
+    has_larger_clusters: bool = False
 
 
 @contextmanager
@@ -100,7 +109,9 @@ def default_style(changes: Mapping[str, Any] | None = None) -> Iterator[None]:
     names = matplotlib.rcParamsDefault.keys() - {"backend"}  # reading that one would load the backend
     defaults = {name: matplotlib.rcParamsDefault[name] for name in names}
     differing = {name: value for name, value in defaults.items() if current[name] != value}
-    with matplotlib.rc_context({**differing, **(changes or {})}):
+    with matplotlib.rc_context({**differing, **(changes or {})}), warnings.catch_warnings():
+        # A user's letter that the font lacks becomes a box.
+        warnings.filterwarnings("ignore", "Glyph .* missing from|Matplotlib currently does not support", UserWarning)
         yield
 
 
@@ -211,41 +222,43 @@ def bands_against_size(
             _draw_estimates(axes["ratio"], estimated, [band.exact for band in estimated])
             axes["ratio"].set(ylabel="estimate\n/ exact")
         if "flip" in axes:
-            flips: Any = [band.flip_probability for band in bands]
-            axes["flip"].plot([band.cluster_size for band in bands], flips, "o-", color="tab:purple", markersize=4)
+            _draw_line(axes["flip"], bands, "flip_probability", "o-", color="tab:purple", markersize=4)
             axes["flip"].set(ylabel="flip probability $f$ that meets the target", ylim=(0, None))
         if modelled:
             _draw_accuracy(axes["accuracy"], modelled, largest=bands[-1].cluster_size)
         if ranked:
-            _draw_auc(axes["auc"], ranked)
+            _draw_score(axes["auc"], ranked, "auc")
+            axes["auc"].set(ylabel="held-out AUC")
         for name in mosaic[-1]:
-            axes[name].set(xscale="log", xlabel="cluster size $s$")
-            _sizes_as_ticks(axes[name], [band.cluster_size for band in bands])
+            _label_sizes(axes[name], bands)
         _add_title(figure, title, bands)
-        # below the axes, because curves can be anywhere inside
-        handles = [handle for name in panels for handle in axes[name].get_legend_handles_labels()[0]]
-        if handles:
-            _add_legend(figure, handles)
+        _add_legend(figure, [axes[name] for name in panels])
     return figure
 
 
 def overview_against_size(bands: Sequence[Band], *, title: str, stated: str, measured: str) -> Any:
-    """Returns a simpler figure than ``bands_against_size``: epsilon with its estimate, and the accuracy beside it.
+    """Returns a simpler figure than ``bands_against_size``: epsilon with its estimate, delta, and the accuracy.
 
     A size without an estimate shows its lower bound instead.
     """
     modelled = [band for band in bands if band.accuracy is not None]
-    sizes = [band.cluster_size for band in bands]
-    height = 3.2 + 0.15 * title.count("\n")
-    with new_figure((8, height), _OVERVIEW_STYLE) as figure:
-        panels = figure.subplots(1, 2 if modelled else 1, sharex=True, squeeze=False)[0]
-        _draw_main_epsilons(panels[0], bands, stated, measured)
+    has_delta = all(band.delta and math.isfinite(band.exact) for band in bands)
+    shown = {"epsilon": True, "delta": has_delta, "accuracy": bool(modelled)}
+    height = 3.7 + 0.15 * title.count("\n")
+    with new_figure((9, height), _OVERVIEW_STYLE) as figure:
+        axes = figure.subplot_mosaic([[name for name in shown if shown[name]]], sharex=True)
+        _draw_main_epsilons(axes["epsilon"], bands, stated, measured)
+        figure.legend(*axes["epsilon"].get_legend_handles_labels(), loc="outside lower left")
+        if "delta" in axes:
+            _draw_line(axes["delta"], bands, "delta", "o-", color=_epsilon_colour(bands), markersize=4.5)
+            name = r"$\delta = 1/s^2$" if _is_resampling(bands) else r"$\delta$"
+            axes["delta"].set(title=r"Privacy: a smaller $\delta$ is better", ylabel=name, yscale="log")
         if modelled:
-            _draw_main_accuracy(panels[1], modelled)
-        for axis in panels:
-            axis.set(xscale="log")
-            _sizes_as_ticks(axis, sizes)
-            axis.legend(loc="best")
+            _draw_accuracy(axes["accuracy"], modelled, largest=bands[-1].cluster_size)
+            axes["accuracy"].set(title="Accuracy of the model")
+            figure.legend(*axes["accuracy"].get_legend_handles_labels(), loc="outside lower right", ncols=2)
+        for axis in figure.axes:
+            _label_sizes(axis, bands)
         _add_title(figure, title, bands)
     return figure
 
@@ -257,8 +270,7 @@ def epsilon_against_size(bands: Sequence[Band], *, stated: str, measured: str, n
     """
     with given_or_new(axes, _OVERVIEW_STYLE) as panel:
         _draw_main_epsilons(panel, bands, stated, measured)
-        panel.set(xscale="log")
-        _sizes_as_ticks(panel, [band.cluster_size for band in bands])
+        _label_sizes(panel, bands)
         panel.legend(loc="best")
         if note:
             panel.text(0.5, 0.03, note, transform=panel.transAxes, ha="center", fontsize="small", usetex=False)
@@ -273,26 +285,26 @@ def _epsilon_colour(bands: Sequence[Band]) -> str:
     return MODEL if _is_resampling(bands) else BAND
 
 
+def _draw_line(axis: Any, bands: Sequence[Band], field: str, shape: str, **style: Any) -> None:
+    """Draws a field of the bands against their sizes. A line through a single size is widened, so that it shows."""
+    sizes: list[float] = [band.cluster_size for band in bands]
+    values = [getattr(band, field) for band in bands]
+    if len(bands) == 1 and shape in ("-", "--", "-.", ":"):
+        axis.plot([sizes[0] / 1.2, sizes[0] * 1.2], values * 2, shape, color=style["color"])
+    axis.plot(sizes, values, shape, **style)
+
+
 def _draw_main_epsilons(axis: Any, bands: Sequence[Band], stated: str, measured: str) -> None:
-    sizes = [band.cluster_size for band in bands]
-    exact = [band.exact if math.isfinite(band.exact) else math.nan for band in bands]
-    colour = _epsilon_colour(bands)
-    axis.plot(sizes, exact, "-" if len(sizes) > 1 else "_", color=colour, linewidth=2, markersize=14, label=stated)
+    _draw_line(axis, bands, "exact", "-", color=_epsilon_colour(bands), linewidth=2, label=stated)
+    if _is_resampling(bands) and not any(band.has_failed for band in bands):  # a fault can be in the flips
+        _draw_line(axis, bands, "local", "--", color=LOCAL, label=r"local $\varepsilon$, against malicious members")
     if estimated := [band for band in bands if band.estimate]:
         _draw_estimates(axis, estimated, [1] * len(estimated)).set_label(measured)
-    if bounded := [(band.cluster_size, band.measured) for band in bands if band.measured and not band.estimate]:
-        axis.plot(*zip(*bounded, strict=True), "^", color="black", markerfacecolor="white", label="at least")
+    if bounded := [band for band in bands if band.measured and not band.estimate]:
+        _draw_line(axis, bounded, "measured", "^", color="black", markerfacecolor="white", label="at least")
     _mark_failures(axis, bands)
-    axis.set(title=r"Privacy: a smaller $\varepsilon$ is better", xlabel="cluster size", ylabel=r"$\varepsilon$")
+    axis.set(title=r"Privacy: a smaller $\varepsilon$ is better", ylabel=r"$\varepsilon$ of one label")
     axis.set_ylim(0, 1.05 * axis.get_ylim()[1])
-
-
-def _draw_main_accuracy(axis: Any, bands: Sequence[Band]) -> None:
-    sizes = [band.cluster_size for band in bands]
-    axis.plot(sizes, [band.accuracy_non_private for band in bands], ":", color=LOCAL, label="without privacy")
-    name = "resampling" if _is_resampling(bands) else "private"
-    axis.plot(sizes, [band.accuracy for band in bands], "o-", color=MODEL, linewidth=2, label=name)
-    axis.set(title="Accuracy of the model", xlabel="cluster size")
 
 
 def _mark_failures(axis: Any, bands: Sequence[Band]) -> None:
@@ -301,8 +313,7 @@ def _mark_failures(axis: Any, bands: Sequence[Band]) -> None:
     for band in failed:
         axis.axvline(band.cluster_size, color=_FAILED, alpha=0.2, linewidth=16, zorder=0)
     if failed:
-        exact = [band.exact if math.isfinite(band.exact) else math.nan for band in failed]
-        axis.plot([band.cluster_size for band in failed], exact, "X", color=_FAILED, markersize=9, label="check failed")
+        _draw_line(axis, failed, "exact", "X", color=_FAILED, markersize=9, label="check failed")
 
 
 def _add_title(figure: Any, title: str, bands: Sequence[Band]) -> None:
@@ -312,16 +323,16 @@ def _add_title(figure: Any, title: str, bands: Sequence[Band]) -> None:
 
 
 def as_png(figure: Any, *, dpi: float | None = None) -> bytes:
-    """Returns a figure as a PNG file. A user's letter that the font lacks becomes a box, without a warning."""
+    """Returns a figure as a PNG file."""
     picture = io.BytesIO()
-    with default_style(STYLE), warnings.catch_warnings():
-        warnings.filterwarnings("ignore", "Glyph .* missing from|Matplotlib currently does not support", UserWarning)
+    with default_style(STYLE):
         figure.savefig(picture, format="png", dpi=dpi)
     return picture.getvalue()
 
 
-def _add_legend(figure: Any, handles: Sequence[Any]) -> None:
-    """Puts the legend below the axes, in as many columns as fit. A wider one would be cut off in a saved file."""
+def _add_legend(figure: Any, panels: Sequence[Any]) -> None:
+    """Puts the legend below the panels, clear of all curves, in as many columns as fit into a saved file."""
+    handles = [handle for panel in panels for handle in panel.get_legend_handles_labels()[0]]
     for columns in range(-(-len(handles) // 2), 0, -1):
         legend = figure.legend(handles=handles, loc="outside lower center", ncols=columns)
         if columns == 1 or legend.get_window_extent().width < 0.95 * figure.bbox.width:
@@ -335,15 +346,11 @@ def privacy_profiles(epsilons: Sequence[float], deltas: Mapping[str, Sequence[fl
     The default axes are new ones of ``pyplot``, which a notebook shows. Given ``axes`` keep the user's style.
     """
     with given_or_new(axes) as panel:
-        _draw_profiles(panel, epsilons, deltas)
+        for adversary, values in deltas.items():
+            panel.plot(epsilons, [value if value > 0 else math.nan for value in values], label=adversary)
+        panel.set(xlabel="epsilon", ylabel="delta", yscale="log")
+        panel.legend()
     return panel
-
-
-def _draw_profiles(axes: Any, epsilons: Sequence[float], deltas: Mapping[str, Sequence[float]]) -> None:
-    for adversary, values in deltas.items():
-        axes.plot(epsilons, [value if value > 0 else math.nan for value in values], label=adversary)
-    axes.set(xlabel="epsilon", ylabel="delta", yscale="log")
-    axes.legend()
 
 
 def save(figure: Any, path: Path, *, without: str | None = None) -> list[Path]:
@@ -385,15 +392,15 @@ def _draw_epsilons(axis: Any, bands: Sequence[Band], stated: str, measured: str)
     sizes = [band.cluster_size for band in bands]
     exact = [band.exact for band in bands]
     if not math.isnan(bands[0].shuffle):
-        axis.plot(sizes, [band.local for band in bands], "--", color=LOCAL, label=r"local, $\ln((1-f)/f)$")
-        axis.plot(sizes, [band.shuffle for band in bands], "-.", color=SHUFFLE, label="trusted shuffler, exact")
+        _draw_line(axis, bands, "local", "--", color=LOCAL, label=r"local, $\ln((1-f)/f)$")
+        _draw_line(axis, bands, "shuffle", "-.", color=SHUFFLE, label="trusted shuffler, exact")
     colour = _epsilon_colour(bands)
-    axis.plot(sizes, exact, "-" if len(sizes) > 1 else "_", color=colour, markersize=14, label=stated)
+    _draw_line(axis, bands, "exact", "-", color=colour, label=stated)
     with_rate = [band for band in bands if band.paper is not None and math.isfinite(band.paper)]
     rates = [band.paper or 0.0 for band in with_rate]
     if rates:
         label = "paper's rate $(fs)^{-1/2}$, not a bound"
-        axis.plot([band.cluster_size for band in with_rate], rates, ".:", color=_PAPER, label=label)
+        _draw_line(axis, with_rate, "paper", ".:", color=_PAPER, label=label)
     lower = [band.measured or math.nan for band in bands]
     (triangles,) = axis.plot(sizes, lower, "^", color=colour, markersize=4.5, markerfacecolor="white")
     if estimated := [band for band in bands if band.estimate]:
@@ -416,48 +423,37 @@ def _draw_estimates(axis: Any, bands: Sequence[Band], units: Sequence[float]) ->
     return axis.errorbar([band.cluster_size for band in bands], middle, (middle - low, high - middle), **_POINTS)
 
 
+def _draw_score(axis: Any, bands: Sequence[Band], score: str) -> None:
+    """Draws the ``accuracy`` or the ``auc`` with its intervals. Rings mark runs that had only one cluster."""
+    _draw_line(axis, bands, f"{score}_non_private", ":", color=LOCAL, label="without privacy")
+    label = "resampling" if _is_resampling(bands) else "trained on reports"
+    if bars := [band for band in bands if getattr(band, f"{score}_estimate")]:
+        low, middle, high = np.array([getattr(band, f"{score}_estimate") for band in bars]).T
+        errors = np.maximum((middle - low, high - middle), 0)  # rounding can put the mean of equal values beyond an end
+        axis.errorbar([band.cluster_size for band in bars], middle, errors, fmt="none", color=MODEL, capsize=3)
+        label += ", 95 % interval"
+    _draw_line(axis, bands, score, "o-", color=MODEL, markersize=4.5, label=label)
+    if single := [band for band in bands if band.has_single_cluster_runs]:
+        _draw_line(axis, single, score, "o", label="runs with a single cluster", **_RING)
+
+
 def _draw_accuracy(axis: Any, bands: Sequence[Band], largest: int) -> None:
+    if bands[0].accuracy_constant is not None:
+        _draw_line(axis, bands, "accuracy_constant", "-.", color="0.6", label="best constant")
+    _draw_score(axis, bands, "accuracy")
+    if larger := [band for band in bands if band.has_larger_clusters and not band.has_single_cluster_runs]:
+        _draw_line(axis, larger, "accuracy", "s", label="clusters were much larger", **_RING)
+    axis.margins(y=0.13)
+    low, high = axis.get_ylim()
+    top = min(1.01, max(high, (low + high + _LEAST_ACCURACY_RANGE) / 2))
+    axis.set(ylabel="held-out accuracy", ylim=(min(low, top - _LEAST_ACCURACY_RANGE), top))
+    if largest > bands[-1].cluster_size:
+        axis.text(1, 0.01, "too few rows for larger clusters", transform=axis.transAxes, **_NOTE)
+
+
+def _label_sizes(axis: Any, bands: Sequence[Band]) -> None:
+    axis.set(xscale="log", xlabel="cluster size $s$")
     sizes = [band.cluster_size for band in bands]
-    private = [band.accuracy for band in bands]
-    non_private = [band.accuracy_non_private for band in bands]
-    axis.plot(sizes, non_private, ":", color=LOCAL, label="without privacy")
-    bars = [band for band in bands if band.accuracy_estimate]
-    name = "resampling" if _is_resampling(bands) else "trained on reports"
-    label = f"{name}, 95 % interval" if bars else name
-    axis.plot(sizes, private, "o-", color=MODEL, markersize=4.5, label=label)
-    if bars:
-        _draw_intervals(axis, bars, [band.accuracy_estimate for band in bars])
-    axis.set(ylabel="held-out accuracy")
-    _ring_single_clusters(axis, bands, private, label="runs with a single cluster")
-    if largest > max(band.cluster_size for band in bands):
-        axis.set_title("too few rows for larger clusters", **_NOTE)
-
-
-def _ring_single_clusters(axis: Any, bands: Sequence[Band], values: Sequence[Any], label: str | None = None) -> None:
-    """Marks the points that include runs with one cluster, because these pull the mean down to guessing."""
-    points = [(band.cluster_size, y) for band, y in zip(bands, values, strict=True) if band.has_single_cluster_runs]
-    if points:
-        axis.plot(*zip(*points, strict=True), label=label, **_RING)
-
-
-def _draw_auc(axis: Any, bands: Sequence[Band]) -> None:
-    sizes = [band.cluster_size for band in bands]
-    estimates = [band.auc_estimate for band in bands]
-    aucs = list(np.array(estimates)[:, 1])
-    axis.plot(sizes, [band.auc_non_private for band in bands], ":", color=LOCAL)
-    axis.plot(sizes, aucs, "o-", color=MODEL, markersize=4.5)
-    _draw_intervals(axis, bands, estimates)
-    _ring_single_clusters(axis, bands, aucs)
-    axis.set(ylabel="held-out AUC")
-
-
-def _draw_intervals(axis: Any, bands: Sequence[Band], estimates: Sequence[Any]) -> None:
-    low, middle, high = np.array(estimates).T
-    errors = np.maximum((middle - low, high - middle), 0)  # rounding can put the mean of equal values beyond an end
-    axis.errorbar([band.cluster_size for band in bands], middle, errors, fmt="none", color=MODEL, capsize=3)
-
-
-def _sizes_as_ticks(axis: Any, sizes: Sequence[int]) -> None:
     if 0 < len(sizes) <= 10:
         axis.set_xticks(sizes, [str(size) for size in sizes], rotation=45 if len(sizes) > 6 else 0)
         axis.xaxis.set_ticks([], minor=True)

@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 from support.commands.printed_output import replacing
 
+from p2p_labeldp import measure
+from p2p_labeldp.api.measuring import one_size
 from p2p_labeldp.cli import main
 
 QUICK = [
@@ -38,6 +40,8 @@ def test_directory_gets_rows_table_and_figure_and_the_table_is_printed(capsys, t
     with (tmp_path / "new" / "one" / "measure.csv").open(newline="") as file:
         rows = list(csv.DictReader(file))
     kept = [json.loads(line) for line in (tmp_path / "new" / "one" / "measure.jsonl").read_text().splitlines()]
+    for row in kept:
+        del row["accuracy_runs"], row["split_sizes"]
     assert [{key: "" if value is None else str(value) for key, value in row.items()} for row in kept] == rows
 
 
@@ -92,6 +96,39 @@ def test_with_a_target_the_output_says_first_how_to_see_epsilon_fall(capsys, tmp
     assert "add --flip 0.1" in note
     assert command.endswith(" measure cluster-sizes --out sizes")
     assert f"Saved    {Path('flat', 'measure-overview.png')}, and more in measure.png and measure.csv." in out
+
+
+@pytest.fixture
+def _ctrl_c_at_size_16(monkeypatch, two_accuracy_runs):
+    claimed_flip = one_size.claimed_flip
+
+    def interrupted(settings, size):
+        if size == 16:
+            raise KeyboardInterrupt
+        return claimed_flip(settings, size)
+
+    monkeypatch.setattr(one_size, "claimed_flip", interrupted)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("_ctrl_c_at_size_16")
+def test_ctrl_c_leaves_the_table_and_the_figures_of_the_finished_sizes(capsys, tmp_path):
+    assert main(["measure", *QUICK, "--out", str(tmp_path)]) == 130
+    out, err = capsys.readouterr()
+    assert "size 8 done: delta 1.57e-2, exact 0.872, " in err
+    assert "the files have only size 8;" in err
+    assert " 8  1.57e-2  0.872 " in out
+    assert sorted(path.name for path in tmp_path.iterdir()) == FILES
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("_ctrl_c_at_size_16", "without_figure_files")
+def test_ctrl_c_gives_a_program_no_result_but_leaves_the_table(capsys, tmp_path):
+    assert main(["measure", *QUICK, "--json", "--out", str(tmp_path / "command")]) == 130
+    assert capsys.readouterr().out == ""
+    with pytest.raises(KeyboardInterrupt):
+        measure("iris", sizes=[8, 16], trials=100, steps=0, out=tmp_path / "python")
+    assert len(list(tmp_path.glob("*/measure.csv"))) == 2
 
 
 class SweepBeganError(Exception):

@@ -1,6 +1,7 @@
 """The answer of each command fits on one screen, and the short form leaves out no caveat."""
 
 import csv
+import re
 
 import pytest
 from sklearn.datasets import load_breast_cancer
@@ -52,7 +53,8 @@ def _table_with_gaps(tmp_path, monkeypatch):
 def test_the_answer_fits_and_only_commands_are_wider_than_the_terminal(monkeypatch, command, rows):
     screen = Screen(monkeypatch)
     assert main(command.split()) == 0
-    assert screen.rows <= rows, "\n".join(screen.lines)
+    finished_sizes = [line for line in screen.lines if re.match(r"size \d+ done: ", line)]  # these precede the answer
+    assert screen.rows - len(finished_sizes) <= rows, "\n".join(screen.lines)
     assert [line for line in screen.lines if len(line) > 80 and not any(name in line for name in COMMANDS)] == []
 
 

@@ -77,6 +77,22 @@ def test_resampling_and_the_model_without_privacy_look_as_in_a_comparison():
         assert plots.FLIPPING not in colours.values()
 
 
+@pytest.mark.medium
+def test_the_overview_shows_the_trade_on_an_axis_that_does_not_magnify_noise():
+    shared = {"flip_probability": 0.1, "accuracy": 0.9, "accuracy_estimate": (0.89, 0.9, 0.91)}
+    small = replace(BANDS[0], **shared, accuracy_constant=0.88, delta=1 / 64, has_larger_clusters=True)
+    large = replace(small, cluster_size=64, delta=1 / 4096, local=3.4, has_single_cluster_runs=True)
+    epsilon, delta, accuracy = plots.overview_against_size([small, large], title="t", stated="s", measured="m").axes
+    assert list(epsilon.lines[1].get_ydata()) == [2.2, 3.4]
+    assert list(delta.lines[0].get_ydata()) == [1 / 64, 1 / 4096]
+    points = {line.get_label(): line.get_xydata().tolist() for line in accuracy.lines}
+    assert points["best constant"] == [[8, 0.88], [64, 0.88]]
+    assert points["clusters were much larger"] == [[8, 0.9]]
+    assert points["runs with a single cluster"] == [[64, 0.9]]
+    assert accuracy.collections[0].get_segments()[0][:, 1] == pytest.approx([0.89, 0.91])
+    assert accuracy.get_ylim() == pytest.approx((0.76, 1.01))
+
+
 def test_the_rate_of_the_paper_is_visible_where_the_paper_gives_one():
     bands = [replace(BANDS[0], paper=math.inf), replace(BANDS[2], paper=0.14)]
     axis = bands_against_size(bands, title="t").axes[0]

@@ -10,6 +10,7 @@
 - ``saved_rows``: the file from which an interrupted sweep continues
 - ``result_files``: the table and the figures of a sweep
 - ``captions``: what ran and what failed, in the words that the terminal and the figures share
+- ``size_choice``: the size up to which no loss of accuracy is shown
 - ``short_answer``, ``printed_tables``: the answer that the command prints, and all tables with their notes
 - ``sweep``: measures many sizes in parallel
 """
@@ -18,6 +19,6 @@ from p2p_labeldp.api.measuring.one_size import measure
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.measuring.saved_rows import SavedRows
 from p2p_labeldp.api.measuring.settings import MeasureSettings, planned_flip
-from p2p_labeldp.api.measuring.sweep import check, sweep
+from p2p_labeldp.api.measuring.sweep import check, finished, sweep
 
-__all__ = ["SavedRows", "MeasureSettings", "Row", "check", "measure", "planned_flip", "sweep"]
+__all__ = ["SavedRows", "MeasureSettings", "Row", "check", "finished", "measure", "planned_flip", "sweep"]

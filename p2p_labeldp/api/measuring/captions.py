@@ -1,6 +1,6 @@
 """Says what ran in a measurement and what failed, in the words that the terminal and the figures share."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from p2p_labeldp.api.measuring import peer_plan
 from p2p_labeldp.api.measuring.row import Row
@@ -10,6 +10,12 @@ from p2p_labeldp.reports import failed_checks, measurements
 def sizes(rows: Sequence[Row]) -> str:
     """Names the sizes of some rows, as in ``size 8, 32``."""
     return f"size {', '.join(str(row.cluster_size) for row in rows)}"
+
+
+def sizes_by_text(rows: Sequence[Row], text_of: Callable[[Row], str | None]) -> list[tuple[str, str]]:
+    """Returns each text that some rows have, with the names of their sizes."""
+    texts = dict.fromkeys(filter(None, map(text_of, rows)))
+    return [(text, sizes([row for row in rows if text_of(row) == text])) for text in texts]
 
 
 def sentence(clause: str) -> str:
@@ -31,20 +37,14 @@ def heading(rows: Sequence[Row], usual: str) -> str:
 
 def failures(rows: Sequence[Row]) -> list[str]:
     """Returns each finding of the failed checks, as in ``at size 8, 32: peers do not select a member uniformly``."""
-    by_finding: dict[str, list[Row]] = {}
-    for row in rows:
-        if row.verdict == "fail":
-            by_finding.setdefault(failed_checks.main_finding((row.failed or "").split()), []).append(row)
-    return [f"at {sizes(failed)}: {finding}" for finding, failed in by_finding.items()]
+    failed = [row for row in rows if row.verdict == "fail"]
+    findings = sizes_by_text(failed, lambda row: failed_checks.main_finding((row.failed or "").split()))
+    return [f"at {where}: {finding}" for finding, where in findings]
 
 
 def caveats(rows: Sequence[Row]) -> list[str]:
     """Returns each reason why a verdict ``pass`` means little, as in ``at size 8, but there is no finite epsilon``."""
-    by_caveat: dict[str, list[Row]] = {}
-    for row in rows:
-        if row.caveat:
-            by_caveat.setdefault(row.caveat, []).append(row)
-    return [f"at {sizes(chosen)}, but {caveat}" for caveat, chosen in by_caveat.items()]
+    return [f"at {where}, but {caveat}" for caveat, where in sizes_by_text(rows, lambda row: row.caveat)]
 
 
 def what_ran(rows: Sequence[Row], *, with_reasons: bool = True) -> Iterator[str]:

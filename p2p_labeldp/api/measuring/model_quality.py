@@ -75,6 +75,8 @@ def measured(
     fields["accuracy_cluster_size"] = float(np.median(sizes))
     fields["accuracy_majority"] = fmean(constants)
     fields["single_cluster_runs"] = single_cluster_runs
+    fields["accuracy_runs"] = tuple(private["accuracy"] for private, _ in trials)
+    fields["split_sizes"] = (len(prepared.study), len(prepared.split.test_labels))
     for name in ("accuracy", "auc"):
         pairs = [(private[name], true[name]) for private, true in trials if name in private]
         fields |= _summary(name, pairs, prepared) if len(pairs) > 1 else {}

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import asdict
 
-from p2p_labeldp.api.measuring import captions
+from p2p_labeldp.api.measuring import captions, size_choice
 from p2p_labeldp.api.measuring.model_quality import ACCURACY_ROUNDS
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.learning import convergence
@@ -60,19 +60,20 @@ def text(rows: Sequence[Row], *, resamples: bool) -> str:
 
 def sections(rows: Sequence[Row], *, resamples: bool) -> list[layout.TextSection]:
     """Like ``text``, with a section for each table and one for the notes."""
-    tables = [layout.TextTable(body, heads, sides=">") for heads, *body in cells(rows, resamples=resamples)]
+    tables = [table(rows, columns) for columns in _columns_of_tables(rows, resamples=resamples)]
     remarks = layout.Bullets(list(notes(rows)))
     return [*(layout.TextSection("", [one]) for one in tables), layout.TextSection("", [remarks])]
 
 
 def table(rows: Sequence[Row], columns: Sequence[str]) -> layout.TextTable:
-    """Returns a table with some of the ``COLUMNS``."""
-    heads, *body = _table(rows, columns)
+    """Returns a table with some of the ``COLUMNS``. Upper bounds are rounded up, lower bounds down."""
+    heads = [f"{measurements.percent(rows[0].confidence)} {head}" if head == "interval" else head for head in columns]
+    body = [[_cell(row, COLUMNS[head]) for head in columns] for row in rows]
     return layout.TextTable(body, heads, sides=">")
 
 
-def cells(rows: Sequence[Row], *, resamples: bool) -> list[list[list[str]]]:
-    """Returns the headings and rows of each table, the main one first."""
+def _columns_of_tables(rows: Sequence[Row], *, resamples: bool) -> list[tuple[str, ...]]:
+    """Returns the columns of each table, the main one first."""
     layouts: list[tuple[str, ...]] = [_PRIVACY + _ACCURACY, _COMPARED] if resamples else [_STATED + _ACCURACY]
     if rows[0].classes > 2:
         layouts = [_BOUNDED + _ACCURACY, tuple(head for head in _COMPARED if head not in ("shuffle", "paper ~"))]
@@ -83,19 +84,13 @@ def cells(rows: Sequence[Row], *, resamples: bool) -> list[list[list[str]]]:
         layouts[0] = ("size", "pool", *layouts[0][1:])
     if any(row.accuracy_low is not None for row in rows):
         layouts.append(_SPREAD + _AUC * any(row.auc is not None for row in rows))
-    return [_table(rows, columns) for columns in layouts]
+    return layouts
 
 
 def unconverged(rows: Sequence[Row]) -> str:
     """Returns a warning that names the cluster sizes at which a fit did not converge; empty if there are none."""
     sizes = [str(row.cluster_size) for row in rows if row.converged is False]
     return convergence.in_some_trials(f"size {', '.join(sizes)}") if sizes else ""
-
-
-def _table(rows: Sequence[Row], columns: Sequence[str]) -> list[list[str]]:
-    """Returns the headings and rows of one table. Upper bounds are rounded up, lower bounds down."""
-    heads = [f"{measurements.percent(rows[0].confidence)} {head}" if head == "interval" else head for head in columns]
-    return [heads, *([_cell(row, COLUMNS[head]) for head in columns] for row in rows)]
 
 
 def notes(rows: Sequence[Row]) -> Iterator[str]:
@@ -120,6 +115,9 @@ def notes(rows: Sequence[Row]) -> Iterator[str]:
         yield f"accuracy: mean of {ACCURACY_ROUNDS} runs with arrays, in clusters of at least this size"
     if constants := [row.accuracy_majority for row in rows if row.accuracy_majority is not None]:
         yield f"always predicting the most frequent class has an accuracy of {constants[0]:.3f}"
+    _, reason = size_choice.choose(rows)
+    if reason:
+        yield reason
     yield from larger_clusters(rows)
     for method in dict.fromkeys(row.learner_method for row in rows if row.learner_method):
         yield f"the models were trained with the method {method}"
@@ -132,29 +130,29 @@ def notes(rows: Sequence[Row]) -> Iterator[str]:
     yield from contradictions(rows)
 
 
-def larger_clusters(rows: Sequence[Row]) -> Iterator[str]:
-    """Yields a finding for each size whose accuracy comes from a single cluster, or from much larger ones."""
-    for row in rows:
-        median = row.accuracy_cluster_size or 0
-        if row.single_cluster_runs:
-            yield (
-                f"size {row.cluster_size}: {row.single_cluster_runs} of the {ACCURACY_ROUNDS} runs had a single"
-                " cluster, whose reported labels are independent of the features"
-            )
-        elif median > _MOST_OF_EQUAL_PARTS * row.cluster_size:
-            yield (
-                f"size {row.cluster_size}: the accuracy is that of clusters of about {median:,.0f}, because the rows"
-                " could not be divided further; equal rows always share a cluster"
-            )
+def about_clusters(row: Row) -> str | None:
+    """Returns a finding if the accuracy comes from a single cluster, or from much larger ones."""
+    median = row.accuracy_cluster_size or 0
+    if row.single_cluster_runs:
+        effect = "" if row.flip_probability is None else ", whose reported labels are independent of the features"
+        return f"{row.single_cluster_runs} of the {ACCURACY_ROUNDS} runs had a single cluster{effect}"
+    if median > _MOST_OF_EQUAL_PARTS * row.cluster_size:
+        reason = "the rows could not be divided further; equal rows always share a cluster"
+        return f"the accuracy is that of clusters of about {median:,.0f}, because {reason}"
+    return None
+
+
+def larger_clusters(rows: Sequence[Row]) -> list[str]:
+    """Returns each finding of ``about_clusters`` once, with its sizes."""
+    return [f"{where}: {finding}" for finding, where in captions.sizes_by_text(rows, about_clusters)]
 
 
 def missing_figures(rows: Sequence[Row]) -> Iterator[str]:
     """Yields why some sizes have no interval or no accuracy."""
-    for missing in ("interval", "accuracy"):
-        reasons = {row.cluster_size: getattr(row, f"no_{missing}") for row in rows}
-        for reason in dict.fromkeys(filter(None, reasons.values())):
-            sizes = ", ".join(str(size) for size in reasons if reasons[size] == reason)
-            yield f"size {sizes}: no {missing}: {reason}"
+    for reason, where in captions.sizes_by_text(rows, lambda row: row.no_interval):
+        yield f"{where}: no interval: {reason}"
+    for reason, where in captions.sizes_by_text(rows, lambda row: row.no_accuracy):
+        yield f"{where}: no accuracy: {reason}"
 
 
 def contradictions(rows: Sequence[Row]) -> Iterator[str]:

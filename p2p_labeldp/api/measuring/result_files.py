@@ -7,8 +7,10 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from p2p_labeldp.api.measuring import captions
+from p2p_labeldp.api.data_name import data_name
+from p2p_labeldp.api.measuring import captions, printed_tables
 from p2p_labeldp.api.measuring.row import Row, plain
+from p2p_labeldp.api.measuring.settings import MeasureSettings
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.reports import plots
 from p2p_labeldp.reports.measurements import percent
@@ -21,7 +23,7 @@ _SETTINGS = ("cluster_size", "flip_probability", "engine", "adversary", "claim",
 """The columns that tell the rows of two measurements apart. ``claim`` names a user's mechanism, but not its code."""
 
 
-def write(rows: Sequence[Row], directory: Path) -> bool:
+def write(rows: Sequence[Row], directory: Path, settings: MeasureSettings | None = None) -> bool:
     """Writes ``measure.csv`` and the figures, each completely or not at all. Returns whether the figures were drawn.
 
     It warns if they were not, or if it replaces the results of another measurement.
@@ -38,7 +40,7 @@ def write(rows: Sequence[Row], directory: Path) -> bool:
         warn_caller([_about_replacing(replaced, records)], UserWarning)
     try:
         plots.save(figure(rows), directory / FIGURE)
-        plots.save(overview(rows), directory / OVERVIEW, without="pdf")  # papers need the full figure, and PDF is slow
+        plots.save(overview(rows, settings), directory / OVERVIEW, without="pdf")  # PDF is slow
     except Exception as exc:  # Matplotlib has errors of many kinds, and none is a reason to withhold the answer
         warn_caller([_about_failed_drawing(exc)], UserWarning)
         return False
@@ -99,10 +101,20 @@ def figure(rows: Sequence[Row]) -> Any:
     return plots.bands_against_size(_bands(rows), title=title, stated=stated, measured=f"resampling, {estimate}")
 
 
-def overview(rows: Sequence[Row]) -> Any:
-    """Returns a Matplotlib figure with only the calculated and the measured epsilon, and the accuracy."""
-    title = "\n".join([*_failures(rows), *_what_ran(rows)])
+def overview(rows: Sequence[Row], settings: MeasureSettings | None = None) -> Any:
+    """Returns a Matplotlib figure of what a cluster size gains and costs: epsilon, delta and the accuracy."""
+    subject = [] if settings is None else [_data_and_setting(rows[0], settings)]
+    title = "\n".join([*_failures(rows), *subject, *_what_ran(rows)])
     return plots.overview_against_size(_bands(rows), title=title, **_short_names(rows))
+
+
+def _data_and_setting(row: Row, settings: MeasureSettings) -> str:
+    mechanism = settings.code.name if settings.code else settings.config.mechanism.kind
+    names = f"{data_name(settings.config)}, {row.classes} classes: {mechanism}".replace("$", r"\$")  # no formulas
+    if settings.fixed_epsilon is not None:
+        return f"{names} with the flip probability that each size needs for ε = {settings.fixed_epsilon:g}"
+    is_flip_fixed = settings.config.mechanism.flip_probability is not None and settings.resamples
+    return f"{names} with the flip probability {row.flip_probability:g}" if is_flip_fixed else names
 
 
 def epsilon_panel(rows: Sequence[Row], *, note: str, axes: Any) -> Any:
@@ -115,8 +127,9 @@ def _short_names(rows: Sequence[Row]) -> dict[str, str]:
     first = rows[0]
     resamples = first.flip_probability is not None
     is_proved = resamples and not first.claim
+    proved = "upper bound" if first.classes > 2 else "calculated"
     return {
-        "stated": ("calculated" if is_proved else "stated") + (r", at $\delta$ = 1/size$^2$" if resamples else ""),
+        "stated": (proved if is_proved else "stated") + (r", at $\delta = 1/s^2$" if resamples else ""),
         "measured": f"{captions.heading(rows, 'measured')}, {percent(first.confidence)} interval",
     }
 
@@ -161,6 +174,10 @@ def band(row: Row) -> plots.Band:
         paper=row.paper_epsilon,
         has_single_cluster_runs=bool(row.single_cluster_runs),
         has_failed=row.verdict == "fail",
+        auc=row.auc,
+        delta=row.delta,
+        accuracy_constant=row.accuracy_majority,
+        has_larger_clusters=printed_tables.about_clusters(row) is not None,
     )
 
 

@@ -8,6 +8,8 @@ import msgspec
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.results import json_text
 
+_ONLY_SAVED = ("table", "accuracy_runs", "split_sizes")  # the fields that only measure.jsonl has
+
 
 class Row(msgspec.Struct, frozen=True, kw_only=True):
     """Results for one cluster size. All epsilons are for one label in one round, in which all members answer
@@ -132,18 +134,26 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """The reason, if the verdict ``pass`` means little, for example because the trials were too few to find a fault."""
     accuracy_majority: float | None = None
     """Mean accuracy of always predicting the most frequent class of the held-out rows; null without an accuracy."""
+    accuracy_runs: tuple[float, ...] | None = None
+    """Accuracy of each run, for paired comparisons of sizes; null in rows of versions before 0.11.0."""
+    split_sizes: tuple[int, int] | None = None
+    """Numbers of training rows and of held-out rows in each of these runs."""
+
+
+def columns(row: Row) -> dict[str, Any]:
+    """Returns the fields that are the columns of a table."""
+    return {name: value for name, value in msgspec.structs.asdict(row).items() if name not in _ONLY_SAVED}
 
 
 def plain(row: Row) -> dict[str, Any]:
     """Returns the row as a dictionary for JSON and CSV output."""
-    values: dict[str, Any] = json_text.plain(msgspec.structs.asdict(row))
-    del values["table"]
-    return values
+    return dict(json_text.plain(columns(row)))
 
 
 def to_line(row: Row) -> str:
     """Returns the row as a line of JSON, with a line break. A NaN raises ``ValueError``."""
-    return json.dumps(plain(row) | ({"table": row.table} if row.table else {}), allow_nan=False) + "\n"
+    only_saved = {name: getattr(row, name) for name in _ONLY_SAVED if getattr(row, name)}
+    return json.dumps(plain(row) | only_saved, allow_nan=False) + "\n"
 
 
 def from_line(line: str | bytes) -> Row:

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import asdict
 
-from p2p_labeldp.api.measuring import captions, printed_tables
+from p2p_labeldp.api.measuring import captions, printed_tables, size_choice
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.auditing.error_bars.estimate import FLIP_RATE, UMBRELLA_SAMPLING
 from p2p_labeldp.reports import measurements
@@ -29,9 +29,16 @@ def sections(rows: Sequence[Row], *, resamples: bool, data: str = "", more: str 
     figures: list[Part] = [_introduction(rows, has_flips="flip" in columns), printed_tables.table(rows, columns)]
     if comparison := " ".join([*_comparison(rows, data), more]).strip():
         figures.append(comparison)
-    if larger := list(printed_tables.larger_clusters(rows)):
+    if larger := printed_tables.larger_clusters([row for row in rows if not row.single_cluster_runs]):
         figures.append(layout.Bullets(larger))
     return with_verdict(rows, [TextSection("Privacy", figures)])
+
+
+def one_line(row: Row, *, resamples: bool) -> str:
+    """Returns the main figures of a size that has just been finished."""
+    table = printed_tables.table([row], [head for head in _columns([row], resamples=resamples) if head != "interval"])
+    size, *figures = (f"{head} {cell}" for head, cell in zip(table.headings, table.rows[0], strict=True))
+    return f"{size} {'FAILED' if row.verdict == 'fail' else 'done'}: {', '.join(figures)}"
 
 
 def with_verdict(rows: Sequence[Row], figures: Sequence[TextSection]) -> list[TextSection]:
@@ -86,14 +93,12 @@ def _introduction(rows: Sequence[Row], *, has_flips: bool) -> str:
         return f"The mechanism's epsilon is {first.claim}; a lower bound can only refute it."
     if first.flip_probability is None:
         return "The mechanism's stated epsilon, and the lower bound that an attack reaches. The features are public."
-    flip = "" if has_flips else f" with probability {first.flip_probability:.5g}"
-    who = f"All members take part, and flip their labels{flip}"
+    flip = "" if has_flips else f" (flip {first.flip_probability:.5g})"
+    who = f", if all peers take part{flip}"
     if any(row.pool for row in rows):
-        who = f"The members of a cluster flip their labels{flip}, and a pool of them stays; {measurements.POOL}"
-    return (
-        "Epsilon limits what a learner that follows the protocol learns about one label; smaller is better. Delta is"
-        f" 1/size^2. {who}. The features are public."
-    )
+        who = f"{flip}. A pool of a cluster's members stays; {measurements.POOL}"
+    meaning = "Epsilon limits what a learner that follows the protocol learns about one label"
+    return f"{meaning}{who}. The features are public."
 
 
 def _comparison(rows: Sequence[Row], data: str) -> Iterator[str]:
@@ -110,6 +115,11 @@ def _comparison(rows: Sequence[Row], data: str) -> Iterator[str]:
         yield f"{which}{arrays} is {modelled.accuracy_non_private:.3f} without privacy{beside}."
     elif data:
         yield f"The data set is {data}."
+    _, reason = size_choice.choose(rows)
+    if reason:
+        yield captions.sentence(reason)
+    if single := [row for row in rows if row.single_cluster_runs]:
+        yield f"Runs of {captions.sizes(single)} had a single cluster."
     if rows[0].table:
         yield "The accuracy was computed from the true labels of your table, so it is not private."
 

@@ -80,5 +80,9 @@ def sweep(
                 on_row(row)
         except tasks.WorkerDied as exc:
             raise TransportError(str(exc) + _AFTER_DEAD_WORKER) from exc
-    answers = kept.answers(question)
-    return [answers[size] for size in wanted]
+    return finished(question, sizes=wanted, kept=kept)
+
+
+def finished(question: MeasureSettings, *, sizes: Sequence[int], kept: SavedRows) -> list[Row]:
+    """Returns the rows of those sizes that are saved, smallest first."""
+    return [row for size, row in sorted(kept.answers(question).items()) if size in sizes]

@@ -25,6 +25,15 @@ def test_plot_draws_epsilon_by_size_on_new_or_given_axes():
     assert REMEDY not in repr(found) + found._repr_html_()
 
 
+def test_the_title_of_the_overview_has_the_setting_and_any_name_of_a_file(tmp_path, monkeypatch, caplog):
+    monkeypatch.setattr("p2p_labeldp.reports.plots.FORMATS", ("svg",))
+    monkeypatch.setattr("p2p_labeldp.api.measuring.result_files.data_name", lambda _: "a$_$表.csv")
+    measure(**FEW, epsilon=0.5, out=tmp_path)
+    title = "a$_$表.csv, 3 classes: resampling with the flip probability that each size needs for ε = 0.5"
+    assert title in (tmp_path / "measure-overview.svg").read_text(encoding="utf-8")
+    assert "glyph" not in caplog.text
+
+
 def test_a_fixed_epsilon_is_explained_wherever_python_shows_the_result():
     found = measure(**FEW, epsilon=0.5)
     (note,) = found.plot(Figure().subplots()).texts
