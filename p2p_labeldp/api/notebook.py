@@ -19,14 +19,7 @@ from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warns_w
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import array_warnings, comparing, curve_arguments, measuring, own_mechanism, python_defaults
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.arguments import (
-    Default,
-    DefaultText,
-    check_keys,
-    own_errors,
-    warn,
-    warn_of_unused,
-)
+from p2p_labeldp.api.arguments import Default, DefaultText, check_keys, own_errors, warn, warn_of_unused
 from p2p_labeldp.api.chosen_data import Frame, data_arguments
 from p2p_labeldp.api.common_arguments import changes_of, one_value
 from p2p_labeldp.api.comparing import Comparison, Curves

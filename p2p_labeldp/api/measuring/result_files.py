@@ -2,7 +2,6 @@
 
 import csv
 import math
-import textwrap
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -38,21 +37,13 @@ def write(rows: Sequence[Row], directory: Path, settings: MeasureSettings | None
     partial.replace(directory / TABLE)
     if replaced:
         warn_caller([_about_replacing(replaced, records)], UserWarning)
-    try:
+    remedy = "so those in the directory may be old. The rows are saved: repeat the measurement to draw them"
+    are_drawn = False
+    with plots.warning_of_failure(remedy, what="figures"):
         plots.save(figure(rows), directory / FIGURE)
         plots.save(overview(rows, settings), directory / OVERVIEW, without="pdf")  # PDF is slow
-    except Exception as exc:  # Matplotlib has errors of many kinds, and none is a reason to withhold the answer
-        warn_caller([_about_failed_drawing(exc)], UserWarning)
-        return False
-    return True
-
-
-def _about_failed_drawing(error: Exception) -> str:
-    reason = printable(textwrap.shorten(str(error), 200)) or type(error).__name__
-    return (
-        f"the figures could not be drawn ({reason}), so those in the directory may be old. The rows are saved: repeat"
-        " the measurement to draw them"
-    )
+        are_drawn = True
+    return are_drawn  # noqa: RET504  the block can end early
 
 
 def _replaced_records(table: Path, records: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
