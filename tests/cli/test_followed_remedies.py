@@ -21,7 +21,7 @@ def _in_an_empty_directory(tmp_path, monkeypatch):
         ("run --target-epsilon 2", "use --epsilon"),
         ("run --latency=0.1", "use --set conditions.delay=VALUE"),
         ("run --random-state 4", "use --seed"),
-        ("deploy compose --loss 0.1", "only `run` and `audit` simulate lost messages"),
+        ("deploy compose --loss 0.1", "only `run`, `sweep` and `audit` simulate lost messages"),
         ("plan --loss 0.1", "use --tolerated-loss"),
         ("run --epsilons 1,2", "`compare --epsilons` tries several values"),
         ("run --num-clients 5", "use --peers"),
