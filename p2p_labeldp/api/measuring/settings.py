@@ -35,7 +35,8 @@ from p2p_labeldp.results import central_mechanisms
 
 POPULATION = "population"
 TRIALS = 1_000_000
-_AUDITED_LABELS = 32 * TRIALS  # of each size by default; the cost, and the power against a wrong flip rate, follow them
+_SMALL_SIZE = 64  # up to here, it takes all trials to notice that one round in 512 reports the true labels
+_AUDITED_LABELS = 32 * TRIALS  # of each larger size; the cost, and the power against a wrong flip rate, follow them
 _LEAST_TRIALS = 20_000  # a fault that affects only a few rounds needs rounds, however many labels they have
 
 
@@ -46,7 +47,7 @@ class MeasureSettings:
     Args:
         config: Configuration with the data, the model, and the flip probability or target epsilon. Its cluster settings
             are ignored. With ``conditions.leaving``, this fraction of each cluster is missing from its pool.
-        trials: Number of audited rounds of a cluster. Default: ``TRIALS``, and for built-in resampling fewer above 32
+        trials: Number of audited rounds of a cluster. Default: ``TRIALS``, and for built-in resampling fewer above 64
             members; with the engines ``virtual`` and ``processes``, as many clusters as an interval needs, in whole
             rounds; for other mechanisms than resampling, 20,000.
         seed: Seed of all random choices.
@@ -202,7 +203,7 @@ class MeasureSettings:
             return self.plan_at(size).trials
         if self.code or self.kind:  # a user's variant can have rare faults, which only many plain rounds find
             return self.trials or (TRIALS if self.resamples else RELEASES)
-        return self.trials or min(TRIALS, max(_LEAST_TRIALS, _AUDITED_LABELS // size))
+        return self.trials or (TRIALS if size <= _SMALL_SIZE else max(_LEAST_TRIALS, _AUDITED_LABELS // size))
 
     def accepts_audit_of(self, row: Row) -> bool:
         """Returns whether the version and the trials of a saved row are good enough for these settings."""

@@ -22,13 +22,13 @@ def settings(data="breast-cancer", **rest):
 @pytest.mark.parametrize(
     ("given", "expected"),
     [
-        ({}, [1_000_000, 500_000, 31_250, 20_000]),
+        ({}, [1_000_000, 250_000, 31_250, 20_000]),
         ({"trials": 1_000_000}, [1_000_000] * 4),
         ({"mechanism": planted_faults.SometimesTrue}, [1_000_000] * 4),
     ],
 )
 def test_only_the_default_trials_of_built_in_resampling_fall(given, expected):
-    assert list(map(settings(**given).trials_at, (8, 64, 1024, 4096))) == expected
+    assert list(map(settings(**given).trials_at, (64, 128, 1024, 4096))) == expected
 
 
 @pytest.mark.slow
