@@ -12,6 +12,7 @@ import os
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 LOSSY = "-m p2p_labeldp sweep --peers 60 --vary loss=0,0.1,0.2,0.4 --vary adversary=curious,malicious --quiet"
 QUICK = "-m p2p_labeldp sweep --cluster-size 50 --vary epsilon=1,2 --quiet"  # quick rounds show overhead best
@@ -22,27 +23,30 @@ for seed in range(500):
 """
 
 
-def measured(*commands: list[str]) -> tuple[float, float, float]:
-    """Runs Python once for each command, all at once. Returns the seconds, and the CPU seconds and MiB of the last."""
+def measured(command: list[str]) -> tuple[float, float, float]:
+    """Runs Python with these arguments, and returns its seconds, its CPU seconds and its peak memory in MiB."""
     began = time.monotonic()
     one_thread = os.environ | {"OPENBLAS_NUM_THREADS": "1", "OMP_NUM_THREADS": "1"}
-    for process in [
-        subprocess.Popen([sys.executable, *one], stdout=subprocess.DEVNULL, env=one_thread) for one in commands
-    ]:
-        _, status, usage = os.wait4(process.pid, 0)
-        assert status == 0
+    process = subprocess.Popen([sys.executable, *command], stdout=subprocess.DEVNULL, env=one_thread)
+    _, status, usage = os.wait4(process.pid, 0)
+    assert status == 0
     return time.monotonic() - began, usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024
+
+
+def side_by_side(*commands: list[str]) -> list[tuple[float, float, float]]:
+    """Measures commands at the same time, so that a change in the computer's speed affects them alike."""
+    with ThreadPoolExecutor() as threads:
+        return list(threads.map(measured, commands))
 
 
 def main() -> None:
     argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter).parse_args()
     _, _, few_memory = measured(f"{QUICK} --trials 50".split())
-    _, cpu, memory = measured(f"{QUICK} --trials 500".split())
-    _, loop, _ = measured(["-c", LOOP])
+    (_, cpu, memory), (_, loop, _) = side_by_side(f"{QUICK} --trials 500".split(), ["-c", LOOP])
     print(f"1,000 runs: {cpu:.0f} CPU seconds, {cpu / loop:.2f} of a plain loop")
     print(f"memory: {few_memory:.0f} MiB for 100 runs, {memory:.0f} MiB for 1,000", flush=True)
     one, two = (measured(f"{LOSSY} --trials 8 --jobs {jobs}".split())[0] for jobs in (1, 2))
-    floor, _, _ = measured(*(f"{LOSSY} --trials 4 --seed {seed}".split() for seed in (0, 4)))
+    floor, _, _ = max(side_by_side(*(f"{LOSSY} --trials 4 --seed {seed}".split() for seed in (0, 4))))
     print(f"64 lossy runs: {one:.0f} s; two jobs take {two / one:.2f} of that, and two commands {floor / one:.2f}")
 
 

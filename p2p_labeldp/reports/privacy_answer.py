@@ -204,15 +204,17 @@ def statements(result: Result) -> list[Statement]:
             proved,
             Statement(f"The smaller {_format_guarantee(learner)} against the learner is not proved", why),
         ]
+    whom = claims.whom
+    if claims.rule == RULES[None]:
+        whom += " and no member is missing or late"
     rating = _rating(learner, claims)
     if local is not None:
         is_as_strong = local.epsilon <= learner.epsilon and local.delta <= learner.delta
         if is_as_strong or epsilon_scale.RANKS[_rating(local, claims)] > epsilon_scale.RANKS[rating]:
             against_all = f"{subject} {verb} {_rating(local, claims)}, whatever all others do"
-            return [*answer, Statement(against_all, _explain_by_test(local))]
-    whom = claims.whom
-    if claims.rule == RULES[None]:
-        whom += " and no member is missing or late"
+            answer.append(Statement(against_all, _explain_by_test(local)))
+            second = Statement(f"There {verb} a second guarantee against the {whom}", _format_guarantee(learner))
+            return answer if is_as_strong else [*answer, second]
     answer.append(Statement(f"{subject} {verb} {rating} against the {whom}", _explain_by_test(learner)))
     if claims.curator:
         answer.append(Statement(f"There {verb} none against the curator", "this trusted party sees all true labels"))

@@ -58,6 +58,7 @@ COMMANDS = [
     f"compare {TABLE} --trials 2 --quiet --epsilon {{}}",
     f"compare {TABLE} --trials 2 --quiet --out curves --epsilons {{}},1",
     f"measure {TABLE} --sizes 8 --trials 20 --steps 0 --quiet --out rows --epsilon {{}}",
+    f"sweep {TABLE} --vary cluster-size=8 --trials 1 --quiet --epsilon {{}}",
     f"look {TABLE} --epsilon {{}}",
     f"deploy compose {TABLE} --out files --epsilon {{}}",
     f"deploy k8s {TABLE} --out files --epsilon {{}}",

@@ -51,7 +51,8 @@ def test_commands_rate_a_tiny_cluster_by_its_local_epsilon(capsys, command):
 def test_the_page_rates_a_tiny_cluster_by_its_local_epsilon():
     config = load("breast-cancer", ["data.peers=12", "clusters.size=4"])
     result = run(config, engine="population", seed=0, warn=False).result
-    _seeded, rated = privacy_answer.statements(result)
+    _seeded, rated, second = privacy_answer.statements(result)
+    assert second.claim.endswith("against the learner alone, if it follows the protocol")
     assert rated.claim.endswith("moderate, whatever all others do")
 
 

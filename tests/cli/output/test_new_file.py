@@ -30,6 +30,7 @@ DIRECTORIES = {
     "learner": "by-hand",
     "measure": "iris --sizes 8 --trials 20 --steps 0",
     "compare": "iris --epsilons 1,2 --trials 2",
+    "sweep": "iris --vary epsilon=1 --trials 1",
     "examples": "iris",
     "deploy compose": SMALL,
     "deploy k8s": SMALL,
@@ -89,7 +90,7 @@ def test_a_file_is_never_replaced_and_no_page_or_table_is_named_like_another_for
 @pytest.mark.usefixtures("in_folder")
 @pytest.mark.parametrize("command", DIRECTORIES)
 def test_no_file_in_a_directory_is_replaced(command, tmp_path):
-    files = [tmp_path / name for name in ("result.json", "measure.csv", "0.json", "compose.yaml")]
+    files = [tmp_path / name for name in ("result.json", "measure.csv", "runs.csv", "0.json", "compose.yaml")]
     for file in files:
         file.write_text("own")
     for out in (tmp_path, files[0]):
