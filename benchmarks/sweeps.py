@@ -2,7 +2,7 @@
 
     python benchmarks/sweeps.py
 
-Claims: a sweep takes at most 1.1 times the CPU time of a plain loop over ``simulate``, and two jobs take at most 0.65
+Targets: a sweep takes at most 1.1 times the CPU time of a plain loop over ``simulate``, and two jobs take at most 0.65
 of the time of one. Its memory does not grow from 100 to 1,000 runs. The floor for two jobs is two separate commands
 that run half of the seeds each, at the same time. Every measurement starts new processes, and draws no figure.
 """
