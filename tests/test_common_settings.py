@@ -204,7 +204,7 @@ def test_the_classifier_takes_the_settings_of_its_release():
 
 
 async def test_a_real_learner_takes_the_settings_of_its_round(monkeypatch):
-    from p2p_labeldp.experiment import public_round
+    from p2p_labeldp.experiment.real_round import public_round
 
     class Planned(Exception):
         """Has the configuration, and ends the call before the learner listens."""
@@ -297,12 +297,12 @@ def deploy_command(words):
 
 
 def learner_command(words):
-    return handed_over("experiment.public_round.of_table", "learner f.csv --classes 0,1", words)
+    return handed_over("experiment.real_round.public_round.of_table", "learner f.csv --classes 0,1", words)
 
 
 def manifest_command(words):
     line = "manifest create f.csv --classes 0,1 --key learner.key --out round.manifest"
-    return handed_over("experiment.public_round.of_table", line, words)
+    return handed_over("experiment.real_round.public_round.of_table", line, words)
 
 
 _OF_A_ROUND = (CLUSTERS, CLUSTER_SIZE, EPSILON, FLIP, ADVERSARY, MODEL)

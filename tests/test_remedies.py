@@ -45,8 +45,8 @@ UNMARKED = {
     "optional/updates/advice.py": ["--public-table"],
     "optional/updates/table_split.py": ["--public-table"],
     # What a learner tells its operator about the commands of the peers.
-    "experiment/deployed_learner.py": ["--trust-learner"],
-    "experiment/tolerated_colluders.py": ["--colluders", "--max-colluder-epsilon"],
+    "experiment/real_round/deployed_learner.py": ["--trust-learner"],
+    "experiment/real_round/tolerated_colluders.py": ["--colluders", "--max-colluder-epsilon"],
     "optional/updates/deployed_learner.py": ["--max-epsilon", "--max-local-epsilon", "--updates"],
     # Texts of events. `take_part` names the arguments.
     "network/peer_context.py": ["--updates"],

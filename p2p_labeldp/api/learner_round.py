@@ -34,10 +34,11 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Event
-from p2p_labeldp.experiment import default_count, deployed_learner, learner_start, public_round, release_check, training
-from p2p_labeldp.experiment.organiser import Organiser
+from p2p_labeldp.experiment import default_count, release_check, training
 from p2p_labeldp.experiment.preparation import PreparedRun
-from p2p_labeldp.experiment.public_round import PublicRound
+from p2p_labeldp.experiment.real_round import deployed_learner, learner_start, public_round
+from p2p_labeldp.experiment.real_round.organiser import Organiser
+from p2p_labeldp.experiment.real_round.public_round import PublicRound
 from p2p_labeldp.network import key_state, options
 from p2p_labeldp.network.learner import Farewell, LearnerSetup, pending_manifest_envelope, signed_manifest
 from p2p_labeldp.optional.updates import deployed_learner as update_learner

@@ -20,7 +20,7 @@ from p2p_labeldp.data.user_tables.findings import FIELD, left_out_warnings
 from p2p_labeldp.data.user_tables.own_row import real_names
 from p2p_labeldp.data.user_tables.table import category_options, look_at, rows_of
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import public_round
+from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.network import own_features
 from p2p_labeldp.remedies import for_python
 

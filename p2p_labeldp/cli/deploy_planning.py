@@ -22,7 +22,8 @@ from p2p_labeldp.deployment import plan as planning
 from p2p_labeldp.deployment.plan import Plan
 from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.errors import renaming_field
-from p2p_labeldp.experiment import config_checks, default_count, preparation, public_round
+from p2p_labeldp.experiment import config_checks, default_count, preparation
+from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.runtime.processes import machine_limits
 

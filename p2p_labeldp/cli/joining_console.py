@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from p2p_labeldp.cli.typed_lines import TypedLines
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment.organiser import Organiser, describe
+from p2p_labeldp.experiment.real_round.organiser import Organiser, describe
 
 if TYPE_CHECKING:
     from p2p_labeldp.reports.dashboard.server import Dashboard

@@ -29,9 +29,10 @@ from p2p_labeldp.cli.usage.learner import LearnerOptions
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import PreparedRun, Run, deployed_learner, learner_start
-from p2p_labeldp.experiment.organiser import Organiser
-from p2p_labeldp.experiment.public_round import PublicRound
+from p2p_labeldp.experiment import PreparedRun, Run
+from p2p_labeldp.experiment.real_round import deployed_learner, learner_start
+from p2p_labeldp.experiment.real_round.organiser import Organiser
+from p2p_labeldp.experiment.real_round.public_round import PublicRound
 from p2p_labeldp.network.learner import Farewell, LearnerSetup, pending_manifest_envelope, signed_manifest
 from p2p_labeldp.network.options import bind_of, keys_in
 from p2p_labeldp.network.store import Store

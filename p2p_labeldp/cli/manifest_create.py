@@ -10,7 +10,8 @@ from p2p_labeldp.cli.options.manifest_file import ROUND_KEY_BYTES, ROUND_KEY_SUF
 from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.cli.usage.manifest import CreateOptions
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.experiment import PreparedRun, config_checks, public_round
+from p2p_labeldp.experiment import PreparedRun, config_checks
+from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.network.options import keys_in
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.reports.terminal import layout

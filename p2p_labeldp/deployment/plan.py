@@ -38,12 +38,11 @@ from p2p_labeldp.experiment import (
     config_checks,
     fitted_clusters,
     prepare,
-    public_round,
     release_check,
     single_cluster,
     suggested_clusters,
-    tolerated_colluders,
 )
+from p2p_labeldp.experiment.real_round import public_round, tolerated_colluders
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.runtime.address import Address

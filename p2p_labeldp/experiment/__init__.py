@@ -14,7 +14,7 @@ True labels reach only the peers and the two baselines of accuracy. Clustering, 
 sizes only.
 
 Every round ends in ``conclusion``, which builds the ``Result``, so a new figure of the result goes there. A local run
-gets there from ``run_experiment``, and a real round or a study from ``deployed_result``.
+gets there from ``run_experiment``, and a real round or a study from ``real_round/``, which has the real learner.
 
 Before a round:
 
@@ -31,17 +31,6 @@ The round and its result:
 - ``guarantees``: those of the result, for any mechanism; ``conditions``: counts what a bad network did
 - ``training``: chooses how the model is trained
 - ``single_cluster``: gives the class proportions where a model cannot use the features
-
-The learner of a real round:
-
-- ``public_round``: all that it needs to open a round, without any label
-- ``learner_start``: prepares the round, or resumes it with its signed times; it also promises the fewest flips that the
-  learner will sign, so that owners can limit their local epsilon
-- ``deployed_learner``: runs the round, and names the settings that come too late for a resumed one
-- ``organiser``: shows who has joined, and starts the round early; ``low_turnout`` tells what absent peers would cost
-- ``learner_status``: its lines of progress; ``waiting_lines`` says what the waiting clusters will do
-- ``result_so_far``: saves a result while some clusters still wait
-- ``tolerated_colluders``, ``needed_members``: how many malicious members a masked sum tolerates, and how many must come
 """
 
 from p2p_labeldp.experiment.config_checks import ENGINES, MAX_PROCESSES, check_engine, with_kind

@@ -15,7 +15,8 @@ from p2p_labeldp.config.sources import bundled_file
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import TOO_LARGE_FOR_PEERS, ConfigurationError
-from p2p_labeldp.experiment import config_checks, preparation, public_round, suggested_clusters
+from p2p_labeldp.experiment import config_checks, preparation, suggested_clusters
+from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.remedies import Wording
 from p2p_labeldp.wording import counted

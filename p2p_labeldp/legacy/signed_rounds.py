@@ -3,7 +3,7 @@
 A learner refuses a manifest or a state file that differs from its configuration. But real parties now tolerate a larger
 loss by default. And version 0.1.0 did not sort a table before it split it, so it found other clusters. The same command
 must still finish the round that it began before the update, so the learner keeps what was signed wherever that is what
-the earlier version would have chosen. ``experiment.learner_start`` keeps the times of a round of any version.
+the earlier version would have chosen. ``real_round.learner_start`` keeps the times of a round of any version.
 """
 
 from collections.abc import Callable, Iterator
@@ -22,9 +22,10 @@ from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.column_description import quote_list
 from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
-from p2p_labeldp.experiment import preparation, public_round
+from p2p_labeldp.experiment import preparation
 from p2p_labeldp.experiment.preparation import PreparedRun
-from p2p_labeldp.experiment.public_round import PublicRound, prepare_deployed
+from p2p_labeldp.experiment.real_round import public_round
+from p2p_labeldp.experiment.real_round.public_round import PublicRound, prepare_deployed
 from p2p_labeldp.optional.updates.protocol.manifest import open_federation
 from p2p_labeldp.optional.updates.public_run import PublicRun
 from p2p_labeldp.protocol.manifest import Manifest, open_manifest

@@ -43,9 +43,9 @@ from p2p_labeldp.engines.peer_source import unwatched
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event
 from p2p_labeldp.experiment import PreparedRun, Progress, Run, config_checks, default_count, preparation
-from p2p_labeldp.experiment.deployed_learner import lead
-from p2p_labeldp.experiment.learner_start import with_signed_defaults
-from p2p_labeldp.experiment.public_round import PublicRound
+from p2p_labeldp.experiment.real_round.deployed_learner import lead
+from p2p_labeldp.experiment.real_round.learner_start import with_signed_defaults
+from p2p_labeldp.experiment.real_round.public_round import PublicRound
 from p2p_labeldp.experiment.suggested_clusters import Suggestion
 from p2p_labeldp.learning.dp_sgd import DPSGD
 from p2p_labeldp.mechanisms import kinds

@@ -13,7 +13,8 @@ from p2p_labeldp import ConfigurationError, config, open_round, take_part
 from p2p_labeldp.api import public_table
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import column_description
-from p2p_labeldp.experiment import preparation, public_round
+from p2p_labeldp.experiment import preparation
+from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.network import own_features
 from p2p_labeldp.protocol import timetable
 

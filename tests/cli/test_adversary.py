@@ -16,7 +16,7 @@ from p2p_labeldp.deployment import plan as planning
 from p2p_labeldp.engines import phase_lengths, virtual
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Took
-from p2p_labeldp.experiment import learner_start
+from p2p_labeldp.experiment.real_round import learner_start
 from p2p_labeldp.network import learner
 from p2p_labeldp.network.options import keys_in
 from p2p_labeldp.protocol import roster

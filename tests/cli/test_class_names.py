@@ -12,7 +12,7 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.cli.output import owner_instructions, owner_limits
 from p2p_labeldp.cli.peer import label_space_of
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.experiment import public_round
+from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.network.options import keys_of
 from p2p_labeldp.runtime.address import Address
 

@@ -17,7 +17,8 @@ from support.network.free_ports import free_ports
 from p2p_labeldp import config
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.options import round_source
-from p2p_labeldp.experiment import deployed_learner, public_round, suggested_clusters
+from p2p_labeldp.experiment import suggested_clusters
+from p2p_labeldp.experiment.real_round import deployed_learner, public_round
 from p2p_labeldp.network.learner import stored_round
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.runtime.sockets.host import Host

@@ -11,7 +11,7 @@ from p2p_labeldp.config import sources
 from p2p_labeldp.config.protection import asks_for_updates
 from p2p_labeldp.deployment import plan
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment import deployed_learner, public_round
+from p2p_labeldp.experiment.real_round import deployed_learner, public_round
 
 LINE = "updates: given, but this is a round of labels, in which every peer sends its features"
 COMMANDS = [

@@ -73,8 +73,8 @@ EXCEPTIONS = {
         ("cli.output.owner_instructions.", "--enrolment --learner", "learner"),
         ("cli.output.owner_limits.", "--colluders --max-colluder-epsilon --max-epsilon --max-local-epsilon", "learner"),
         ("cli.output.owner_limits.", "--max-delta --mechanism --minimum-size --trust-learner", "learner"),
-        ("experiment.deployed_learner._warn_of_older_members", "--trust-learner", DEPLOYING),
-        ("experiment.tolerated_colluders.announcement", "--colluders", DEPLOYING),
+        ("experiment.real_round.deployed_learner._warn_of_older_members", "--trust-learner", DEPLOYING),
+        ("experiment.real_round.tolerated_colluders.announcement", "--colluders", DEPLOYING),
         ("results.masked_rounds._ONLY_IF_DEMANDED", "--colluders", ANYONE),
     ],
     "it is chosen by the command or function that was called": [

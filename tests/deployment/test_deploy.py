@@ -18,7 +18,7 @@ from p2p_labeldp.cli.keygen import keys_of
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.deployment.plan import id_of
 from p2p_labeldp.deployment.shard import read
-from p2p_labeldp.experiment import public_round
+from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.runtime.address import parse_address
 

@@ -11,7 +11,7 @@ from support.soak.kubernetes import write_table
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.deployment import duration, needs
 from p2p_labeldp.deployment.shard import read
-from p2p_labeldp.experiment import deployed_learner
+from p2p_labeldp.experiment.real_round import deployed_learner
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.processes import machine_limits
 

@@ -11,7 +11,7 @@ from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.deployment import peer_limits
 from p2p_labeldp.deployment.shard import ShardLimits
-from p2p_labeldp.experiment import public_round
+from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.network.options import policy_of
 
 FIXED_FLIP = "--set=mechanism.flip_probability=0.02"

@@ -14,7 +14,8 @@ from p2p_labeldp import ConfigurationError, open_round
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import centre_search, clustering, sized_clusters
 from p2p_labeldp.deployment import kubernetes
-from p2p_labeldp.experiment import deployed_learner, public_round, suggested_clusters
+from p2p_labeldp.experiment import suggested_clusters
+from p2p_labeldp.experiment.real_round import deployed_learner, public_round
 from p2p_labeldp.network import learner
 from p2p_labeldp.protocol import manifest_size
 

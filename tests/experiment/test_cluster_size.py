@@ -14,7 +14,7 @@ from p2p_labeldp import ConfigurationError, LabelDPClassifier, compare, load, re
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.output import planned_effort
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.experiment import public_round
+from p2p_labeldp.experiment.real_round import public_round
 
 pytestmark = [pytest.mark.medium, pytest.mark.filterwarnings("ignore::UserWarning")]
 

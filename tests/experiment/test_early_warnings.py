@@ -13,7 +13,8 @@ import pytest
 
 from p2p_labeldp import load, open_round, run
 from p2p_labeldp.cli import main
-from p2p_labeldp.experiment import deployed_learner, early_warnings, prepare
+from p2p_labeldp.experiment import early_warnings, prepare
+from p2p_labeldp.experiment.real_round import deployed_learner
 from p2p_labeldp.reports import result_warnings
 from p2p_labeldp.runtime.address import Address
 

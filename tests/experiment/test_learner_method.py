@@ -12,7 +12,8 @@ import p2p_labeldp
 from p2p_labeldp import ConfigurationError, config, experiment
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.experiment import public_round, training
+from p2p_labeldp.experiment import training
+from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.learning import erm
 from p2p_labeldp.results import result, run_directory, saved_model
 

@@ -15,7 +15,8 @@ import p2p_labeldp
 from p2p_labeldp import config, experiment
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.experiment import public_round, run_round, training
+from p2p_labeldp.experiment import run_round, training
+from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.learning import cluster_means, erm
 from p2p_labeldp.results import saved_model
 

@@ -12,7 +12,8 @@ from scipy.special import softmax
 from sklearn.base import clone
 
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.experiment import public_round, training
+from p2p_labeldp.experiment import training
+from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.learning import erm
 from p2p_labeldp.learning.class_calibration import FlippedReports
 from p2p_labeldp.mechanisms.no_privacy import NoPrivacy

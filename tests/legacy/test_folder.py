@@ -49,7 +49,7 @@ main()
 TODAY = {
     "the package": "import p2p_labeldp; assert 'numpy' not in sys.modules",
     "a peer": "import p2p_labeldp.network.deployed_peers, p2p_labeldp.engines.processes.zygote",
-    "a learner": "import p2p_labeldp.experiment.deployed_learner, p2p_labeldp.api.learner_round",
+    "a learner": "import p2p_labeldp.experiment.real_round.deployed_learner, p2p_labeldp.api.learner_round",
     "a study": "import p2p_labeldp.optional.sites.site, p2p_labeldp.optional.sites.learner",
     "the warm-up of a zygote": "from p2p_labeldp.engines.processes import zygote; zygote.warm_up()",
     "a local round": LOCAL_ROUND.format(""),

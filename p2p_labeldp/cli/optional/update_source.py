@@ -35,7 +35,7 @@ def prepared(source: Subject, say: Callable[[str], None], *, brief: bool = False
     """
     from p2p_labeldp.cli.output import table_notes
     from p2p_labeldp.data.user_tables import UnsettledTable
-    from p2p_labeldp.experiment import public_round
+    from p2p_labeldp.experiment.real_round import public_round
     from p2p_labeldp.optional.updates import public_run
 
     try:
@@ -56,7 +56,8 @@ def of_learner(source: Subject, say: Callable[[str], None], *, label: str | None
 
     ``label`` names the label of a table that has none.
     """
-    from p2p_labeldp.experiment import preparation, public_round
+    from p2p_labeldp.experiment import preparation
+    from p2p_labeldp.experiment.real_round import public_round
     from p2p_labeldp.optional.updates import public_run
     from p2p_labeldp.optional.updates.public_rows import PublicRows
 

@@ -31,7 +31,7 @@ from p2p_labeldp.network.options import keys_of
 if TYPE_CHECKING:
     from p2p_labeldp.data.clustering import Clustering
     from p2p_labeldp.experiment.preparation import PreparedRun
-    from p2p_labeldp.experiment.public_round import PublicRound
+    from p2p_labeldp.experiment.real_round.public_round import PublicRound
     from p2p_labeldp.network.store import Store
     from p2p_labeldp.optional.updates.public_run import PublicRun
 
@@ -127,7 +127,7 @@ class CommandSource:
     @cached_property
     def _deployed(self) -> tuple[PublicRound | PublicRun, Resolved]:
         """The round in a file of ``deploy``, with the command's changes, and its settings."""
-        from p2p_labeldp.experiment import public_round
+        from p2p_labeldp.experiment.real_round import public_round
         from p2p_labeldp.optional.updates import public_run
 
         is_of_labels = self.name.endswith(_PUBLIC)
@@ -212,7 +212,8 @@ def _hurries_people(asked: data_source.Subject) -> bool:
 def _of_labels(
     asked: data_source.Subject, say: _Say, *, label: str | None, clusters: int | None, signed: Clustering | None
 ) -> Config | PublicRound:
-    from p2p_labeldp.experiment import config_checks, default_count, public_round
+    from p2p_labeldp.experiment import config_checks, default_count
+    from p2p_labeldp.experiment.real_round import public_round
 
     config_checks.check_run_by_peers(asked.config)  # before a table is read and clustered
     if not asked.own:
@@ -228,7 +229,8 @@ def _of_labels(
 def _of_configuration(asked: data_source.Subject, say: _Say) -> Config:
     """Says how the labelled table of a configuration is read, if it has one, and chooses the number of clusters."""
     from p2p_labeldp.data.user_tables.merged_notes import merged
-    from p2p_labeldp.experiment import default_count, preparation, public_round
+    from p2p_labeldp.experiment import default_count, preparation
+    from p2p_labeldp.experiment.real_round import public_round
 
     config = asked.config if "data.peers" in asked.resolved.given else public_round.with_rows_for_quorum(asked.config)
     table = preparation.own_table(config)

@@ -23,7 +23,8 @@ from p2p_labeldp.data.user_tables import TableReading, column_description
 from p2p_labeldp.data.user_tables.column_description import describe_allowed_values, has_median, quote, quote_list
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.own_row import BLANK
-from p2p_labeldp.experiment import PreparedRun, public_round
+from p2p_labeldp.experiment import PreparedRun
+from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.network import own_features
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.reports.terminal import layout

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from p2p_labeldp.accounting.planning import roster_delta
 from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
-from p2p_labeldp.experiment import tolerated_colluders
+from p2p_labeldp.experiment.real_round import tolerated_colluders
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.reports.chances import about_guessing

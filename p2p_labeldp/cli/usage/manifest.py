@@ -17,7 +17,7 @@ from p2p_labeldp.reports.terminal import layout
 
 if TYPE_CHECKING:
     from p2p_labeldp.config import Config
-    from p2p_labeldp.experiment.public_round import PublicRound
+    from p2p_labeldp.experiment.real_round.public_round import PublicRound
 
 HELP = """\
 The manifest has the public parameters of a round, signed by its learner.

@@ -17,7 +17,7 @@ from p2p_labeldp import config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage
 from p2p_labeldp.events import Accepted, Event
-from p2p_labeldp.experiment.deployed_result import learn_from_sites
+from p2p_labeldp.experiment.real_round.deployed_result import learn_from_sites
 from p2p_labeldp.experiment.run_experiment import Run
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.sites import flips, guarantee, learner_round, messages, opening, relay, saved, table

@@ -9,7 +9,7 @@ from p2p_labeldp.cli.options import round_source
 from p2p_labeldp.config import from_mapping
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.experiment import public_round
+from p2p_labeldp.experiment.real_round import public_round
 
 CLASSES = ("no", "yes")
 

@@ -10,7 +10,7 @@ from support.rounds.round_setup import LEARNER
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Outcome
-from p2p_labeldp.experiment import deployed_learner
+from p2p_labeldp.experiment.real_round import deployed_learner
 
 pytestmark = pytest.mark.slow
 

@@ -6,7 +6,7 @@ from msgspec.structs import replace
 from support.rounds.mail_round import SparseRound
 
 from p2p_labeldp.events import Outcome, Reason
-from p2p_labeldp.experiment import low_turnout
+from p2p_labeldp.experiment.real_round import low_turnout
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.messages import Push, Topic
 from p2p_labeldp.runtime.address import NOWHERE

@@ -7,7 +7,7 @@ from support.rounds.recorded_round import THE_LEARNER
 
 from p2p_labeldp.config.sections import Exchange
 from p2p_labeldp.events import Away, Ended, Outcome, Pooled, Reason
-from p2p_labeldp.experiment.learner_status import LearnerStatus
+from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
 from p2p_labeldp.protocol.gossip.directory import Directory
 from p2p_labeldp.protocol.learner import mail_pool, peer_records
 from p2p_labeldp.protocol.learner.outages import Outages

@@ -6,7 +6,7 @@ from support.rounds.recorded_round import THE_LEARNER
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import SHORT_ID, Away, Ended, Flipped, Outcome, Pooled, Reason
-from p2p_labeldp.experiment.learner_status import LearnerStatus
+from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner import mail_pool, silence
 from p2p_labeldp.protocol.messages import Mail, Post

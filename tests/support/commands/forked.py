@@ -16,7 +16,8 @@ from support.commands import unhurried
 from support.features import WINDOWS
 
 PATIENCE = 900  # seconds until a command that should end counts as failed
-PRELOADED = ("cli.learner", "cli.peer", "cli.run", "engines.processes.launcher", "experiment.deployed_learner",
+PRELOADED = ("cli.learner", "cli.peer", "cli.run", "engines.processes.launcher",
+             "experiment.real_round.deployed_learner",
              "network.deployed_peers", "reports.terminal.result_table")  # fmt: skip
 LIBRARIES = ("networkx", "sklearn.cluster", "sklearn.datasets", "sklearn.linear_model", "sklearn.pipeline")
 # Every fork needs these too: the helpers of the tests import pytest, and typer imports pydantic at its first command.

@@ -17,7 +17,7 @@ from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.engines.virtual import VirtualNetwork
 from p2p_labeldp.events import Accepted, Ended, Event, Listed, Outcome, Reason
-from p2p_labeldp.experiment.deployed_result import learn_from_sites
+from p2p_labeldp.experiment.real_round.deployed_result import learn_from_sites
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests

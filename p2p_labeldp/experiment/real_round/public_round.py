@@ -29,15 +29,9 @@ from p2p_labeldp.data.user_tables import TableReading, feature_columns, publishe
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
 from p2p_labeldp.data.user_tables.findings import about_several_rows
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import (
-    cluster_remarks,
-    config_checks,
-    fitted_clusters,
-    low_turnout,
-    preparation,
-    suggested_clusters,
-)
+from p2p_labeldp.experiment import cluster_remarks, config_checks, fitted_clusters, preparation, suggested_clusters
 from p2p_labeldp.experiment.preparation import PreparedRun
+from p2p_labeldp.experiment.real_round import low_turnout
 from p2p_labeldp.protocol import manifest_size
 from p2p_labeldp.remedies import remedy
 from p2p_labeldp.wording import counted

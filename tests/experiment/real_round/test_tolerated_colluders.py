@@ -16,7 +16,7 @@ from p2p_labeldp.accounting import masked_sums
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Guaranteed
-from p2p_labeldp.experiment import tolerated_colluders
+from p2p_labeldp.experiment.real_round import tolerated_colluders
 from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
 from p2p_labeldp.network import learner, options
 from p2p_labeldp.protocol import manifest as manifests

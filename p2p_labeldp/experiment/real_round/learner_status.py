@@ -13,8 +13,8 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from p2p_labeldp.events import SHORT_ID, Accepted, Event, Pooled, Signed
-from p2p_labeldp.experiment import low_turnout
-from p2p_labeldp.experiment.waiting_lines import Forecast, in_about
+from p2p_labeldp.experiment.real_round import low_turnout
+from p2p_labeldp.experiment.real_round.waiting_lines import Forecast, in_about
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.learner.state import PhaseProgress
 from p2p_labeldp.protocol.manifest import Deadlines

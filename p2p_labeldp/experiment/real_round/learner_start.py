@@ -23,7 +23,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.experiment import default_count
 from p2p_labeldp.experiment.preparation import PreparedRun, SignedTimes
-from p2p_labeldp.experiment.public_round import PublicRound, prepare_deployed
+from p2p_labeldp.experiment.real_round.public_round import PublicRound, prepare_deployed
 from p2p_labeldp.network import changed_settings
 from p2p_labeldp.network.learner import stored_round
 from p2p_labeldp.network.store import Store

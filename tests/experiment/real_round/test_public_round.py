@@ -8,7 +8,7 @@ import pytest
 from p2p_labeldp import config, experiment
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment import public_round
+from p2p_labeldp.experiment.real_round import public_round
 
 ROWS = np.random.default_rng(0).normal(size=(300, 2))
 READING = public_round.numbers(2, LabelSpace(classes=("no", "yes")))

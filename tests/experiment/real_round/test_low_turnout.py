@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from p2p_labeldp.config import from_mapping
-from p2p_labeldp.experiment import low_turnout, public_round
+from p2p_labeldp.experiment.real_round import low_turnout, public_round
 from p2p_labeldp.protocol.learner.merging import Grouping
 
 

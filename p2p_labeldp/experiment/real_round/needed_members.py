@@ -6,7 +6,7 @@ could hardly foresee them, and the default tolerated loss is made for simulation
 
 from fractions import Fraction
 
-from p2p_labeldp.experiment.tolerated_colluders import possible_groups
+from p2p_labeldp.experiment.real_round.tolerated_colluders import possible_groups
 from p2p_labeldp.mechanisms.masked_counts import Group
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 

@@ -4,7 +4,7 @@ import pytest
 
 from p2p_labeldp import config, experiment
 from p2p_labeldp.cli.output import owner_limits
-from p2p_labeldp.experiment import needed_members, tolerated_colluders
+from p2p_labeldp.experiment.real_round import needed_members, tolerated_colluders
 
 RECIPE = ("exchange.quorum=40", "mechanism.colluders=8", "mechanism.tolerated_loss=0.25")
 

@@ -6,7 +6,7 @@ import pytest
 from support.rounds.one_cluster import NEXT, SELF, SIZE, Cluster, crash_after_roster
 
 from p2p_labeldp.events import Accepted, Pooled, Signed
-from p2p_labeldp.experiment.learner_status import LearnerStatus
+from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
 from p2p_labeldp.protocol.learner.state import PhaseProgress
 from p2p_labeldp.protocol.manifest import Deadlines
 

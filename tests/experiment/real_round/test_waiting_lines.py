@@ -11,7 +11,7 @@ from support.rounds.recorded_round import THE_LEARNER, is_write
 from support.rounds.round_setup import LEARNER
 
 from p2p_labeldp.events import Pooled
-from p2p_labeldp.experiment.learner_status import LearnerStatus
+from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
 from p2p_labeldp.protocol.learner.outlook import Prospect
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
 from p2p_labeldp.protocol.messages import Call, GetPool, Report

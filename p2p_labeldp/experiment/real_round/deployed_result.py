@@ -21,7 +21,7 @@ from p2p_labeldp.experiment import run_round
 from p2p_labeldp.experiment.conclusion import Origin, TrainingPlan, conclude
 from p2p_labeldp.experiment.guarantees import Guarantees, guarantees_of
 from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
-from p2p_labeldp.experiment.public_round import reading_of
+from p2p_labeldp.experiment.real_round.public_round import reading_of
 from p2p_labeldp.experiment.run_experiment import Run
 from p2p_labeldp.experiment.run_round import RoundResult
 from p2p_labeldp.protocol import admission

@@ -16,18 +16,11 @@ from p2p_labeldp._version import __version__
 from p2p_labeldp.crypto.keys import KeyRing, Keys
 from p2p_labeldp.data.user_tables import own_row
 from p2p_labeldp.events import Event, Rejected, Signed, SumEnded
-from p2p_labeldp.experiment import (
-    config_checks,
-    deployed_result,
-    needed_members,
-    preparation,
-    public_round,
-    single_cluster,
-    tolerated_colluders,
-)
-from p2p_labeldp.experiment.learner_status import LearnerStatus
+from p2p_labeldp.experiment import config_checks, preparation, single_cluster
 from p2p_labeldp.experiment.preparation import PreparedRun
-from p2p_labeldp.experiment.result_so_far import ResultSoFar
+from p2p_labeldp.experiment.real_round import deployed_result, needed_members, public_round, tolerated_colluders
+from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
+from p2p_labeldp.experiment.real_round.result_so_far import ResultSoFar
 from p2p_labeldp.experiment.run_experiment import Run, save_run
 from p2p_labeldp.experiment.run_round import NoProgress, Progress
 from p2p_labeldp.network import learner
@@ -45,7 +38,7 @@ from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
 from p2p_labeldp.wording import duration
 
-_log = logging.getLogger(__name__)
+_log = logging.getLogger("p2p_labeldp.experiment.deployed_learner")  # the name that programs have configured
 
 _RETRY_SECONDS = 1.0  # retry interval if the result cannot be saved
 MAX_KEPT_REFUSALS = 100
