@@ -55,4 +55,6 @@ def test_a_protocol_of_your_own_loads_nothing_of_the_label_protocol():
 def test_a_deployed_peer_loads_no_optional_part_and_nothing_that_reads_whole_tables():
     loaded = loaded_by("import p2p_labeldp.cli.peer, p2p_labeldp.network.deployed_peers, p2p_labeldp.network.peers")
     assert ".data.user_tables.own_row" in loaded
-    assert not loaded & {f".{part}" for part in (*OPTIONAL, "data.user_tables.table", "data.user_tables.table_files")}
+    assert not loaded & {
+        f".{part}" for part in (*OPTIONAL, "data.user_tables.table", "data.user_tables.files.table_files")
+    }

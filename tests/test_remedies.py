@@ -17,7 +17,8 @@ import p2p_labeldp
 from p2p_labeldp import ConfigurationError, experiment, load, simulate
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.data.user_tables import disclosure_warnings, feature_columns
+from p2p_labeldp.data.user_tables.columns import feature_columns
+from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.legacy import stored_sentences
 from p2p_labeldp.remedies import Wording, for_python, plainly, remedy, with_options

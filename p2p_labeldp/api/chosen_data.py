@@ -20,8 +20,9 @@ from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.data.user_tables import UserTable, label_column
+from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.data.user_tables.choices import HIDDEN_ROWS, UNLABELLED_ROWS, columns_named
+from p2p_labeldp.data.user_tables.columns import label_column
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import rows_of
 from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller

@@ -12,9 +12,9 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
-from p2p_labeldp.data.user_tables.column_readings import MISSING_FOR_PANDAS
-from p2p_labeldp.data.user_tables.label_column import UNLABELLED
-from p2p_labeldp.data.user_tables.spellings import folded
+from p2p_labeldp.data.user_tables.columns.column_readings import MISSING_FOR_PANDAS
+from p2p_labeldp.data.user_tables.columns.label_column import UNLABELLED
+from p2p_labeldp.data.user_tables.columns.spellings import folded
 from p2p_labeldp.errors import ConfigurationError, warn_caller
 from p2p_labeldp.wording import counted
 

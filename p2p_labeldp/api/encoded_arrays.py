@@ -13,7 +13,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.api import new_rows
 from p2p_labeldp.data.user_tables import TableReading
-from p2p_labeldp.data.user_tables.column_readings import Floats, NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import Floats, NumberColumn
 from p2p_labeldp.errors import ConfigurationError
 
 

@@ -24,7 +24,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.data import given_clusters
 from p2p_labeldp.data.clustering import Floats, Ids, standardise
-from p2p_labeldp.data.user_tables.revealing_columns import has_pure_groups
+from p2p_labeldp.data.user_tables.disclosure.revealing_columns import has_pure_groups
 from p2p_labeldp.errors import ConfigurationError
 
 _Mask = npt.NDArray[np.bool_]

@@ -20,9 +20,10 @@ from p2p_labeldp.api import array_warnings, class_values
 from p2p_labeldp.config import Clusters, Config
 from p2p_labeldp.data import given_clusters
 from p2p_labeldp.data.clustering import Clustered, Ids
-from p2p_labeldp.data.user_tables import UserTable, label_column
+from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.choices import ColumnChoice
+from p2p_labeldp.data.user_tables.columns import label_column
 from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol import manifest_size

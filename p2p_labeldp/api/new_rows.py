@@ -17,18 +17,18 @@ import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables import NewRows, TableReading, vector_advice
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
-from p2p_labeldp.data.user_tables.column_readings import (
+from p2p_labeldp.data.user_tables.columns.column_readings import (
     MISSING_FOR_PANDAS,
     CategoryColumn,
     ColumnReading,
     NumberColumn,
     missing_texts,
 )
+from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
+from p2p_labeldp.data.user_tables.files.table_layout import unique
 from p2p_labeldp.data.user_tables.findings import FIELD, Finding
-from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import columns_of, index_of
-from p2p_labeldp.data.user_tables.table_layout import unique
 from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
 
 NEW_GAPS = "new gaps"

@@ -13,9 +13,10 @@ from msgspec.structs import replace
 
 from p2p_labeldp.api import array_warnings
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.data.user_tables import Choices, TableReading, published_cells, vector_advice
+from p2p_labeldp.data.user_tables import Choices, TableReading, vector_advice
 from p2p_labeldp.data.user_tables.choices import READ
-from p2p_labeldp.data.user_tables.column_readings import Floats, NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import Floats, NumberColumn
+from p2p_labeldp.data.user_tables.disclosure import published_cells
 from p2p_labeldp.data.user_tables.findings import FIELD, left_out_warnings
 from p2p_labeldp.data.user_tables.own_row import real_names
 from p2p_labeldp.data.user_tables.table import category_options, look_at, rows_of

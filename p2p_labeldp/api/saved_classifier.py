@@ -18,7 +18,7 @@ from sklearn.base import BaseEstimator, ClassifierMixin
 from p2p_labeldp.api import class_values, encoded_arrays, new_rows
 from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.fitted_classifier import FittedClassifier
-from p2p_labeldp.data.user_tables.column_readings import Floats
+from p2p_labeldp.data.user_tables.columns.column_readings import Floats
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.saved_model import SavedModel

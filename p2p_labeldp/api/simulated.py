@@ -16,7 +16,7 @@ from p2p_labeldp.api.fitted_classifier import ResultWithModel
 from p2p_labeldp.api.frames import Tabular, feature_matrix
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
-from p2p_labeldp.data.user_tables.column_readings import NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.remedies import for_python
 from p2p_labeldp.reports import losses, privacy_answer, summary

@@ -35,8 +35,8 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import UserTable
-from p2p_labeldp.data.user_tables.csv_reader import parse
-from p2p_labeldp.data.user_tables.file_kinds import content
+from p2p_labeldp.data.user_tables.files.csv_reader import parse
+from p2p_labeldp.data.user_tables.files.file_kinds import content
 from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.engines.peer_source import unwatched

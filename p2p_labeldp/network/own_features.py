@@ -24,7 +24,7 @@ from typing import Protocol
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.data.user_tables import column_description, own_row
 from p2p_labeldp.data.user_tables.column_description import Columns
-from p2p_labeldp.data.user_tables.column_readings import NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.own_row import Converted, OtherNames, OwnRow
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, MalformedMessage
 from p2p_labeldp.events import Name

@@ -41,7 +41,7 @@ from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.wire import decode_payload
 
 RECEIPT_KIND = "receipt"
-MAX_FEATURES = 100_000  # in one report; a table (`user_tables.records`) and a study (`sites.limits`) allow fewer
+MAX_FEATURES = 100_000  # in one report; a table (`user_tables.files.records`) and a study (`sites.limits`) allow fewer
 LARGEST_FEATURE = 1e150  # as in clustering: squares stay finite, so that one report cannot break the training
 
 

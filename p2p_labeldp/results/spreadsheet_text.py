@@ -4,8 +4,8 @@ import csv
 import io
 from collections.abc import Iterable, Mapping, Sequence
 
-from p2p_labeldp.data.user_tables.column_readings import is_missing
-from p2p_labeldp.data.user_tables.number_formats import number
+from p2p_labeldp.data.user_tables.columns.column_readings import is_missing
+from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.wording import printable
 
 FORMULA = ("=", "+", "-", "@", "\t", "\r", "＝", "＋", "－", "＠")

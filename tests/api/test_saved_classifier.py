@@ -10,7 +10,7 @@ from support.results.scikit_learn_tools import check_tools
 
 from p2p_labeldp import ConfigurationError, load_model
 from p2p_labeldp.cli import main
-from p2p_labeldp.data.user_tables.column_readings import NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.learning.erm import MODELS
 
 pd = pytest.importorskip("pandas")

@@ -157,7 +157,7 @@ from p2p_labeldp.facts import *
 
 assert callable(new.sweep) and p2p_labeldp.studies.measuring is new
 assert p2p_labeldp.measuring.kept.Kept is new.SavedRows
-assert reading.__name__ == reading.__spec__.name == "p2p_labeldp.data.user_tables.csv_reader"
+assert reading.__name__ == reading.__spec__.name == "p2p_labeldp.data.user_tables.files.csv_reader"
 assert Fact is Event
 assert importlib.util.find_spec("p2p_labeldp.studies.nothing") is None
 """

@@ -31,8 +31,8 @@ DEPLOYING = "deploy learner manifest open_round()"
 EXCEPTIONS = {
     "it is no message, but SQL, markup, a pattern or the command line of a process": [
         ("api.frames.Tabular", "style=", ANYONE),
-        ("data.user_tables.csv_reader.parse", "sep=", ANYONE),
-        ("data.user_tables.revealing_columns._CHOICE", "choice=", ANYONE),
+        ("data.user_tables.files.csv_reader.parse", "sep=", ANYONE),
+        ("data.user_tables.disclosure.revealing_columns._CHOICE", "choice=", ANYONE),
         ("deployment.compose.SHARD_OPTIONS", "--state", ANYONE),
         ("learning.erm.reporting_limit", "status=", ANYONE),
         ("network.monitoring.CONTENT_TYPE", "charset= version=", ANYONE),
@@ -55,7 +55,7 @@ EXCEPTIONS = {
         ("api.released_labels.ReleasedLabels", "scoring=", ANYONE),
         ("data.user_tables.findings.LOST_BY_PANDAS", "keep_default_na=", ANYONE),
         ("api.simulated._TEXT_WARNING", "labels=", "open_round()"),
-        ("data.user_tables.file_kinds._NO_TABLE", "index=", ANYONE),
+        ("data.user_tables.files.file_kinds._NO_TABLE", "index=", ANYONE),
         ("optional.nodes.node_checks.build_codec", "tag=", ANYONE),
     ],
     "it is part of the next command": [
@@ -101,9 +101,9 @@ EXCEPTIONS = {
     "the caller uses this code, but not this text": [
         ("cli.options.data_source.", "--csv", "join learner look manifest predict"),
         ("config.unused_keys.refuse_saved", "--set", "join predict"),
-        ("data.user_tables.decimal_signs._by_separator", "--decimal", ANYONE),
-        ("data.user_tables.decimal_signs.", "--decimal", "peer shard"),
-        ("data.user_tables.number_columns._units", "--leave-out", "peer predict shard"),
+        ("data.user_tables.columns.decimal_signs._by_separator", "--decimal", ANYONE),
+        ("data.user_tables.columns.decimal_signs.", "--decimal", "peer shard"),
+        ("data.user_tables.columns.number_columns._units", "--leave-out", "peer predict shard"),
         ("data.user_tables.own_row._number", "--keep", "shard"),
         ("experiment.early_warnings.", "adversary= cluster_size= epsilon=", "sweep()"),
         ("reports.privacy_answer._MALICIOUS", "adversary=", "sweep()"),
@@ -128,7 +128,7 @@ EXCEPTIONS = {
     "the caller's file has a key for the option": [
         ("", "--colluders --max-colluder-epsilon --max-epsilon --max-local-epsilon", "shard"),
         ("", "--label-id --learner --listen --updates", "shard"),
-        ("data.user_tables.label_column.CLASSES_OPTION", "classes=", "measure() run() sweep()"),
+        ("data.user_tables.columns.label_column.CLASSES_OPTION", "classes=", "measure() run() sweep()"),
         ("experiment.default_count.is_suggested", "clusters=", "sweep()"),
     ],
 }

@@ -9,7 +9,7 @@ import pytest
 from support.inputs.stored_events import ME, joined
 
 from p2p_labeldp.data.user_tables import column_description, own_row
-from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, NumberColumn
 from p2p_labeldp.data.user_tables.own_row import OwnRow
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Outcome

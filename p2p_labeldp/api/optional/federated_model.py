@@ -20,8 +20,8 @@ from p2p_labeldp.api.fitted_classifier import ResultWithModel
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables.cells import cell_text
-from p2p_labeldp.data.user_tables.column_readings import Floats
-from p2p_labeldp.data.user_tables.spellings import normalised
+from p2p_labeldp.data.user_tables.columns.column_readings import Floats
+from p2p_labeldp.data.user_tables.columns.spellings import normalised
 from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
 from p2p_labeldp.optional.updates import advice, given_rows, saved_run, updates_summary, updates_table
 from p2p_labeldp.optional.updates.shared_result import Finished, SharedResult

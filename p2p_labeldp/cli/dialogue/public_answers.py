@@ -14,7 +14,7 @@ from p2p_labeldp.cli.dialogue.typed_choices import guess_choice, match_choice
 from p2p_labeldp.data.user_tables import own_row
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.column_description import Columns
-from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, ColumnReading, NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ColumnReading, NumberColumn
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.wording import counted
 

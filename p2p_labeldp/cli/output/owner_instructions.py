@@ -21,7 +21,7 @@ from p2p_labeldp.cli.output import next_commands, owner_limits
 from p2p_labeldp.data import class_lists, datasets
 from p2p_labeldp.data.user_tables import TableReading, column_description
 from p2p_labeldp.data.user_tables.column_description import describe_allowed_values, has_median, quote, quote_list
-from p2p_labeldp.data.user_tables.column_readings import NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.own_row import BLANK
 from p2p_labeldp.experiment import PreparedRun
 from p2p_labeldp.experiment.real_round import public_round

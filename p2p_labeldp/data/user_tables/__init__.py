@@ -2,26 +2,12 @@
 
 The file is read as text, a conversion is chosen for each column, and the columns are converted to numbers:
 
-- ``table_files``: a file of any kind; ``file_kinds`` unpacks it, ``csv_reader``, ``workbooks`` and ``statistics_files``
-  read it, ``table_layout`` finds the header, ``other_lines`` removes totals and footnotes, ``hidden_cells`` finds
-  the rows and columns that a workbook hides, ``sheet_surveys`` its size and its percentages
-- ``header_evidence``: tells a header from a person's row
-- ``encodings`` finds the encoding of a text file, and ``records`` collects its lines into ``rows``, the table as text,
-  whose columns are stored as ``cells``
+- ``files/`` reads a file into ``rows``, the table as text, whose columns are stored as ``cells``
 - ``choices``: the user's options for reading; ``findings``: notes and questions, which ``merged_notes`` shortens
-- ``feature_columns`` and ``label_column``: decide how each column is read, or ask the user; ``index_columns``
-  and ``identifier_columns`` find the columns that only number the rows; ``number_columns`` finds the numbers that mean
-  "missing", such as 999
-- ``decisions``: the input and result of these functions; ``category_columns`` reads categories, and ``spellings`` finds
-  those that mean the same; ``number_formats`` parses numbers, and ``decimal_signs`` tells 1.5 from 1,5
-- ``column_readings`` and ``table_reading``: these decisions as a record that can be saved and applied to new rows;
-  ``dates`` recognises a known date in another format
+- ``columns/`` decides how each column is read; ``table_reading`` records that, to be saved and applied to new rows
 - ``column_description`` and ``own_row``: that record as a learner sends it, and one person's values converted by it;
   ``own_separators`` decides what that person means by 45.000
-- ``disclosure_warnings``: what the table may reveal; ``revealing_columns`` finds columns that give some labels away,
-  and ``label_ranges`` those whose ranges give most labels
-- ``repeated_people``: the warning about several rows of one person; ``person_codes`` finds their codes by the values
-- ``personal_columns`` and ``published_cells``: names and addresses in a small table, and which cells a learner shows
+- ``disclosure/``: what the table may reveal
 - ``unused_readings`` and ``vector_advice``: what to tell the user about a ``--read`` without effect, and about vectors
 - ``ready_command``: the ``run`` command that ``look`` suggests
 - ``printed_names``: finds a column or a class whose name was copied from the output
@@ -40,15 +26,15 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables.choices import Choices
-    from p2p_labeldp.data.user_tables.disclosure_warnings import diagnostics
+    from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import diagnostics
+    from p2p_labeldp.data.user_tables.files.table_files import read
     from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable
     from p2p_labeldp.data.user_tables.table import NAME, Look, UserTable, from_arrays, load, look
-    from p2p_labeldp.data.user_tables.table_files import read
     from p2p_labeldp.data.user_tables.table_reading import NewRows, TableReading
 
 __all__ = ["NAME", "Choices", "ColumnSummary", "Finding", "Look", "NewRows", "TableReading", "UnsettledTable"]
 __all__ += ["UserTable", "diagnostics", "from_arrays", "load", "look", "read"]
-_HOMES = ("choices", "findings", "table_reading", "table", "table_files", "disclosure_warnings")
+_HOMES = ("choices", "findings", "table_reading", "table", "files.table_files", "disclosure.disclosure_warnings")
 
 
 def __getattr__(name: str) -> Any:

@@ -9,10 +9,10 @@ from dataclasses import dataclass, field
 from typing import cast
 
 from p2p_labeldp.data.user_tables.cells import cleaned
+from p2p_labeldp.data.user_tables.columns.spellings import folded
 from p2p_labeldp.data.user_tables.findings import Finding, quoted, short, table_error
 from p2p_labeldp.data.user_tables.printed_names import texts_named
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.spellings import folded
 from p2p_labeldp.errors import ConfigurationError, warn_caller
 from p2p_labeldp.plain_values import classes_in
 from p2p_labeldp.remedies import Wording

@@ -8,8 +8,8 @@ from collections.abc import Iterator, Sequence
 
 import msgspec
 
-from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, ColumnReading, NumberColumn
-from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
+from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ColumnReading, NumberColumn
+from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
 from p2p_labeldp.errors import MalformedMessage
 
 Columns = tuple[ColumnReading, ...]

@@ -15,12 +15,12 @@ from typing import TypeAlias
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.user_tables import csv_reader, table_layout
 from p2p_labeldp.data.user_tables.choices import Choices, chosen_rows
-from p2p_labeldp.data.user_tables.file_kinds import Content, content
+from p2p_labeldp.data.user_tables.columns.label_column import checked_name
+from p2p_labeldp.data.user_tables.files import csv_reader, table_layout
+from p2p_labeldp.data.user_tables.files.file_kinds import Content, content
+from p2p_labeldp.data.user_tables.files.records import Body, Record, collected
 from p2p_labeldp.data.user_tables.findings import UnsettledTable, table_error
-from p2p_labeldp.data.user_tables.label_column import checked_name
-from p2p_labeldp.data.user_tables.records import Body, Record, collected
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import MIN_ROWS
 from p2p_labeldp.errors import ConfigurationError
@@ -68,11 +68,11 @@ def of_content(found: Content, *, label: str, choices: Choices, share: float, wo
     if found.kind == "text":
         body = csv_reader.body_of(found.data, encoding=choices.encoding, separator=choices.separator, label=label)
     elif found.kind == "workbook":
-        from p2p_labeldp.data.user_tables.workbooks import body_of
+        from p2p_labeldp.data.user_tables.files.workbooks import body_of
 
         body = body_of(found, sheet=choices.sheet, label=label)
     else:  # such a file states its columns, and has no lines other than rows
-        from p2p_labeldp.data.user_tables.statistics_files import read_statistics_file
+        from p2p_labeldp.data.user_tables.files.statistics_files import read_statistics_file
 
         return of_rows(read_statistics_file(found), share=share, words=words)
     return _of_body(body, label=label, choices=choices, share=share, words=words)

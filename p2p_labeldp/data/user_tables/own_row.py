@@ -30,8 +30,14 @@ from p2p_labeldp.data.user_tables.column_description import (
     quote,
     quote_list,
 )
-from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, ColumnReading, Floats, NumberColumn, is_missing
-from p2p_labeldp.data.user_tables.number_formats import number
+from p2p_labeldp.data.user_tables.columns.column_readings import (
+    CategoryColumn,
+    ColumnReading,
+    Floats,
+    NumberColumn,
+    is_missing,
+)
+from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.own_separators import Habits, chosen_sign
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table_reading import TableReading

@@ -13,9 +13,9 @@ from dataclasses import dataclass
 import numpy as np
 
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.column_readings import ColumnReading, NumberColumn
-from p2p_labeldp.data.user_tables.decimal_signs import evident_signs
-from p2p_labeldp.data.user_tables.number_formats import signs
+from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, NumberColumn
+from p2p_labeldp.data.user_tables.columns.decimal_signs import evident_signs
+from p2p_labeldp.data.user_tables.columns.number_formats import signs
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -10,7 +10,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
-from p2p_labeldp.data.user_tables.spellings import folded, normalised
+from p2p_labeldp.data.user_tables.columns.spellings import folded, normalised
 from p2p_labeldp.wording import printable, straightened, unescaped, without_invisible
 
 _ELLIPSIS = "..."

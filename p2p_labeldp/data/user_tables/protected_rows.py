@@ -14,7 +14,6 @@ import msgspec
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.user_tables import repeated_people
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import (
     READ,
@@ -24,15 +23,22 @@ from p2p_labeldp.data.user_tables.choices import (
     check_column,
     column_choices,
 )
-from p2p_labeldp.data.user_tables.column_readings import UNKNOWN, CategoryColumn, ColumnReading, Floats, NumberColumn
-from p2p_labeldp.data.user_tables.dates import same_dates
+from p2p_labeldp.data.user_tables.columns.column_readings import (
+    UNKNOWN,
+    CategoryColumn,
+    ColumnReading,
+    Floats,
+    NumberColumn,
+)
+from p2p_labeldp.data.user_tables.columns.dates import same_dates
+from p2p_labeldp.data.user_tables.columns.label_column import FIELD, MAX_MISSING, checked_name, labelled_rows
+from p2p_labeldp.data.user_tables.columns.number_columns import like_an_identifier
+from p2p_labeldp.data.user_tables.columns.spellings import normalised
+from p2p_labeldp.data.user_tables.disclosure import repeated_people
+from p2p_labeldp.data.user_tables.files.records import check_features
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, about_several_rows, quoted, saved_notes
-from p2p_labeldp.data.user_tables.label_column import FIELD, MAX_MISSING, checked_name, labelled_rows
-from p2p_labeldp.data.user_tables.number_columns import like_an_identifier
 from p2p_labeldp.data.user_tables.printed_names import class_places
-from p2p_labeldp.data.user_tables.records import check_features
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.spellings import normalised
 from p2p_labeldp.data.user_tables.table import UserTable, look_at
 from p2p_labeldp.data.user_tables.table_reading import TableReading
 from p2p_labeldp.errors import ConfigurationError

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from p2p_labeldp.data import class_lists
 from p2p_labeldp.data.user_tables.choices import Choices
-from p2p_labeldp.data.user_tables.disclosure_warnings import EQUAL_ROWS, disclosures
+from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import EQUAL_ROWS, disclosures
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.table import Look
 from p2p_labeldp.errors import ConfigurationError

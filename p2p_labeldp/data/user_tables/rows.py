@@ -9,8 +9,8 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.columns.spellings import folded
 from p2p_labeldp.data.user_tables.printed_names import PrintedColumns
-from p2p_labeldp.data.user_tables.spellings import folded
 from p2p_labeldp.wording import straightened
 
 _MOST_PLACES = 10  # lines that one message names

@@ -15,15 +15,7 @@ from p2p_labeldp import randomness
 from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.data.datasets.split import Split, check_test_share
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.data.user_tables import (
-    disclosure_warnings,
-    feature_columns,
-    label_column,
-    table_files,
-    unused_readings,
-    vector_advice,
-)
-from p2p_labeldp.data.user_tables.category_columns import FREE_TEXT
+from p2p_labeldp.data.user_tables import unused_readings, vector_advice
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.choices import (
     READ,
@@ -33,6 +25,12 @@ from p2p_labeldp.data.user_tables.choices import (
     chosen_rows,
     column_choices,
 )
+from p2p_labeldp.data.user_tables.columns import feature_columns, label_column
+from p2p_labeldp.data.user_tables.columns.category_columns import FREE_TEXT
+from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
+from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings
+from p2p_labeldp.data.user_tables.files import table_files
+from p2p_labeldp.data.user_tables.files.table_layout import unique
 from p2p_labeldp.data.user_tables.findings import (
     FIELD,
     ColumnSummary,
@@ -42,9 +40,7 @@ from p2p_labeldp.data.user_tables.findings import (
     table_error,
     worded_notes,
 )
-from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.table_layout import unique
 from p2p_labeldp.data.user_tables.table_reading import TableReading
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.randomness import Stream

@@ -17,20 +17,21 @@ from functools import partial
 
 import numpy as np
 
-from p2p_labeldp.data.user_tables import divided_rows, table_files
+from p2p_labeldp.data.user_tables import divided_rows
 from p2p_labeldp.data.user_tables.choices import Choices, check_column, column_choices, columns_named
-from p2p_labeldp.data.user_tables.column_readings import NumberColumn
-from p2p_labeldp.data.user_tables.decimal_signs import evident_signs
-from p2p_labeldp.data.user_tables.encodings import shows_encoding, text_of
-from p2p_labeldp.data.user_tables.file_kinds import SHEET, Content, content
+from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
+from p2p_labeldp.data.user_tables.columns.decimal_signs import evident_signs
+from p2p_labeldp.data.user_tables.columns.label_column import FIELD as LABEL
+from p2p_labeldp.data.user_tables.columns.label_column import checked_name
+from p2p_labeldp.data.user_tables.columns.spellings import normalised
+from p2p_labeldp.data.user_tables.files import table_files
+from p2p_labeldp.data.user_tables.files.encodings import shows_encoding, text_of
+from p2p_labeldp.data.user_tables.files.file_kinds import SHEET, Content, content
+from p2p_labeldp.data.user_tables.files.table_layout import names_found
 from p2p_labeldp.data.user_tables.findings import FIELD, UnsettledTable, as_key, quoted
-from p2p_labeldp.data.user_tables.label_column import FIELD as LABEL
-from p2p_labeldp.data.user_tables.label_column import checked_name
 from p2p_labeldp.data.user_tables.printed_names import visible_form
 from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.spellings import normalised
-from p2p_labeldp.data.user_tables.table_layout import names_found
 from p2p_labeldp.data.user_tables.table_reading import TableReading
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.remedies import Wording, joined

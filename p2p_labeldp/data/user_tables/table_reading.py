@@ -18,7 +18,7 @@ import numpy.typing as npt
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import ColumnChoice
-from p2p_labeldp.data.user_tables.column_readings import (
+from p2p_labeldp.data.user_tables.columns.column_readings import (
     MAX_NAMED,
     UNKNOWN,
     CategoryColumn,
@@ -26,13 +26,13 @@ from p2p_labeldp.data.user_tables.column_readings import (
     Floats,
     NumberColumn,
 )
-from p2p_labeldp.data.user_tables.dates import same_dates
-from p2p_labeldp.data.user_tables.decimal_signs import decimal_signs
-from p2p_labeldp.data.user_tables.decisions import Column
+from p2p_labeldp.data.user_tables.columns.dates import same_dates
+from p2p_labeldp.data.user_tables.columns.decimal_signs import decimal_signs
+from p2p_labeldp.data.user_tables.columns.decisions import Column
+from p2p_labeldp.data.user_tables.columns.number_columns import known_numbers
+from p2p_labeldp.data.user_tables.columns.number_formats import number
+from p2p_labeldp.data.user_tables.files.records import check_features
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, table_error
-from p2p_labeldp.data.user_tables.number_columns import known_numbers
-from p2p_labeldp.data.user_tables.number_formats import number
-from p2p_labeldp.data.user_tables.records import check_features
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.remedies import plainly
 

@@ -5,10 +5,10 @@ The warnings quote the options, and so cells of the table. They go to the screen
 
 from collections.abc import Iterable, Iterator
 
-from p2p_labeldp.data.user_tables.category_columns import GROUP_THE_VALUES
 from p2p_labeldp.data.user_tables.choices import ColumnChoice, column_choices
+from p2p_labeldp.data.user_tables.columns.category_columns import GROUP_THE_VALUES
+from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding
-from p2p_labeldp.data.user_tables.number_formats import number
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import warn_caller
 

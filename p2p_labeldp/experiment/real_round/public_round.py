@@ -25,8 +25,11 @@ from p2p_labeldp.data.clustering import Clustered, Clustering
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.data.user_tables import TableReading, feature_columns, published_cells, table_layout
-from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
+from p2p_labeldp.data.user_tables import TableReading
+from p2p_labeldp.data.user_tables.columns import feature_columns
+from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, NumberColumn
+from p2p_labeldp.data.user_tables.disclosure import published_cells
+from p2p_labeldp.data.user_tables.files import table_layout
 from p2p_labeldp.data.user_tables.findings import about_several_rows
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import cluster_remarks, config_checks, fitted_clusters, preparation, suggested_clusters

@@ -12,12 +12,13 @@ import numpy.typing as npt
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.labels import Example
-from p2p_labeldp.data.user_tables import Choices, NewRows, TableReading, UnsettledTable, disclosure_warnings
+from p2p_labeldp.data.user_tables import Choices, NewRows, TableReading, UnsettledTable
 from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS, ColumnChoice, check_column, chosen_rows
-from p2p_labeldp.data.user_tables.column_readings import NumberColumn
-from p2p_labeldp.data.user_tables.feature_columns import Features
+from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
+from p2p_labeldp.data.user_tables.columns.feature_columns import Features
+from p2p_labeldp.data.user_tables.columns.label_column import labelled_rows
+from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings
 from p2p_labeldp.data.user_tables.findings import FIELD, Finding, quoted, table_error
-from p2p_labeldp.data.user_tables.label_column import labelled_rows
 from p2p_labeldp.data.user_tables.printed_names import class_places
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError

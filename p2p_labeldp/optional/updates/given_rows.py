@@ -9,24 +9,17 @@ from typing import Any
 
 import numpy as np
 
-from p2p_labeldp.data.user_tables import (
-    Choices,
-    TableReading,
-    disclosure_warnings,
-    divided_rows,
-    label_column,
-    protected_rows,
-    repeated_people,
-    vector_advice,
-)
+from p2p_labeldp.data.user_tables import Choices, TableReading, divided_rows, protected_rows, vector_advice
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
-from p2p_labeldp.data.user_tables.column_readings import Floats, NumberColumn
+from p2p_labeldp.data.user_tables.columns import label_column
+from p2p_labeldp.data.user_tables.columns.column_readings import Floats, NumberColumn
+from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
+from p2p_labeldp.data.user_tables.columns.spellings import normalised
+from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, repeated_people
+from p2p_labeldp.data.user_tables.files.table_layout import unique
 from p2p_labeldp.data.user_tables.findings import Finding, about_several_rows
-from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.spellings import normalised
 from p2p_labeldp.data.user_tables.table import category_options, rows_of
-from p2p_labeldp.data.user_tables.table_layout import unique
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.updates import table_split
 from p2p_labeldp.optional.updates.public_rows import PublicRows, Source

@@ -17,8 +17,8 @@ import numpy.typing as npt
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import Choices, TableReading, UserTable, protected_rows, unused_readings
-from p2p_labeldp.data.user_tables.column_readings import Floats, NumberColumn
-from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
+from p2p_labeldp.data.user_tables.columns.column_readings import Floats, NumberColumn
+from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.remedies import plain_words
 

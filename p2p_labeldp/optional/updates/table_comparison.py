@@ -12,7 +12,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables import Choices, Look, protected_rows, table_pairs
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.column_readings import UNKNOWN, CategoryColumn, NumberColumn, missing_texts
+from p2p_labeldp.data.user_tables.columns.column_readings import UNKNOWN, CategoryColumn, NumberColumn, missing_texts
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, short
 from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.optional.updates import table_split

@@ -7,7 +7,7 @@ from support.commands.scripted_dialogue import AGE, ScriptedTerminal
 
 from p2p_labeldp.cli.dialogue import public_answers
 from p2p_labeldp.cli.dialogue.quoting import quote
-from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, NumberColumn
 
 POSE = "Number of your private answer (hidden)"
 BLANKS = "\u3164\u115f\u2800\uffa0\u00a0\u3000\u200b\u202e\ufe0f\u034f\u2028"

@@ -13,7 +13,7 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.cli.output import owner_instructions, owner_limits, peer_ending
 from p2p_labeldp.cli.output.owner_instructions import Joining
 from p2p_labeldp.data.user_tables import TableReading
-from p2p_labeldp.data.user_tables.column_readings import NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.events import Ended, Outcome, Reason
 from p2p_labeldp.experiment.real_round import deployed_learner, learner_start
 from p2p_labeldp.optional.updates import deployed_learner as update_learner

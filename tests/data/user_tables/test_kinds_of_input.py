@@ -262,7 +262,7 @@ def test_one_row_is_too_few(tmp_path, label):
 
 
 def test_too_many_columns_and_too_many_features_for_the_rows_are_refused(look, tmp_path, monkeypatch):
-    monkeypatch.setattr("p2p_labeldp.data.user_tables.records.MAX_CELLS", 10 * ROWS)
+    monkeypatch.setattr("p2p_labeldp.data.user_tables.files.records.MAX_CELLS", 10 * ROWS)
     with pytest.raises(ConfigurationError, match=r"\b10 features.* 60 rows"):
         look(cells(*"abcdefghij"))
     with pytest.raises(ConfigurationError, match="50,001 columns"):

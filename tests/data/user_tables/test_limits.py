@@ -6,7 +6,8 @@ import pytest
 from support.inputs.table_formats import named, saved
 
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.data.user_tables import csv_reader, hidden_cells, number_formats, records, statistics_files, workbooks
+from p2p_labeldp.data.user_tables.columns import number_formats
+from p2p_labeldp.data.user_tables.files import csv_reader, hidden_cells, records, statistics_files, workbooks
 from p2p_labeldp.errors import ConfigurationError
 
 COLUMNS = {"age": [30 + i * 7 % 41 for i in range(40)], "ward": list("abcd") * 10, "state": ["ill", "well"] * 20}

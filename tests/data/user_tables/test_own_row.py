@@ -12,9 +12,10 @@ from hypothesis import strategies as st
 from support import depth
 
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.data.user_tables import TableReading, column_description, feature_columns
+from p2p_labeldp.data.user_tables import TableReading, column_description
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
+from p2p_labeldp.data.user_tables.columns import feature_columns
+from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, NumberColumn
 from p2p_labeldp.data.user_tables.own_row import BLANK, OtherNames, OwnRow, converted, unlikely_rows
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage
 from p2p_labeldp.protocol.messages import MAX_READING_BYTES

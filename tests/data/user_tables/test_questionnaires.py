@@ -3,7 +3,7 @@
 import pytest
 
 from p2p_labeldp.data.user_tables import Choices
-from p2p_labeldp.data.user_tables.csv_reader import parse
+from p2p_labeldp.data.user_tables.files.csv_reader import parse
 from p2p_labeldp.data.user_tables.table import look_at
 from p2p_labeldp.errors import ConfigurationError
 

@@ -13,8 +13,8 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.cli.look import page_of
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices, ready_command
+from p2p_labeldp.data.user_tables.columns.number_formats import signs
 from p2p_labeldp.data.user_tables.findings import saved_notes
-from p2p_labeldp.data.user_tables.number_formats import signs
 
 
 def of(*texts):

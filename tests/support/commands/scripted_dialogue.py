@@ -6,7 +6,7 @@ from dataclasses import replace
 from p2p_labeldp.cli.dialogue import conversation, participation, preview
 from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.data.user_tables import column_description
-from p2p_labeldp.data.user_tables.column_readings import NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.events import Ended, Outcome, exported
 from p2p_labeldp.protocol.peer import public_events
 from p2p_labeldp.runtime.address import Address

@@ -14,7 +14,7 @@ from p2p_labeldp import config, experiment
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
-from p2p_labeldp.data.user_tables.column_readings import NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.engines.virtual import VirtualNetwork
 from p2p_labeldp.events import Accepted, Ended, Event, Listed, Outcome, Reason
 from p2p_labeldp.experiment.real_round.deployed_result import learn_from_sites

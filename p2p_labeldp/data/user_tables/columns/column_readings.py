@@ -1,0 +1,226 @@
+"""Rules that convert one column to features. They can be saved, as a part of a ``TableReading``."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from itertools import repeat
+from types import MappingProxyType
+from typing import TypeAlias
+
+import msgspec
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER, number, unit_of
+from p2p_labeldp.data.user_tables.columns.spellings import normalised
+from p2p_labeldp.wording import straightened
+
+MISSING = frozenset({
+    *("", "na", "n/a", "nan", "null", "?", ".", "-", "--"),
+    *("#n/a", "#div/0!", "#ref!", "#value!", "#name?", "#num!", "#null!"),  # errors of spreadsheets
+})  # fmt: skip
+"""Texts that mean a missing value, in lower case."""
+
+MISSING_NUMBERS = frozenset({
+    *("unknown", "missing", "not known", "not available", "not recorded", "n.a.", "unbekannt", "fehlt", "fehlend"),
+    *("keine angabe", "k.a.", "k. a.", "inconnu", "desconocido", "sconosciuto"),
+})  # fmt: skip
+"""Words that mean a missing value in a numeric column, in lower case. In a text column they can be a category."""
+
+MISSING_FOR_PANDAS = frozenset({"None", "NA", "N/A", "n/a", "#N/A", "#NA", "<NA>", "NULL", "null", "NaN", "nan"})
+"""Texts that ``pandas.read_csv`` turns into missing values by default."""
+
+_PLAIN_GAPS = frozenset(text for text in MISSING if not text.strip(".-"))
+
+Floats: TypeAlias = npt.NDArray[np.float64]
+MAX_NAMED = 10  # unreadable texts that are reported per column
+UNKNOWN = float(np.inf)
+"""Placeholder for a cell that cannot be converted. No real feature has this value."""
+
+
+def is_missing(cell: str) -> bool:
+    """Returns whether a cell of a feature holds no value."""
+    return len(cell) < 8 and cell.lower() in MISSING
+
+
+def missing_texts(cells: Cells, said: Mapping[str, str] = MappingProxyType({})) -> npt.NDArray[np.bool_]:
+    """Returns a mask of the ``cells.texts`` that mean a missing value. ``said`` maps texts to their replacements."""
+    if said or not cells.plain:
+        gaps = [said[text] == "" if text in said else is_missing(text) for text in cells.texts]
+        return np.array(gaps, dtype=np.bool_)
+    return np.array([text in _PLAIN_GAPS for text in cells.texts], dtype=np.bool_)
+
+
+class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", tag="number"):
+    """Rules that convert a numeric column to features.
+
+    Args:
+        name: Name of the column, and of its feature.
+        decimal: The decimal sign of the column; empty if it differs from text to text.
+        texts: Numbers that the user gave for particular cell texts; None means missing. They override all other rules.
+            A text that is a number stands for all its spellings, such as 999 and 999.0.
+        median: Median of the known values. It replaces missing ones.
+        marked: Whether a second feature, ``NAME missing``, marks the missing values.
+        unit: Unit of the values; empty if they have none. A cell in another unit is not converted. None if it is not
+            known, as in models of version 0.1.0. These read a workbook's 25% as 0.25.
+        range: Smallest and largest known value; None if they are not known.
+        usual: The same for a column without a ``range``, whose numbers are used as they are. A person's value far
+            outside it only causes a warning. It is a key of its own, because peers of 0.6.0 enforce a ``range``.
+    """
+
+    name: str
+    decimal: str = "."
+    texts: dict[str, float | None] = {}
+    median: float = 0.0
+    marked: bool = False
+    unit: str | None = None
+    range: tuple[float, float] | None = None
+    usual: tuple[float, float] | msgspec.UnsetType = msgspec.UNSET
+
+    @property
+    def features(self) -> tuple[str, ...]:
+        """Names of the features that come from this column."""
+        return (self.name, f"{self.name} missing") if self.marked else (self.name,)
+
+    @property
+    def extremes(self) -> tuple[float, float] | None:
+        """Smallest and largest known value, from ``range`` or ``usual``."""
+        return self.range or self.usual or None
+
+    def values(self, cells: Cells, decimal: str | None = None) -> Floats:
+        """Returns one number for each of ``cells.texts``: NaN if missing, ``UNKNOWN`` if it cannot be converted.
+
+        ``decimal`` is the decimal sign of ``cells``. Default: that of the training table.
+        """
+        decimal = self.decimal if decimal is None else decimal
+        values = _plain_values(cells.texts, decimal) if cells.plain else None
+        if values is None:
+            typed = [False] * len(cells.texts) if cells.typed is None else cells.typed.tolist()
+            values = np.array(list(map(self._value, cells.texts, typed, repeat(decimal))), dtype=np.float64)
+        if not self.texts:
+            return values
+        forms = {number(text, self.decimal) or number(text, ""): value for text, value in self.texts.items()}
+        codes = {form.value: value for form, value in forms.items() if form and not form.limit}
+        given = map(self.texts.get, cells.texts, (codes.get(value, value) for value in values.tolist()))
+        return np.array(list(given), dtype=np.float64)  # None becomes NaN
+
+    def outside(self, values: Floats) -> npt.NDArray[np.bool_]:
+        """Returns a mask of the values far outside ``range``: by half its width, or below a tenth of its minimum."""
+        return _far_outside(self.range, values)
+
+    def unusual(self, values: Floats) -> npt.NDArray[np.bool_]:
+        """Like ``outside``, but also for a column that only has ``usual`` values."""
+        return _far_outside(self.extremes, values)
+
+    def _value(self, text: str, typed: bool, decimal: str) -> float:
+        decimal = "." if typed else decimal
+        if decimal != "," or "." not in text:
+            try:  # most cells; the rules below take ten times as long
+                value = float(text)
+            except ValueError:
+                pass
+            else:
+                if abs(value) < MAX_NUMBER and "_" not in text:
+                    return value
+        if is_missing(text) or text.casefold() in MISSING_NUMBERS:
+            return np.nan
+        read = number(text, decimal)
+        if read is None or (read.unit and self.unit and unit_of(read.unit) != unit_of(self.unit)):
+            return UNKNOWN
+        fractions = typed if self.unit is None else not self.unit and self.range and self.range[1] <= 1
+        if read.unit == "%" and fractions:
+            return float(f"{text[:-1]}e-2") if typed else read.value / 100  # the first is exactly what the file holds
+        return read.value
+
+    def columns(self, cells: Cells, values: Floats | None = None) -> list[Floats]:
+        """Converts the column to one array per feature. Cells that are not numbers become ``UNKNOWN``.
+
+        ``values`` is the result of the method ``values`` for this column, if it is already known.
+        """
+        values = self.values(cells) if values is None else values
+        gaps = np.isnan(values)
+        filled = np.where(gaps, self.median, values)[cells.codes]
+        return [filled, gaps.astype(np.float64)[cells.codes]] if self.marked else [filled]
+
+
+def _far_outside(extremes: tuple[float, float] | None, values: Floats) -> npt.NDArray[np.bool_]:
+    low, high = extremes or (-np.inf, np.inf)
+    lowest = max(low - (high - low) / 2, low / 10 if low > 0 else -np.inf)
+    return np.isfinite(values) & ((values < lowest) | (values > high + (high - low) / 2))
+
+
+def _plain_values(texts: list[str], decimal: str) -> Floats | None:
+    """Fast path: parses all texts with ``float``, empty ones as NaN. Returns None if any needs the full parser."""
+    if decimal == "," and any("." in text for text in texts):
+        return None
+    try:
+        values = np.array([float(text or "nan") for text in texts], dtype=np.float64)
+    except ValueError:
+        return None
+    return None if (np.abs(values) >= MAX_NUMBER).any() else values
+
+
+class CategoryColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", tag="category"):
+    """A categorical column. Each category becomes a 0/1 feature; exactly two categories share a single feature.
+
+    Args:
+        name: Name of the column.
+        categories: The texts, in the order of the features.
+        texts: Maps other spellings to their category, or to an empty string for a missing value.
+        gaps: Whether missing values are a category, which is the last one.
+    """
+
+    name: str
+    categories: tuple[str, ...]
+    texts: dict[str, str] = {}
+    gaps: bool = False
+
+    @property
+    def features(self) -> tuple[str, ...]:
+        """Names of the features that come from this column."""
+        first = 1 if len(self.categories) == 2 else 0
+        return tuple(f"{self.name}={category}" for category in self.categories[first:])
+
+    def places(self, cells: Cells) -> npt.NDArray[np.int64]:
+        """Returns the index of the category of each of ``cells.texts``, or -1 for an unknown text."""
+        place = {category: i for i, category in enumerate(self.categories)}
+        missing = len(self.categories) - 1 if self.gaps else -1
+        # New rows can have further spellings. Where case tells categories apart, only the exact text counts.
+        loose = {normalised(category): i for category, i in place.items()}
+        if len(loose) < len(place):
+            loose = {}
+        meant = [self.texts.get(text, text) for text in cells.texts]
+        positions = [
+            place.get(text, missing if is_missing(text) else loose.get(normalised(text), -1)) for text in meant
+        ]
+        alike = self._look_alikes()
+        positions = [
+            alike.get(normalised(straightened(text)), -1) if i < 0 else i
+            for text, i in zip(meant, positions, strict=True)
+        ]
+        return np.array(positions, dtype=np.int64)
+
+    def _look_alikes(self) -> dict[str, int]:
+        """Maps each category without its typography to its index, or to -1 if another one looks the same."""
+        places: dict[str, int] = {}
+        for place, category in enumerate(self.categories):
+            key = normalised(straightened(category))
+            places[key] = -1 if key in places else place
+        return places
+
+    def columns(self, cells: Cells, *, others: bool = False) -> list[Floats]:
+        """One-hot encodes the column, with one array per feature. Cells of an unseen category become ``UNKNOWN``.
+
+        With ``others`` they are none of the categories instead: all zeros, or 0.5 if two categories share a feature.
+        """
+        places = self.places(cells)
+        first = 1 if len(self.categories) == 2 else 0
+        unseen = first / 2 if others else UNKNOWN
+        return [
+            np.where(places < 0, unseen, (places == i).astype(np.float64))[cells.codes]
+            for i in range(first, len(self.categories))
+        ]
+
+
+ColumnReading: TypeAlias = NumberColumn | CategoryColumn

@@ -1,0 +1,201 @@
+"""Decides how each feature column of a table is read. The decisions never depend on labels.
+
+A numeric column becomes one feature. Its missing values are replaced by the median and marked in an extra feature. A
+column of a few texts becomes a 0/1 column for each text, or one column if there are two. Five kinds of columns are left
+out, each with a note: hidden ones, the index of a data frame, those that never change, identifiers, and those of too
+many texts. A question is asked where only the owner of the table can know the answer: numbers mixed with strings, and
+mostly empty columns.
+"""
+
+from dataclasses import dataclass, field
+
+import numpy as np
+
+from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
+from p2p_labeldp.data.user_tables.columns.category_columns import (
+    FREE_TEXT,
+    GROUP_THE_VALUES,
+    MAX_CATEGORIES,
+    category_column,
+)
+from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, Floats
+from p2p_labeldp.data.user_tables.columns.decimal_signs import decimal_signs
+from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
+from p2p_labeldp.data.user_tables.columns.index_columns import index_columns
+from p2p_labeldp.data.user_tables.columns.number_columns import number_column
+from p2p_labeldp.data.user_tables.disclosure.personal_columns import identifies_people
+from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
+from p2p_labeldp.data.user_tables.files.records import check_features
+from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable, quoted, table_error
+from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS
+from p2p_labeldp.remedies import Wording, joined, remedy
+
+MAX_MISSING = 0.3
+_MOST_NAMED = 20  # columns that one question names
+_MOST_REASONS = 5  # columns for which an error says why they were left out
+
+
+@dataclass(slots=True, kw_only=True)
+class Features:
+    """Features that were derived from a table's columns, with notes on how each column was read.
+
+    ``names``, ``columns`` (shape (n,) each) and ``source`` (the name of the table's column) have one item for each
+    feature. ``readings`` has one for each column that is used, and ``summaries`` one for each column except the label.
+    ``notes`` are the texts of those ``findings`` that are not questions.
+    """
+
+    names: list[str] = field(default_factory=list)
+    columns: list[Floats] = field(default_factory=list)
+    source: list[str] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    readings: list[ColumnReading] = field(default_factory=list)
+    summaries: list[ColumnSummary] = field(default_factory=list)
+    findings: list[Finding] = field(default_factory=list)
+
+    def add(self, name: str, values: Floats, source: str) -> None:
+        """Appends a feature that was derived from the table's column ``source``."""
+        self.names.append(name)
+        self.columns.append(values)
+        self.source.append(source)
+
+    def matrix(self) -> Floats:
+        """Returns all features, shape (n, d)."""
+        return np.ascontiguousarray(np.stack(self.columns, axis=1))
+
+
+def features(rows: Rows, *, label: str, choices: Choices) -> Features:
+    """Converts all columns except the label to features, as ``examine`` does. Questions raise ``UnsettledTable``."""
+    result = examine(rows, label=label, choices=choices)
+    if any(finding.open for finding in result.findings):
+        raise UnsettledTable(result.findings)
+    return result
+
+
+def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> Features:
+    """Converts all columns except the label to features. For an ambiguous column, records a question to the user.
+
+    If the rows are only a ``part`` of the table, ``choices`` can name texts that they lack.
+    """
+    left_out = columns_named(choices.leave_out, rows, "data.leave_out")
+    kept = columns_named(choices.keep, rows, "data.keep")
+    choice_of_column = column_choices(choices.read, rows, absent=part)
+    candidates = {name: cells for name, cells in zip(rows.names, rows.columns, strict=True) if name != label}
+    decimals, findings = decimal_signs(
+        {name: cells for name, cells in candidates.items() if name not in left_out},
+        given=choices.decimal,
+        separator=rows.separator,
+    )
+    hidden = set(rows.hidden_columns) - kept
+    index = index_columns(rows) - kept
+
+    result = Features(findings=findings)
+    for name, cells in candidates.items():
+        choice = _with_signs(cells, choice_of_column.get(name, ColumnChoice()))
+        column = Column(name, cells, rows, decimal=decimals.get(name, "."), choice=choice, keep=name in kept)
+        if name in left_out:
+            result.summaries.append(column.summary("left out", why="as asked"))
+            continue
+        if name in hidden:
+            decision = _leave_out_hidden(column)
+        elif name in index:
+            decision = _leave_out_index(column)
+        else:
+            decision = _decide_by_content(column)
+        result.summaries.append(decision.summary)
+        result.findings += decision.findings
+        if decision.reading is not None:
+            result.readings.append(decision.reading)
+            for feature, values in zip(decision.reading.features, decision.features, strict=True):
+                result.add(feature, values, name)
+            example = remedy(f", for example with --leave-out {name[:4] + '*'!r}")
+            check_features(len(rows), len(result.columns), "use fewer rows, or leave columns out" + example)
+
+    empty_shares = {summary.name: summary.missing / max(len(rows), 1) for summary in result.summaries}
+    result.findings = _merge_questions_on_empty_columns(result.findings, empty_shares)
+    result.notes = [finding.text for finding in result.findings if not finding.open]
+    if not result.columns and not any(finding.open for finding in result.findings):
+        other = f" other than {label!r}" if label else ""
+        raise table_error(f"no column{other} can be a feature" + _why_none_is_left(result, rows, left_out))
+    return result
+
+
+def _why_none_is_left(result: Features, rows: Rows, as_asked: set[str]) -> str:
+    """Returns the end of the error for a table without features: which columns were left out and why, and advice."""
+    reasons = [note for note in rows.notes if note.startswith("left out ")]
+    reasons += [finding.wording for finding in result.findings if finding.kind == "left out"]
+    reasons += [f"left out {name!r}: as asked" for name in rows.names if name in as_asked]
+    shown = reasons[:_MOST_REASONS]
+    if len(reasons) > len(shown):
+        shown.append(f"left out {len(reasons) - len(shown)} more")
+    text = joined("", ("; " + reason for reason in shown))
+    if SPLIT_VECTORS in text or FREE_TEXT in text or GROUP_THE_VALUES in text:
+        return text
+    has_texts = any("different texts" in summary.why for summary in result.summaries)
+    return text + (FREE_TEXT if has_texts else "; add a column whose values vary")
+
+
+def _with_signs(cells: Cells, choice: ColumnChoice) -> ColumnChoice:
+    """Makes a minus a category, not a missing value, in a column of test results such as -, + and ++."""
+    if len(cells.texts) > MAX_CATEGORIES or choice.kind == "number" or any(map(str.isdecimal, cells.texts)):
+        return choice
+    minus: dict[str, str] = {text: text for text in ("-", "--") if text in cells.texts}
+    if minus and any(text.endswith(("+", "+)")) or text.casefold().startswith("pos") for text in cells.texts):
+        return ColumnChoice(kind="category", texts={**minus, **choice.texts})
+    return choice
+
+
+def _leave_out_hidden(column: Column) -> Decision:
+    keep = ("--keep", column.name)
+    leave_out = ("--leave-out", column.name)
+    hint = remedy(f"; {quoted(leave_out)} confirms this, {quoted(keep)} makes it public")
+    return column.left_out("it is hidden in the workbook", *leave_out, hint=hint)
+
+
+def _leave_out_index(column: Column) -> Decision:
+    keep = remedy(f" ({quoted(['--keep', column.name])} if not)")
+    hint = ", which can show an earlier order of the rows and so their labels" + keep
+    return column.left_out("the index of a data frame", hint=hint)
+
+
+def _decide_by_content(column: Column) -> Decision:
+    present = len(column.cells) - column.missing
+    if not present:
+        in_workbook = column.rows.lines is not None and not column.rows.separator
+        hint = "; if it has formulas, open the workbook and save it" if in_workbook else ""
+        return column.left_out("it is empty", hint=hint)
+    if column.present.sum() == 1 and not column.missing:
+        return column.left_out("it never changes")
+    if column.missing > MAX_MISSING * len(column.cells) and not column.keep:
+        why = f"empty in {column.missing / len(column.cells):.0%} of the rows"
+        question = column.note(why, "--leave-out", column.name, open=True, kind="mostly empty")
+        return Decision(summary=column.summary("left out", why=why), findings=[question])
+    decision = None if column.choice.kind == "category" else number_column(column)
+    decision = decision or category_column(column)
+    if decision.reading is None or column.keep or column.choice.kind is not None or EARLIER_RULES.get():
+        return decision
+    if identifies_people(column, is_numeric=decision.summary.kind == "number"):
+        keep = Wording(quoted(["--keep", column.name]), python="the type 'category' keeps it,")
+        return column.left_out("it identifies people", hint=remedy(" (" + keep + " if its values may be public)"))
+    return decision
+
+
+def _merge_questions_on_empty_columns(findings: list[Finding], empty_shares: dict[str, float]) -> list[Finding]:
+    """Merges the questions about columns with too many empty cells into one question."""
+    empty = [item for item in findings if item.kind == "mostly empty"]
+    if not empty:
+        return findings
+    names = [str(item.column) for item in empty]
+    answer = tuple(argument for item in empty for argument in item.answer)
+    more = " ..." if len(empty) > _MOST_NAMED else ""
+    python = "remove them from X" if names[1:] else "remove it from X"
+    if len(empty) == 1:
+        text = f"column {names[0]!r} is {empty[0].text}, more than {MAX_MISSING:.0%}; fill it in, or "
+    else:
+        listed = ", ".join(f"{name!r} ({empty_shares[name]:.0%})" for name in names[:_MOST_NAMED]) + more
+        text = f"{len(names)} columns are empty in more than {MAX_MISSING:.0%} of the rows: {listed}; fill them in, or "
+    text += Wording(quoted(answer[: 2 * _MOST_NAMED]) + more, python=python)
+    first = findings.index(empty[0])
+    question = Finding(text=text, column=None if names[1:] else names[0], answer=answer, open=True, kind="mostly empty")
+    return [*findings[:first], question, *(item for item in findings[first:] if item.kind != "mostly empty")]

@@ -1,0 +1,284 @@
+"""Reads classes and labels from the label column.
+
+Unless the user gives the classes, they are read from the column, which makes public that they occur. Spellings that
+differ in case, spaces or a full stop are one class. The user is asked about a rare class that looks mistyped, because
+every further class needs more noise for all labels.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.data.class_lists import HOW_TO_NAME_A_COMMA
+from p2p_labeldp.data.labels import MAX_CLASSES, LabelSpace
+from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.choices import ColumnChoice, check_column
+from p2p_labeldp.data.user_tables.columns import spellings
+from p2p_labeldp.data.user_tables.columns.column_readings import MISSING
+from p2p_labeldp.data.user_tables.columns.spellings import folded, normalised
+from p2p_labeldp.data.user_tables.files.header_evidence import evidence_of
+from p2p_labeldp.data.user_tables.files.table_layout import NO_HEADER, SAMPLE
+from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes, short, table_error
+from p2p_labeldp.data.user_tables.printed_names import class_places
+from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.remedies import Wording, remedy
+
+MAX_MISSING = 0.3
+MAX_READ = 20  # classes read from a column; more are a measurement, or must be given
+FEW = 10  # with three or more classes, a class with fewer rows gets a note
+FIELD = "data.label"
+CLASSES = "data.classes"
+CLASSES_OPTION = Wording("--classes", python="classes=")
+UNLABELLED = MISSING - {"-", "--", "."}
+"""Texts for a missing label, unless the user gives them as classes. A dash can be a class: some tables have + and -."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Labels:
+    """Classes and labels that were read from the label column.
+
+    ``indices`` has the index of each row's class, shape (n,), and -1 for the ``missing`` rows without a label.
+    ``space`` is None if a question about the classes is open.
+    """
+
+    indices: npt.NDArray[np.int64]
+    space: LabelSpace | None
+    missing: int
+    findings: list[Finding] = field(default_factory=list)
+
+
+def checked_name(label: str, rows: Rows) -> str:
+    """Returns the name of the label column as the table spells it, or raises ``ConfigurationError``.
+
+    The error depends on the cells, so ``rows`` must not be the protected rows of private updates.
+    """
+    hint = about_value(label, rows) if rows.find(label) is None else ""
+    name = check_column(label, rows, FIELD, hint=hint)
+    refuse_row_as_names(rows, label=name)
+    return name
+
+
+def about_value(label: str, rows: Rows) -> str:
+    """Returns the part of an error that names the columns with this value; empty if there are none."""
+    holders = [repr(short(name, 60)) for name in rows.names if _rows_with(label, rows.column(name))]
+    more = " and others" if holders[3:] else ""
+    return f" it is a value of {' and '.join(holders[:3])}{more}, so name its column;" if holders else ""
+
+
+def refuse_row_as_names(rows: Rows, *, label: str) -> None:
+    """Raises an error if the label column is named like one of its values, and the other names are values too.
+
+    That happens to a data frame or a Parquet file that was made from a file without a header. It also finds a class
+    that is too rare for the lines by which a header is chosen.
+    """
+    same_class = _rows_with(label, rows.column(label))
+    has_default_names = label == "y" or set(rows.names) == set(map(str, range(len(rows.names))))
+    if not same_class or (has_default_names and rows.lines is None):
+        return
+    stems = [re.sub(r"(?<=\D)[ .]\d+$", "", name) for name in rows.names]  # a second 'yes' has become 'yes.1'
+    line = [stem if rows.find(stem) else name for stem, name in zip(stems, rows.names, strict=True)]
+    sample = {*range(min(SAMPLE, len(rows))), *same_class[:SAMPLE]}
+    evidence = evidence_of(line, [[column[row] for column in rows.columns] for row in sample])
+    if evidence.is_row and evidence.values > 1:
+        raise table_error(NO_HEADER)
+
+
+def _rows_with(value: str, cells: Cells) -> list[int]:
+    """Returns the rows that have this value. Of a measurement or of free text, only the first values are compared."""
+    wanted = normalised(value)
+    codes = [code for code, text in enumerate(cells.texts[:MAX_CLASSES]) if normalised(text) == wanted]
+    return np.flatnonzero(np.isin(cells.codes, codes)).tolist()
+
+
+def labels(
+    cells: Sequence[str], *, name: str, classes: tuple[str, ...] | None
+) -> tuple[npt.NDArray[np.int64], LabelSpace, list[str]]:
+    """Returns each row's class index (-1 without a label), the classes, and notes. Questions raise an error."""
+    indices, space, findings = settled(cells, name=name, classes=classes)
+    return indices, space, list(saved_notes(findings))
+
+
+def settled(
+    cells: Sequence[str], *, name: str, classes: tuple[str, ...] | None
+) -> tuple[npt.NDArray[np.int64], LabelSpace, list[Finding]]:
+    """Like ``labels``, with all findings in place of the notes."""
+    examination = examine(cells, name=name, classes=classes)
+    if examination.space is None:
+        raise UnsettledTable(examination.findings)
+    return examination.indices, examination.space, examination.findings
+
+
+def examine(
+    column: Sequence[str],
+    *,
+    name: str,
+    classes: tuple[str, ...] | None,
+    choice: ColumnChoice | None = None,
+    place: Callable[[int], str] = lambda row: f"row {row + 1}",
+) -> Labels:
+    """Reads a label column. Open questions are returned as findings and raise no error.
+
+    ``classes`` and ``choice`` are the user's options. ``place`` returns the location of a row, for messages.
+
+    Raises:
+        ConfigurationError: The column is not a label, or ``classes`` are impossible.
+    """
+    cells = column if isinstance(column, Cells) else Cells.of(column)
+    replacements = choice.texts if choice else {}
+    meant = [replacements.get(text, text) for text in cells.texts]
+    counts: Counter[str] = Counter()
+    for text, rows in sorted(zip(meant, cells.counts().tolist(), strict=True)):
+        counts[text] += rows
+    gaps = [text for text in counts if _is_gap(text, classes)]
+    missing = sum(map(counts.pop, gaps))
+    if not counts:
+        raise ConfigurationError(f"column {name!r} is empty; choose the column that holds the label", field=FIELD)
+    questions = _Questions(name, cells, meant, place, replacements)
+    findings = []
+    if missing:
+        subject, verb = ("1 row", "takes") if missing == 1 else (f"{missing} rows", "take")
+        text = f"{subject} without a label in {name!r} {verb} no part"
+        if missing > MAX_MISSING * len(cells):
+            text += f", {missing / len(cells):.0%} of the table; if an empty cell stands for a class, fill it in"
+        findings.append(Finding(text=text, column=name, kind="no label"))
+    if word := next(filter(str.isalpha, gaps), None):
+        text = f"{word!r} in {name!r} is read as no label, and it is public who has none; if it is a class, name all"
+        findings.append(questions.note("no label", f"{text} classes with " + CLASSES_OPTION))
+    if classes is None:
+        space, more = _read(counts, questions)
+        findings += more
+    else:
+        space = _label_space_of(classes)
+    if space is None:
+        return Labels(indices=np.full(len(cells), -1), space=None, missing=missing, findings=findings)
+    place_of_text = dict(zip(counts, class_places(counts, space.classes), strict=True))
+    unknown = sorted(text for text in counts if place_of_text[text] < 0)
+    if unknown:
+        findings.append(questions.unknown(unknown, space.classes))
+    places = [place_of_text.get(text, -1) for text in meant]
+    indices = np.array(places, dtype=np.int64)[cells.codes]
+    return Labels(indices=indices, space=None if unknown else space, missing=missing, findings=findings)
+
+
+def labelled_rows(cells: Cells, *, classes: tuple[str, ...] | None, choice: ColumnChoice) -> npt.NDArray[np.int64]:
+    """Returns the indices of the rows that have a label, whether or not it is one of the classes."""
+    gaps = np.array([_is_gap(choice.texts.get(text, text), classes) for text in cells.texts], dtype=np.bool_)
+    return np.flatnonzero(~gaps[cells.codes])
+
+
+def _is_gap(text: str, classes: tuple[str, ...] | None) -> bool:
+    return text.lower() in UNLABELLED and not any(given and folded(given) == text.lower() for given in classes or ())
+
+
+@dataclass(frozen=True, slots=True)
+class _Questions:
+    """Creates the notes and questions about a label column. ``meant`` has its texts after the ``replacements``."""
+
+    name: str
+    cells: Cells
+    meant: list[str]
+    place_of_row: Callable[[int], str]
+    replacements: dict[str, str]
+
+    def place(self, text: str) -> str:
+        """Returns the location, such as "line 7", of the first cell with this text."""
+        return self.place_of_row(int(np.argmax(self.cells.codes == self.meant.index(text))))
+
+    def read(self, text: str, reading: str) -> tuple[str, str]:
+        """Returns the ``--read`` arguments that replace ``text`` by ``reading``."""
+        return "--read", f"{self.name}:{text}={reading}"
+
+    def note(self, kind: str, text: str, *answer: str, open: bool = False, field: str = FIELD) -> Finding:
+        """Returns a note or question that depends on single labels."""
+        return Finding(text=text, column=self.name, answer=answer, open=open, reads_labels=True, field=field, kind=kind)
+
+    def unknown(self, texts: list[str], classes: Sequence[str]) -> Finding:
+        """Returns a question about labels that are not among the given classes."""
+        text = f"{texts[0][:40]!r} in column {self.name!r} is not one of {', '.join(classes)}; correct it, or add it"
+        if "," in texts[0]:
+            text += remedy(f"; in --classes, {HOW_TO_NAME_A_COMMA}")
+        return self.note("unknown class", text, *self.read(texts[0], ""), open=True, field=CLASSES)
+
+    def one_or_two(self, text: str, other: str) -> Finding:
+        """Returns a question on whether two labels that differ only in upper and lower case mean the same class."""
+        answer = self.read(text, other)
+        question = f"column {self.name!r} has the classes {other!r} and {text!r}; if they are the same class"
+        merge = Wording(f"add {quoted(answer)}", python="write them alike")
+        return self.note("spelling", f"{question}, " + merge + "; if not, rename one", *answer, open=True)
+
+    def mistyped(self, text: str, meant: str, rows: int) -> Finding:
+        """Returns a question about a label that looks like a typing error or abbreviation of the class ``meant``."""
+        answer = self.read(text, meant)
+        often = f"once, in {self.place(text)}" if rows == 1 else f"in {rows} rows, first in {self.place(text)}"
+        options = f"{quoted(answer)}, or {quoted(self.read(text, text))} if it is a class"
+        # Only the user can answer for other pairs.
+        sure = spellings.is_slip(text, meant) or spellings.abbreviated([text, meant])
+        asked = f"label {text!r} occurs {often}; did you mean {meant!r}?" + remedy(f" Then {options}")
+        return self.note("typing error", asked, *(answer if sure else ()), open=True)
+
+    def rare(self, text: str, rows: int) -> Finding:
+        """Returns a note that a class has few rows, with the options that merge or remove it."""
+        often = f"1 row ({self.place(text)})" if rows == 1 else f"{rows} rows"
+        merge = quoted(self.read(text, "OTHER"))
+        drop = quoted(self.read(text, ""))
+        cost = f"label {text!r} has {often}: every further class needs more noise for all labels"
+        return self.note("rare class", cost + remedy(f"; {merge} merges it into class OTHER, {drop} leaves it out"))
+
+
+def _label_space_of(classes: tuple[str, ...]) -> LabelSpace:
+    with renaming_field({"label space": CLASSES}):
+        space = LabelSpace(classes=classes)
+    if len({normalised(label) for label in classes}) < len(classes):
+        raise ConfigurationError("two classes differ only in case or spaces; name each once", field=CLASSES)
+    return space
+
+
+def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | None, list[Finding]]:
+    """Derives the classes from the labels. Returns the classes (None if ambiguous), and notes and questions."""
+    name = questions.name
+    rows = sum(counts.values())
+    numeric = all(spellings.plain_number(text) is not None for text in counts)
+    same, ambiguous = ({}, []) if numeric else spellings.merged(counts)
+    classes = _sorted_number_texts(counts) if numeric else tuple(sorted(text for text in counts if text not in same))
+    if len(classes) == 1:
+        where = "every row" if rows == len(questions.cells) else "every row that has a label"
+        problem = f"column {name!r} says {classes[0][:40]!r} in {where}; two classes or more are needed"
+        raise ConfigurationError(problem, field=FIELD, code="one class")
+    if len(classes) > MAX_READ or (len(classes) > 2 and len(classes) > rows / 5):
+        raise ConfigurationError(
+            f"column {name!r} has {len(classes)} different values, too many for classes; group them into ranges (low,"
+            f" high), or name up to {MAX_CLASSES} with " + CLASSES_OPTION,
+            field=FIELD,
+        )
+    words = spellings.abbreviated(classes)
+    findings = [questions.one_or_two(text, other) for text, other in ambiguous if text not in words]
+    findings += [questions.note("spelling", f"label {text!r} is read as {meant!r}") for text, meant in same.items()]
+    if numeric:
+        spelling = {normalised(text): text for text in counts}  # an option has to name a text of the table
+        same = {text: spelling[normalised(text)] for text in counts}
+    by_class: Counter[str] = Counter()
+    for text in sorted(counts):
+        by_class[same.get(text, text)] += counts[text]
+    typos = {} if numeric else {**dict(spellings.mistyped(by_class)), **words}
+    unsettled = [text for text in typos if text not in questions.replacements]
+    findings += [questions.mistyped(text, typos[text], by_class[text]) for text in unsettled]
+    if len(classes) - len(typos) > 2:
+        findings += [questions.rare(one, rows) for one, rows in by_class.items() if rows < FEW and one not in typos]
+    if any(finding.open for finding in findings):
+        return None, findings
+    listed = ", ".join(short(one, 40) for one in classes)
+    public = f"classes {listed}: taken from column {name!r}, so it is public that they occur"
+    public += remedy("; to avoid this, name them with " + CLASSES_OPTION)
+    return LabelSpace(classes=classes), [Finding(text=public, column=name, kind="classes"), *findings]
+
+
+def _sorted_number_texts(numbers: Iterable[str]) -> tuple[str, ...]:
+    """Returns the distinct numbers as normalised texts, in increasing order."""
+    return tuple(sorted({normalised(text) for text in numbers}, key=float))

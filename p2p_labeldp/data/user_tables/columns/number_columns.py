@@ -1,0 +1,317 @@
+"""Reads numeric columns, including cells with units, censored values such as <0.3, and codes for missing values.
+
+A *reading* is the fitted encoder that turns the cells of a column into features. ``number_column`` decides on a
+reading, and ``known_numbers`` applies a saved one. Both give the notes of ``_notes``.
+"""
+
+import datetime
+import re
+from typing import TypeAlias
+
+import msgspec
+import numpy as np
+
+from p2p_labeldp.data.user_tables.choices import READ
+from p2p_labeldp.data.user_tables.columns.category_columns import category_column
+from p2p_labeldp.data.user_tables.columns.column_readings import MISSING_NUMBERS, UNKNOWN, Floats, NumberColumn
+from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
+from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, may_be_identifier
+from p2p_labeldp.data.user_tables.columns.number_formats import Number, number, unit_of
+from p2p_labeldp.data.user_tables.findings import Finding, quoted
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import Wording, remedy
+from p2p_labeldp.wording import counted
+
+_Forms: TypeAlias = dict[int, Number | None]
+_CODE = re.compile(r"^(\d+[eE]\d+|0\d\d+)$", re.MULTILINE)
+"""Names that look like numbers: room 1E2, product 0100. Programs write a number's exponent with a sign."""
+_AMOUNT = re.compile(
+    r"(?i)(\b|\d|_)(or)?(more|plus|less|fewer|over|under|above|below|several|many|mehr)(\b|\d|_)|^\d+ ?(-|–|to) ?\d+$"
+)
+"""Texts among numbers that state an amount, and so are not missing values: 5more, several, 3-4."""
+MAX_CODES = 20  # different texts, up to which such names are categories
+DATES = (36_526, 54_789)  # 2000 to 2049, as spreadsheets count days
+MAX_DAYS = 4_400  # twelve years: incomes and postal codes of this size usually differ by more
+_COMMON = 0.3  # fraction of the rows above which a string or missing-value code counts as common
+_REPEATED = [float(sign + digit * length) for sign in "+-" for digit in "9876" for length in range(2, 9)]
+CODES = (*_REPEATED, 99.9, 999.9, 9999.9, 99.99, 999.99, -99.9, -999.9, -9.0, -8.0, -7.0, -1.0)
+_CODES = np.array(CODES)
+NEIGHBOURS = 3.0
+"""Distance up to which values near a code are codes too: 998 and 997 often mean "refused" or "does not apply"."""
+FAR = 3.0
+"""Factor by which a positive code must exceed all ordinary values. For a negative code, none may be negative."""
+MIN_VALUES = 5  # with fewer other values, the column itself probably consists of category codes
+
+
+def number_column(column: Column) -> Decision | None:
+    """Reads a column as numbers, or returns None if it holds something else."""
+    reading = NumberColumn(name=column.name, decimal=column.decimal, texts=_replacements(column), unit="")
+    reading, labelled = _with_value_labels(column, reading)
+    values = reading.values(column.cells)
+    unusual = _unusual(column, reading, values)
+    if column.choice.kind != "number" and not _is_numeric(column, values, unusual):
+        return None
+    if words := [code for code, form in unusual.items() if form is None]:
+        return _question(column, words)
+    if column.choice.kind != "number" and column.cells.typed is None and (decision := _codes(column)):
+        return decision
+    return _numbers(column, reading, values, unusual, labelled)
+
+
+def known_numbers(column: Column, reading: NumberColumn) -> tuple[list[Floats], list[Finding]]:
+    """Converts a column by a saved reading. Returns its features, and notes and questions."""
+    reading, labelled = _with_value_labels(column, reading)
+    values = reading.values(column.cells, column.decimal)
+    findings = [*labelled, *_notes(column, reading, values, _unusual(column, reading, values))]
+    if (gaps := np.isnan(values)).any():
+        text = f"{column.name!r}: gaps are filled with {reading.median:.6g} in {column.places(gaps)}"
+        findings.append(column.note(text, kind="gaps"))
+    return reading.columns(column.cells, values), findings
+
+
+def _numbers(column: Column, reading: NumberColumn, values: Floats, unusual: _Forms, notes: list[Finding]) -> Decision:
+    """Converts a numeric column to a feature, or leaves it out if it is an identifier or has several units."""
+    name = column.name
+    rows = len(column.cells)
+    known = ~np.isnan(values)
+    distinct = values[known]
+    gaps = int(column.counts[~known].sum())
+    if not len(distinct):
+        return column.left_out("it is empty")
+    unit = min((form.unit for form in unusual.values() if form and form.unit), default="")
+    if not column.keep and not unit:
+        if is_identifier(name, distinct, rows=rows):
+            keep = Wording(quoted(["--keep", name]), python="an array as X keeps it,")
+            return column.left_out("an identifier", hint=remedy(" (" + keep + " if it is not one)"))
+        if len(distinct) == rows - column.missing and may_be_identifier(distinct):
+            notes.append(column.note(like_an_identifier(name, ": features are public"), kind="identifier"))
+    if gaps:
+        text = f"{name!r}: the median fills {counted(gaps, 'gap')}, and an extra feature marks such rows"
+        notes.append(column.note(text, kind="gaps"))
+    by_row = values[column.cells.codes]
+    reading = msgspec.structs.replace(
+        reading,
+        median=float(np.median(by_row[~np.isnan(by_row)] if gaps else by_row)) + 0.0,  # rows can have both -0 and 0
+        marked=gaps > 0,
+        unit=unit,
+        range=(float(distinct.min()) + 0.0, float(distinct.max()) + 0.0),
+    )
+    notes += [*_notes(column, reading, values, unusual), *_dates(column, distinct)]
+    if questions := [finding for finding in notes if finding.open]:
+        return Decision(summary=column.summary("left out", why="it has several units"), findings=questions)
+    return Decision(
+        summary=column.summary("number", extremes=reading.range, missing=gaps - column.missing),
+        reading=reading,
+        features=reading.columns(column.cells, values),
+        findings=notes,
+    )
+
+
+def _notes(column: Column, reading: NumberColumn, values: Floats, unusual: _Forms) -> list[Finding]:
+    """Returns a note on each value that is changed or doubtful, and a question about several units."""
+    name = column.name
+    outside = reading.outside(values)
+    notes = [*_units(column, reading, values, unusual), *_limits(column, values, unusual)]
+    if reading.range and outside.any():
+        text = f"{name!r}: {values[outside][0]:.15g} is far outside {reading.range[0]:.6g} to {reading.range[1]:.6g}"
+        return [*notes, column.note(f"{text}, the known range: {column.places(outside)}", kind="outside")]
+    return [*notes, *_notes_on_codes(column, reading, values)]
+
+
+def _with_value_labels(column: Column, reading: NumberColumn) -> tuple[NumberColumn, list[Finding]]:
+    """Reads the value labels of a scale, such as 0 = 'no pain' and 10 = 'worst pain', as their numbers.
+
+    A label stays a string if its number lies apart from the others, as 99 = 'refused' does.
+    """
+    labels = column.rows.value_labels.get(column.name)
+    values = reading.values(column.cells) if labels else np.zeros(0)
+    if not labels or (not reading.range and len(values := values[np.isfinite(values)]) < 2):
+        return reading, []
+    low, high = reading.range or (float(values.min()), float(values.max()))
+    step = max(1.0, (high - low) / 10)
+    settled = reading.texts.keys() | column.choice.texts.keys()
+    scale = {
+        text: value
+        for text, value in sorted(labels.items())
+        if low - step <= value <= high + step and (value >= 0 or low < 0)
+        if text not in settled and text.casefold() not in MISSING_NUMBERS
+    }
+    listed = ", ".join(f"{text!r} as {value:.15g}" for text, value in scale.items())
+    note = column.note(f"{column.name!r}: value labels are read as their numbers, {listed}", kind="value labels")
+    return msgspec.structs.replace(reading, texts={**scale, **reading.texts}), [note] if scale else []
+
+
+def like_an_identifier(name: str, risk: str = "") -> str:
+    """Returns the note on a column that may identify the rows. ``risk`` says why that matters."""
+    options = f"; {quoted(['--leave-out', name])} takes it out, {quoted(['--keep', name])} if it is a measurement"
+    return f"{name!r} has a different whole number in every row, like an identifier{risk}" + remedy(options)
+
+
+def _replacements(column: Column) -> dict[str, float | None]:
+    """Returns the user's ``--read`` replacements for this column as numbers. None means a missing value."""
+    replacements: dict[str, float | None] = {}
+    for text, meant in column.choice.texts.items():
+        value = number(meant, column.decimal or ".") if meant else None
+        if meant and value is None and column.choice.kind == "number":
+            raise ConfigurationError(f"{column.name}:{text}={meant} given; {meant!r} is not a number", field=READ)
+        if value is not None or not meant:
+            replacements[text] = None if value is None else value.value
+    return replacements
+
+
+def _unusual(column: Column, reading: NumberColumn, values: Floats) -> _Forms:
+    """Finds the texts that are not plain numbers.
+
+    Maps the index of each to its parsed form, or to None for a non-numeric string.
+    """
+    forms: _Forms = {}
+    if column.cells.plain and not (values == UNKNOWN).any():
+        return forms
+    for code in np.flatnonzero(~np.isnan(values)).tolist():
+        text = column.cells.texts[code]
+        if values[code] == UNKNOWN:
+            forms[code] = None
+        elif not text.replace(".", "", 1).isdecimal() and text not in reading.texts:
+            form = number(text, "")
+            if form is not None and (form.limit or form.unit):
+                forms[code] = form
+    return forms
+
+
+def _is_numeric(column: Column, values: Floats, unusual: _Forms) -> bool:
+    """Whether at least half of the rows with a value have numbers. Words such as 'unknown' count for neither side.
+
+    Texts with a unit can be categories too, such as '5 mg' beside 'placebo'. They are numbers if many of them differ.
+    """
+    units = {code: form.unit for code, form in unusual.items() if form and form.unit}
+    measured = len(units) == len(unusual) or len(units) > MAX_CODES
+    odd = [code for code in unusual if code not in units or not (measured or units[code] == "%")]
+    return 2 * int(column.counts[odd].sum()) <= int(column.counts[~np.isnan(values)].sum())
+
+
+def _question(column: Column, words: list[int]) -> Decision:
+    """Leaves out a numeric column that also contains strings, with a question to the user."""
+    name = column.name
+    text = column.cells.texts[words[0]]
+    more = "" if len(words) == 1 else f" and {counted(len(words) - 1, 'other text')}"
+    few = int(column.present.sum()) <= MAX_CODES
+    categories = f", {column.say_read('category')}" if few else ""
+    texts = sorted(column.cells.texts[code] for code in words[:MAX_CODES])
+    answers = [argument for word in texts for argument in column.read_as(f"{word}=")]
+    are_values = column.counts[words].sum() > _COMMON * len(column.cells) or any(map(_AMOUNT.search, texts))
+    if few and are_values and column.choice.kind is None:
+        answers = list(column.read_as("category"))
+    evidence = f"{text[:40]!r} in {column.place(words[0])}{more}"
+    options = f"{column.say_read(f'{text}=')} if it is missing{categories}, or {quoted(['--leave-out', name])}"
+    finding = column.note(
+        f"column {name!r} holds numbers, but {evidence}; put a number or nothing there" + remedy(f"; or {options}"),
+        *(answers if len(words) <= MAX_CODES else ("--leave-out", name)),
+        open=True,
+        saved="its numbers are mixed with texts",
+        kind="words",
+    )
+    return Decision(summary=column.summary("left out", why="it mixes numbers with texts"), findings=[finding])
+
+
+def _codes(column: Column) -> Decision | None:
+    """Reads a column of codes that look like numbers (1E2, 0100) as categories. Returns None for a numeric column.
+
+    With more than ``MAX_CODES`` distinct texts, codes like 0100 count as numeric, and codes like 1E2 are left out.
+    """
+    matches = _CODE.findall("\n".join(column.cells.texts))
+    if not matches:
+        return None
+    if int(column.present.sum()) <= MAX_CODES:
+        decision = category_column(column)
+        hint = remedy(f"; {column.say_read('number')} reads numbers")
+        text = f"{column.name!r}: {matches[0]!r} is read as a name" + hint
+        decision.findings.append(column.note(text, saved="its codes are read as names" + hint, kind="codes"))
+        return decision
+    if any(code[0] != "0" for code in matches):
+        hint = remedy(f" ({column.say_read('number')} if it is a number)")
+        return column.left_out("codes with an E between digits", hint=hint)
+    return None
+
+
+def _units(column: Column, reading: NumberColumn, values: Floats, unusual: _Forms) -> list[Finding]:
+    name = column.name
+    texts = column.cells.texts
+    spelt = {form.unit: code for code, form in reversed(unusual.items()) if form and form.unit}
+    codes = sorted({unit_of(unit): spelt[unit] for unit in sorted(spelt, key=lambda unit: -spelt[unit])}.values())
+    if len(codes) > 1:
+        examples = " and ".join(f"{texts[code]!r} in {column.place(code)}" for code in codes[:2])
+        text = f"column {name!r} has several units: {examples}; convert them to one"
+        text += remedy(f"; or {quoted(['--leave-out', name])}")
+        return [column.note(text, "--leave-out", name, open=True, saved="it has several units", kind="several units")]
+    saved = "its numbers are read without their unit"
+    notes = [
+        column.note(f"{name!r}: {texts[i]!r} is read as {values[i]:.15g}", saved=saved, kind="unit") for i in codes
+    ]
+    if reading.range and reading.range[1] > 1 and unit_of(reading.unit or "") == "%":
+        bare = np.isfinite(values)
+        bare[list(unusual)] = False
+        small = bare & (values > 0) & (values <= 1)
+        # Beside larger numbers without %, a small one is doubtful only if it is far below all others.
+        others = values[np.isfinite(values) & (values > 0) & ~small]
+        if small.any() and (values[bare].max() <= 1 or others.min() > 10 * values[small].max()):
+            doubt = "it is in percent, but has numbers up to 1 without %; if they are fractions, multiply by 100"
+            notes.append(column.note(f"{name!r}: {doubt}: {column.places(small)}", saved=doubt, kind="fractions"))
+    return notes
+
+
+def _limits(column: Column, values: Floats, unusual: _Forms) -> list[Finding]:
+    codes = [code for code, form in unusual.items() if form is not None and form.limit]
+    if not codes:
+        return []
+    text = column.cells.texts[codes[0]]
+    more = "" if len(codes) == 1 else f", and {counted(len(codes) - 1, 'other text')} alike"
+    note = f"{column.name!r}: {text!r} in {column.how_often([codes[0]])} is read as {values[codes[0]]:.15g}{more}"
+    saved = f"a limit or estimate is read as its number in {column.how_often(codes)}"
+    note += remedy(f"; {column.say_read(f'{text}=')} reads it as missing")
+    return [column.note(note, saved=saved, kind="limit")]
+
+
+def _dates(column: Column, values: Floats) -> list[Finding]:
+    """Returns a note if the values look like spreadsheet dates, which count days from the end of 1899."""
+    first, last = float(values.min()), float(values.max())
+    if not (DATES[0] <= first < last <= DATES[1] and last - first <= MAX_DAYS and (values % 1 == 0).all()):
+        return []
+    days = [datetime.date(1899, 12, 30) + datetime.timedelta(days=day) for day in (first, last)]
+    note = f"{column.name!r}: {first:.0f} to {last:.0f} can be dates of a spreadsheet, {days[0]} to {days[1]}"
+    hint = remedy(f"; {quoted(['--leave-out', column.name])} removes them")
+    return [column.note(f"{note}; they are read as a number of days" + hint, kind="dates")]
+
+
+def missing_codes(values: Floats) -> list[float]:
+    """Returns those of the finite values of a column that look like codes for a missing number, such as 999."""
+    values = np.unique(values)
+    suspects: list[float] = []
+    for code in _CODES[np.searchsorted(values, _CODES) < np.searchsorted(values, _CODES, "right")].tolist():
+        beside = values[np.abs(values - code) <= (NEIGHBOURS if abs(code) >= 99 and code == round(code) else 0)]
+        others = values[~np.isin(values, [*beside, *CODES])]
+        if len(others) < MIN_VALUES:
+            continue
+        far = code > FAR * max(abs(others[0]), abs(others[-1])) if code > 0 else others[0] >= 0
+        if far:
+            suspects += [float(value) for value in beside if value not in suspects]
+    return suspects
+
+
+def _notes_on_codes(column: Column, reading: NumberColumn, values: Floats) -> list[Finding]:
+    """Returns a note for each value, such as 999, that may be a code for a missing value."""
+    known = values[np.isfinite(values)]
+    findings = []
+    code_numbers = missing_codes(known)
+    for value in code_numbers:
+        codes = [i for i in np.flatnonzero(values == value).tolist() if column.cells.texts[i] not in reading.texts]
+        if not codes:
+            continue
+        other_values = known[~np.isin(known, code_numbers)] + 0.0
+        text = min(column.cells.texts[code] for code in codes)
+        # -1 and 88 are often real values. A code in many rows says something, and the column would be lost with it.
+        is_certain = (abs(value) > 90 or value == -9) and column.counts[codes].sum() <= _COMMON * len(column.cells)
+        usual_range = f"{other_values.min():.15g} to {other_values.max():.15g}"
+        evidence = f"{text} in {column.how_often(codes)}, all others are {usual_range}"
+        question = f"{column.name!r}: {evidence}; a code for missing?" + remedy(f" Then {column.say_read(f'{text}=')}")
+        findings.append(column.note(question, *(column.read_as(f"{text}=") if is_certain else ()), kind="missing code"))
+    return findings

@@ -1,0 +1,7 @@
+"""Warns of what a table may reveal although its labels are protected.
+
+- ``disclosure_warnings``: all these warnings; ``revealing_columns`` finds columns that give some labels away, and
+  ``label_ranges`` those whose ranges give most labels
+- ``repeated_people``: the warning about several rows of one person; ``person_codes`` finds their codes by the values
+- ``personal_columns`` and ``published_cells``: names and addresses in a small table, and which cells a learner shows
+"""

@@ -1,0 +1,346 @@
+"""Finds a column of people's codes in a table that has several rows of one person, by its values.
+
+Such a column has many texts or whole numbers, each in a few rows. So has a rounded measurement or a large set of
+categories. What sets it apart is that other columns, such as age and height, hardly vary among the rows of one code. We
+call such a column a *trait*. To find traits, three kinds of pairs of rows are compared: those with the same code, those
+with codes that are next to each other when sorted, and random ones.
+
+The pairs with the next code are the control. Rows with the same weight also have about the same BMI, and the same class
+of weight. But so do rows with the next weight, whereas the next patient is somebody else. The same control rules out a
+region that follows from the first digits of a postcode. A trait that merely renames the codes does not count either.
+
+The values cannot tell a person from a place or a day that has several facts of its own, such as a postcode with its
+income and density. So names and dates rule such columns out, but no name is needed to find one. Only where each
+code has dozens of rows, as the sites of a study have too, must a trait be named like a fact about a person, as age is.
+
+The result can be saved. It depends only on the codes and the public features: not on labels, not on the other columns
+that are left out, and not on the order of the rows, which can follow the labels. Pairs are therefore drawn with a fixed
+seed, from rows in the order of a hash of their features.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import combinations
+from typing import NamedTuple, TypeAlias
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.columns.category_columns import is_date
+from p2p_labeldp.data.user_tables.columns.column_readings import Floats, missing_texts
+from p2p_labeldp.data.user_tables.columns.identifier_columns import FEW, PERSON_WORDS, PLACE, words
+
+_Indices: TypeAlias = npt.NDArray[np.int64]
+_Mask: TypeAlias = npt.NDArray[np.bool_]
+
+_MOST_ROWS = 25  # of one code; a code with more rows is a category, or stands for "unknown"
+_MOST_ROWS_OF_SERIES = 500  # the same if a trait has the name of a fact about a person
+_OF_A_PERSON = re.compile(r"(^|_)(age|alter|edad|sex|sexo|gender|geschlecht|height|birth|born)(_|$)")
+_PAIRS = 256  # of each of the first two kinds
+_RANDOM_PAIRS = 2048
+_END_COLUMNS = 32  # of a wide table, so many features at each end are examined; facts about people stand there
+_NEAR = 0.25  # two numbers are alike if they differ by at most this share of the median difference
+_STEADY = 0.7
+"""A trait is alike in at least this share of the pairs of one code that would otherwise differ (Cohen's kappa)."""
+_RENAMING = 0.9  # a trait with this many values for each code may only rename the codes
+_MEASUREMENT = 1 / 15  # two rows have the same value of a measurement at most so often
+_TELLS_APART = 0.4  # the traits together must be alike in at most this share of other pairs
+_INDEPENDENT = 0.85  # a second trait must reduce the share of the first by this factor
+_MOST_TRAITS = 6  # that are tried in pairs
+_CHANCE = 1e-4  # about how often a table gets a warning by chance
+_NOT_PEOPLE = re.compile(
+    r"(^|_)(site|cent(er|re)|ward|hospital|clinic|doctor|physician|provider|school|region|area|district|county|city"
+    r"|town|village|country|municipality|tract|branch|store|shop|product|item|type|category|date|day|week|month|year)"
+    r"(s|id|code|name)?(_|$)"
+)
+_PATIENT_NUMBER = re.compile(r"(^|_)(hospital|clinic)_?(no|nr|num|number)$")  # this numbers patients
+
+
+@dataclass(frozen=True, slots=True)
+class PublicColumn:
+    """The features that one column of a table gives, each of shape (n,).
+
+    A category has indicators. A number has its value, and can have an indicator of its gaps.
+    """
+
+    features: Sequence[Floats]
+    is_category: bool = False
+
+    def values(self, rows: _Indices | slice = slice(None)) -> Floats:
+        """Returns one number for each of these rows, which is NaN for a missing number."""
+        if self.is_category:
+            places: Floats = np.sum([place * feature[rows] for place, feature in enumerate(self.features, 1)], axis=0)
+            return places
+        if len(self.features) == 1:
+            return self.features[0][rows]
+        return np.where(self.features[1][rows] == 1, np.nan, self.features[0][rows])
+
+
+class Found(NamedTuple):
+    """A column of people's codes, the largest number of rows with one code, and the traits that show it."""
+
+    name: str
+    most_rows: int
+    traits: tuple[str, ...]
+
+
+@np.errstate(invalid="ignore", over="ignore")  # an array can have infinite numbers
+def find(
+    public: Mapping[str, PublicColumn], left_out: Mapping[str, Cells], row_hashes: npt.NDArray[np.uint64]
+) -> Found | None:
+    """Returns the column whose values seem to be people with several rows, if there is one.
+
+    ``public`` has the columns that are features, and ``left_out`` the others except the label. ``row_hashes`` has a
+    hash of each row's features.
+    """
+    names = list(public)
+    examined = {name: public[name] for name in dict.fromkeys([*names[:_END_COLUMNS], *names[-_END_COLUMNS:]])}
+    others = {name: column for name, column in examined.items() if not PLACE.search(words(name))}
+    facts = {name for name in others if _OF_A_PERSON.search(words(name))}
+    tests = (len(examined) + len(left_out)) * len(others)
+    comparison = None
+    found = []
+    for name, codes in _columns_of_codes(examined, left_out) if others else ():
+        groups = _Groups.of(codes, _MOST_ROWS_OF_SERIES if facts else _MOST_ROWS)
+        if groups is None:
+            continue
+        comparison = comparison or _Comparison(others, row_hashes, tests)
+        traits = comparison.traits(name, groups, is_text=name in left_out)
+        if traits is not None and (groups.are_small or facts.intersection(traits)):
+            # A person's income repeats too, so the column that is no feature, or has the most values, is named.
+            found.append(((name in left_out, len(groups.codes)), Found(name, int(groups.sizes.max()), traits)))
+    return max(found, key=lambda one: one[0])[1] if found else None
+
+
+def _columns_of_codes(
+    public: Mapping[str, PublicColumn], left_out: Mapping[str, Cells]
+) -> Iterator[tuple[str, Floats]]:
+    """Yields the columns of texts or whole numbers, as numbers in the order of the codes. A missing code is NaN."""
+    for name, cells in left_out.items():
+        if FEW <= len(cells.texts) < len(cells) and _can_name_people(name):
+            is_missing = missing_texts(cells)
+            order = sorted(np.flatnonzero(~is_missing).tolist(), key=cells.texts.__getitem__)
+            order.sort(key=lambda index: len(cells.texts[index]))  # P9 comes before P10
+            if order and not is_date(cells.texts[order[len(order) // 2]]):
+                ranks = np.full(len(cells.texts), np.nan)
+                ranks[order] = np.arange(len(order))
+                yield name, ranks[cells.codes]
+    for name, column in public.items():
+        if not _can_name_people(name) or (column.is_category and len(column.features) < FEW):
+            continue
+        if _are_whole(column.values(slice(_PAIRS))) and _are_whole(codes := column.values()):  # most fail at once
+            yield name, codes
+
+
+def _can_name_people(name: str) -> bool:
+    spelled = words(name)
+    if re.search(PERSON_WORDS, spelled) or _PATIENT_NUMBER.search(spelled):
+        return True
+    return not (_NOT_PEOPLE.search(spelled) or PLACE.search(spelled))
+
+
+def _are_whole(values: Floats) -> bool:
+    return not (values > np.floor(values)).any()
+
+
+@dataclass(frozen=True, slots=True)
+class _Groups:
+    """The code of each row, the distinct ``codes`` in rising order, and the number of rows of each.
+
+    Codes with more than ``most_rows`` rows give no pairs.
+    """
+
+    of_rows: Floats
+    codes: Floats
+    sizes: _Indices
+    most_rows: int
+    are_small: bool
+
+    @classmethod
+    def of(cls, of_rows: Floats, most_rows: int) -> _Groups | None:
+        """Returns None unless there are many codes, of which some repeat, with a few or up to ``most_rows`` rows."""
+        ordered = np.sort(of_rows)
+        ordered = ordered[: np.searchsorted(ordered, np.nan)]
+        starts = np.flatnonzero(np.append(True, ordered[1:] != ordered[:-1]))
+        sizes = np.diff(starts, append=len(ordered))
+
+        def are_usual(chosen: _Indices) -> bool:
+            return bool(len(chosen) >= FEW and chosen.max() >= 2 and 2 * chosen.sum() >= len(ordered))
+
+        small = sizes[sizes <= _MOST_ROWS]
+        if are_usual(small) and len(small) >= 2 * small.mean():
+            return cls(of_rows, ordered[starts], sizes, _MOST_ROWS, are_small=True)
+        if most_rows > _MOST_ROWS and are_usual(sizes[sizes <= most_rows]):
+            return cls(of_rows, ordered[starts], sizes, most_rows, are_small=False)
+        return None
+
+    def pairs(self, row_hashes: npt.NDArray[np.uint64]) -> tuple[_Indices, _Indices, _Indices]:
+        """Draws rows whose code repeats. Returns them, another row of each code, and a row of a neighbouring code."""
+        draws = np.random.default_rng(0)
+        small = np.flatnonzero(self.sizes <= self.most_rows)
+        repeating = np.flatnonzero(self.sizes[small] > 1)
+        places = repeating[np.arange(_PAIRS) * len(repeating) // _PAIRS]
+        steps = draws.choice([-2, -1, 1, 2], _PAIRS)
+        is_outside = (places + steps < 0) | (places + steps >= len(small))
+        own = small[places]
+        neighbour = small[np.where(is_outside, places - steps, places + steps)]
+
+        rows = self._rows_with(self.codes[np.append(own, neighbour)])
+        rows = rows[np.lexsort((row_hashes[rows], self.of_rows[rows]))]
+
+        def row_at(group: _Indices, position: _Indices) -> _Indices:
+            start = np.searchsorted(self.of_rows[rows], self.codes[group])
+            chosen: _Indices = rows[start + position % self.sizes[group]]
+            return chosen
+
+        first = draws.integers(self.sizes[own])
+        second = first + draws.integers(1, self.sizes[own])
+        return row_at(own, first), row_at(own, second), row_at(neighbour, draws.integers(self.sizes[neighbour]))
+
+    def _rows_with(self, codes: Floats) -> _Indices:
+        """Returns all rows with these codes, and a few others. A table of hashes is much faster than ``np.isin``."""
+
+        def slots(values: Floats) -> _Indices:
+            mixed = (values + 0.0).view(np.uint64) * np.uint64(0x9E3779B97F4A7C15)  # adding 0 makes -0 zero
+            return (mixed >> np.uint64(48)).view(np.int64)
+
+        is_wanted = np.zeros(2**16, dtype=np.bool_)
+        is_wanted[slots(codes)] = True
+        return np.flatnonzero(is_wanted[slots(self.of_rows)])
+
+    @property
+    def repeating(self) -> int:
+        """Number of codes that give pairs."""
+        return int(np.count_nonzero((self.sizes > 1) & (self.sizes <= self.most_rows)))
+
+
+class _Differences(NamedTuple):
+    """How much the rows of each kind of pair differ, shape (columns, pairs). It is NaN if a number is missing."""
+
+    same: Floats
+    neighbouring: Floats
+    random: Floats
+
+    def of_columns(self, chosen: Sequence[int]) -> _Differences:
+        return _Differences(*(one[list(chosen)] for one in self))
+
+    def known_shares(self) -> Floats:
+        """Returns for each column the share of the pairs of one code in which no number is missing."""
+        shares: Floats = (self.same >= 0).mean(axis=1)
+        return shares
+
+    def shares(self, tolerances: Floats) -> tuple[Floats, Floats]:
+        """Returns how often each column is alike among the rows of one code, and how often it is so otherwise."""
+        same, neighbouring, random = (_share(one <= tolerances[:, None], one >= 0) for one in self)
+        return same, np.maximum(neighbouring, random)
+
+    def joint_shares(self, tolerances: Floats) -> tuple[float, float]:
+        """Like ``shares``, for pairs that are alike in all columns."""
+        excesses = (np.max(one - tolerances[:, None], axis=0, keepdims=True) for one in self)
+        [same], [otherwise] = _Differences(*(np.maximum(one, 0) for one in excesses)).shares(np.zeros(1))
+        return float(same), float(otherwise)
+
+
+def _share(is_alike: _Mask, is_known: _Mask) -> Floats:
+    share: Floats = is_alike.sum(axis=1) / np.maximum(is_known.sum(axis=1), 1)
+    return share
+
+
+def _evidence(same: Floats | float, otherwise: Floats | float, codes: Floats | float) -> Floats:
+    """Returns minus the logarithm of the Chernoff bound on the chance that so many codes have rows so often alike."""
+    chance = np.clip(otherwise, 1 / _RANDOM_PAIRS, 1 - 1e-9)
+    seen = np.clip(same, chance, 1 - 1e-9)
+    divergence: Floats = seen * np.log(seen / chance) + (1 - seen) * np.log((1 - seen) / (1 - chance))
+    return codes * divergence
+
+
+class _Comparison:
+    """Compares pairs of rows in the ``columns`` that can be traits. ``tests`` counts the pairs of columns."""
+
+    def __init__(self, columns: Mapping[str, PublicColumn], row_hashes: npt.NDArray[np.uint64], tests: int) -> None:
+        self._names = list(columns)
+        self._columns = list(columns.values())
+        self._row_hashes = row_hashes
+        self._needed_evidence = math.log(tests / _CHANCE)
+
+        draws = np.random.default_rng(0)
+        first = draws.integers(len(row_hashes), size=_RANDOM_PAIRS)
+        second = (first + draws.integers(1, len(row_hashes), size=_RANDOM_PAIRS)) % len(row_hashes)
+        order = np.argsort(row_hashes)
+        self._random = np.abs(self._values(order[first]) - self._values(order[second]))
+        self._tolerances = np.array(
+            [_tolerance(one, row) for one, row in zip(self._columns, self._random, strict=True)]
+        )
+
+    def _values(self, rows: _Indices) -> Floats:
+        return np.array([column.values(rows) for column in self._columns])
+
+    def traits(self, name: str, groups: _Groups, *, is_text: bool) -> tuple[str, ...] | None:
+        """Returns up to two traits of the column ``name`` if its codes seem to be people, and otherwise None."""
+        rows, same, neighbouring = np.split(self._values(np.concatenate(groups.pairs(self._row_hashes))), 3, axis=1)
+        differences = _Differences(np.abs(rows - same), np.abs(rows - neighbouring), self._random)
+        traits = [index for index in self._steady_columns(differences, groups) if self._names[index] != name]
+        traits = [index for index in traits if not self._renames(index, differences, groups)]
+        if (traits or is_text) and self._has_counter(differences, groups):
+            return tuple(self._names[index] for index in traits[:2])
+
+        # One category is not enough, because a postcode has a region too.
+        single = [[index] for index in traits if self._is_measurement(index, groups)]
+        for chosen in (*map(list, combinations(traits[:_MOST_TRAITS], 2)), *single):
+            if self._show_people(differences.of_columns(chosen), self._tolerances[chosen], groups):
+                return tuple(self._names[index] for index in sorted(chosen))
+        return None
+
+    def _steady_columns(self, differences: _Differences, groups: _Groups) -> list[int]:
+        """Returns the columns that hardly vary among the rows of one code, those that vary most otherwise first."""
+        codes = min(groups.repeating, _PAIRS) * differences.known_shares()
+        alike, otherwise = differences.shares(self._tolerances)
+        equal = differences.shares(np.zeros(len(self._names)))
+        evidence = np.maximum(_evidence(alike, otherwise, codes), _evidence(*equal, codes))
+        is_steady = (alike - otherwise >= _STEADY * (1 - otherwise)) & (otherwise < _INDEPENDENT)
+        is_no_chance = evidence >= math.log(10 * len(self._names))
+        return sorted(np.flatnonzero(is_steady & is_no_chance).tolist(), key=lambda index: otherwise[index])
+
+    def _has_counter(self, differences: _Differences, groups: _Groups) -> bool:
+        """Returns whether a column never repeats within a code, though chance would repeat it: it counts visits."""
+        further_rows = int(groups.sizes.sum()) - len(groups.sizes)
+        pairs = min(further_rows, _PAIRS) * differences.known_shares()
+        expected_repeats = pairs * _share(self._random == 0, self._random >= 0)
+        never_repeats = ~(differences.same == 0).any(axis=1)
+        return bool((never_repeats & (expected_repeats >= self._needed_evidence)).any())
+
+    def _show_people(self, differences: _Differences, tolerances: Floats, groups: _Groups) -> bool:
+        """Returns whether one or two traits tell the codes apart, each adds to that, and chance cannot explain it."""
+        alike, otherwise = differences.joint_shares(tolerances)
+        _, each_otherwise = differences.shares(tolerances)
+        is_redundant = len(tolerances) > 1 and otherwise > _INDEPENDENT * each_otherwise.min()
+        if is_redundant or otherwise > _TELLS_APART:
+            return False
+        codes = min(groups.repeating, _PAIRS) * differences.known_shares().prod()
+        equal = differences.joint_shares(np.zeros(len(tolerances)))
+        return bool(max(_evidence(alike, otherwise, codes), _evidence(*equal, codes)) >= self._needed_evidence)
+
+    def _renames(self, index: int, differences: _Differences, groups: _Groups) -> bool:
+        """Returns whether a column has a code of its own for each of the codes, as the number of a category has."""
+        is_code = not (differences.same[index] > 0).any() and _are_whole(self._columns[index].values())
+        return is_code and self._values_per_code(index, groups) >= _RENAMING
+
+    def _is_measurement(self, index: int, groups: _Groups) -> bool:
+        """Returns whether a column has numbers that are seldom equal, and yet clearly fewer than the codes."""
+        random = self._random[index]
+        if self._columns[index].is_category or np.sum(random == 0) > _MEASUREMENT * np.sum(random >= 0):
+            return False
+        return self._values_per_code(index, groups) < _RENAMING
+
+    def _values_per_code(self, index: int, groups: _Groups) -> float:
+        return len(np.unique(self._columns[index].values())) / len(groups.codes)
+
+
+def _tolerance(column: PublicColumn, random_differences: Floats) -> float:
+    known = random_differences[random_differences >= 0]
+    return 0.0 if column.is_category or len(known) == 0 else _NEAR * float(np.median(known))

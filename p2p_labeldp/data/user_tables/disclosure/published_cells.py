@@ -1,0 +1,84 @@
+"""Tells an organiser which cells of the table its learner shows to other people.
+
+Everybody who has a learner's address can ask for its ``column_description``. That has every category, and the smallest,
+median and largest value of each number. So these are cells of people who may not even take part in the round.
+"""
+
+import re
+from collections.abc import Iterator
+
+import numpy as np
+
+from p2p_labeldp.data.user_tables.column_description import Columns, iter_texts, quote, quote_list
+from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ColumnReading, Floats, NumberColumn
+from p2p_labeldp.data.user_tables.columns.identifier_columns import is_numbered
+from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import is_named_as_personal
+from p2p_labeldp.data.user_tables.disclosure.personal_columns import is_contact, names_personal_number
+from p2p_labeldp.remedies import remedy
+
+_EVERYBODY = "everybody who has the learner's address can see"
+_FEW_TEXTS = 3  # fewer are usually the answers of a questionnaire, such as yes and no
+_SMALLEST_ID = 10_000  # smaller numbers are usually counts or years
+_WORDS_OF_A_COMMENT = 7  # the longest steps of usual scales have fewer
+_COORDINATE = re.compile(r"(?i)latitude|longitude|^(lat|lon|lng)$")
+_DATE_OR_LINK = re.compile(r"\d[./-]\d\d?[./-]\d|://")
+
+
+def warnings(columns: Columns, features: Floats) -> list[str]:
+    """Returns a warning for each column that is probably personal. ``features`` has the rows, shape (n, d)."""
+    lines: list[str] = []
+    for column, single_texts in _with_single_texts(columns, features):
+        if _is_personal(column, single_texts):
+            cells = "all its texts" if isinstance(column, CategoryColumn) else "its smallest, median and largest value"
+            advice = remedy("; --leave-out removes it", python="; drop this column")
+            lines.append(f"{quote(column.name)} may be personal, and {_EVERYBODY} {cells}" + advice)
+    return lines
+
+
+def notes(columns: Columns, features: Floats) -> list[str]:
+    """Returns a note on the other columns with texts of single rows, because no rule knows names in every language."""
+    names = [
+        column.name
+        for column, single_texts in _with_single_texts(columns, features)
+        if len(single_texts) >= _FEW_TEXTS and not _is_personal(column, single_texts)
+    ]
+    if not names:
+        return []
+    advice = remedy("; if a column is personal, --leave-out removes it")
+    return [f"{_EVERYBODY} all texts of {quote_list(names)}, also those that only one row has" + advice]
+
+
+def _with_single_texts(columns: Columns, features: Floats) -> Iterator[tuple[ColumnReading, list[str]]]:
+    """Yields each column with those of its categories that only one row has."""
+    ends = np.cumsum([len(column.features) for column in columns])
+    for column, sums in zip(columns, np.split(features.sum(axis=0), ends[:-1]), strict=True):
+        if isinstance(column, NumberColumn):
+            yield column, []
+            continue
+        counts = sums.tolist()
+        if len(column.categories) == 2:  # they share one feature
+            counts.insert(0, len(features) - counts[0])
+        yield column, [text for text, count in zip(column.categories, counts, strict=True) if count == 1]
+
+
+def _is_personal(column: ColumnReading, single_texts: list[str]) -> bool:
+    if any(map(is_contact, iter_texts(column))):
+        return True
+    has_personal_name = (
+        is_named_as_personal(column.name) or is_numbered(column.name) or names_personal_number(column.name)
+    )
+    if isinstance(column, NumberColumn):
+        if column.extremes is None:
+            return False
+        return bool(_COORDINATE.search(column.name)) or (has_personal_name and column.median >= _SMALLEST_ID)
+    if any(len(text.split()) >= _WORDS_OF_A_COMMENT for text in single_texts):
+        return True
+    if len(single_texts) < _FEW_TEXTS:
+        return False
+    return has_personal_name or 3 * sum(map(_may_be_personal, single_texts)) > 2 * len(single_texts)
+
+
+def _may_be_personal(text: str) -> bool:
+    """Returns whether a text looks like a full name, a date or a link."""
+    is_full_name = sum(word[0].isupper() for word in text.split()) > 1
+    return is_full_name or bool(_DATE_OR_LINK.search(text))
