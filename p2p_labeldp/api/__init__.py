@@ -3,7 +3,7 @@
 - ``simulation``: the function ``simulate``, with ``groups`` for a user's own clusters; ``simulated``: its result
 - ``arguments``: checks of arguments, and errors that name them; ``chosen_data`` reads those that give the data,
   ``common_arguments`` those that stand for keys, and ``python_defaults`` has the defaults that replace a file
-- ``seeds`` reads ``seed`` and ``random_state``, and ``curve_arguments`` the ``epsilons`` of ``compare``
+- ``seeds`` reads ``seed`` and ``random_state``
 - ``array_warnings``: warns of features, groups and orders of rows that reveal labels; ``explained_groups`` decides
   whether groups reveal more than the public features do
 - ``frames``: converts from and to pandas; ``data_name``: what an answer or a figure calls its data
@@ -11,10 +11,9 @@
   mistakes in the user's classifier before a label is released, and ``given_parameters`` which parameters were given
 - ``saved_classifier``: ``load_model``; ``fitted_classifier`` and ``class_values`` adapt models to scikit-learn's tools
 - ``new_rows`` and ``encoded_arrays``: how every model reads the rows that it is to score
-- ``planning``: ``plan``; ``audits``: ``audit``; ``accountant``: ``Accountant``
-- ``notebook``: ``account``, ``measure`` and ``compare``; ``measuring/`` and ``comparing/`` do the work of the last two
-- ``sweeping/``: ``sweep``; ``row_file``: how it and ``measure`` save their rows
-- ``notebook_results``: what ``account`` and ``measure`` return
+- ``planning``: ``plan``; ``cluster_account``: ``account``; ``audits``: ``audit``; ``accountant``: ``Accountant``
+- ``measuring/``, ``comparing/`` and ``sweeping/``: ``measure``, ``compare`` and ``sweep``, each in its ``function.py``
+- ``row_file``: how ``measure`` and ``sweep`` save their rows; ``notebook``: a documented path that only exports names
 - ``learner_round`` and ``take_part``: a real learner and a real peer; ``public_table`` reads that learner's table,
   and ``peer_start`` sets up that peer, also for the command ``peer``
 - ``parties``: what those two functions share; ``peer_outcome``: how the round has ended for that peer

@@ -1,6 +1,6 @@
 """Computes the guarantee, the measured epsilon and the accuracy for each cluster size.
 
-- ``row``: the results for one cluster size
+- ``function``: ``measure`` as users call it; ``result``: what it returns; ``row``: the results for one cluster size
 - ``peer_plan``: the rule, the number and the time of the rounds of real peers
 - ``small_clusters``: further rounds of real peers, in which rare cases are frequent
 - ``cluster_audit``: runs the rounds of one cluster and measures its epsilon

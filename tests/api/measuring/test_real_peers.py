@@ -11,8 +11,8 @@ from support.commands.printed_output import words_of
 import p2p_labeldp
 from p2p_labeldp import config
 from p2p_labeldp.api.measuring import MeasureSettings, captions, peer_plan, result_files, saved_rows
+from p2p_labeldp.api.measuring.result import MeasureResult
 from p2p_labeldp.api.measuring.row import from_line
-from p2p_labeldp.api.notebook_results import MeasureResult
 from p2p_labeldp.cli import main
 from p2p_labeldp.engines import peer_source
 from p2p_labeldp.events import Accepted
