@@ -33,7 +33,7 @@ from contextvars import ContextVar
 from numbers import Integral
 from types import FrameType
 
-from p2p_labeldp.remedies import worded, wordings_of
+from p2p_labeldp.user_io.remedies import worded, wordings_of
 
 TOO_LARGE_FOR_PEERS = "too large for peers"
 """Code of a ``ConfigurationError`` for a size that the protocol cannot carry, but the population engine can."""

@@ -35,10 +35,10 @@ from p2p_labeldp.api.common_arguments import one_value
 from p2p_labeldp.api.frames import frame_of
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, LabelDPError, PrivacyError
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.results.adversaries import rule_of
 from p2p_labeldp.results.rounding import digits_up, places_up
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.plain_values import plain_arguments
+from p2p_labeldp.user_io.wording import counted
 
 if TYPE_CHECKING:
     import pandas as pd

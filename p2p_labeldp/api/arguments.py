@@ -19,8 +19,8 @@ from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, TransportError, check_integer, warn_caller
-from p2p_labeldp.plain_values import plain_arguments
-from p2p_labeldp.remedies import for_python
+from p2p_labeldp.user_io.plain_values import plain_arguments
+from p2p_labeldp.user_io.remedies import for_python
 
 P = ParamSpec("P")
 T = TypeVar("T")

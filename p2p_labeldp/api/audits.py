@@ -10,7 +10,6 @@ from typing import Any, ParamSpec
 import numpy as np
 
 from p2p_labeldp import config, randomness
-from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.api import own_mechanism
 from p2p_labeldp.api.arguments import Default, DefaultText, check_audited_rounds, own_errors, warn_of_unused
 from p2p_labeldp.api.common_arguments import changes_of, engine_for, one_value
@@ -36,9 +35,10 @@ from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms import kinds, masked_counts, resampling
 from p2p_labeldp.mechanisms.randomized_response import check_classes, check_flip_probability
-from p2p_labeldp.remedies import Wording
 from p2p_labeldp.reports import failed_checks, measurements
 from p2p_labeldp.results import central_mechanisms
+from p2p_labeldp.user_io.added_fields import fills_added_fields
+from p2p_labeldp.user_io.remedies import Wording
 
 P = ParamSpec("P")
 _TRIALS = Default(100_000)

@@ -26,7 +26,7 @@ from p2p_labeldp.data.user_tables.columns import label_column
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import rows_of
 from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
-from p2p_labeldp.plain_values import resolve_path
+from p2p_labeldp.user_io.plain_values import resolve_path
 
 _SOURCE_OF_DATA = ("data.name", "data.csv", "data.label")
 _CONFIGURATION_SUFFIXES = (".toml", ".json")

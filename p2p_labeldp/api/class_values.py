@@ -16,7 +16,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import MISSING_FOR_PAN
 from p2p_labeldp.data.user_tables.columns.label_column import UNLABELLED
 from p2p_labeldp.data.user_tables.columns.spellings import folded
 from p2p_labeldp.errors import ConfigurationError, warn_caller
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 _NO_LABEL = -1
 _NO_CLASS = -2

@@ -4,7 +4,7 @@ from pathlib import PurePath
 
 from p2p_labeldp.config import Config
 from p2p_labeldp.data.user_tables import NAME
-from p2p_labeldp.wording import shortened
+from p2p_labeldp.user_io.wording import shortened
 
 _LONGEST = 40
 

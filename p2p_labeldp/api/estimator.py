@@ -30,7 +30,7 @@ from p2p_labeldp.events import Adversary
 from p2p_labeldp.learning import cluster_means, penalty
 from p2p_labeldp.learning.erm import l2_penalty
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
-from p2p_labeldp.unknown_arguments import explains_arguments
+from p2p_labeldp.user_io.unknown_arguments import explains_arguments
 
 _SEEDED = (
     "random_state is set, so this fit has no privacy, whatever epsilon_ says: the seed gives every flip, and a saved"

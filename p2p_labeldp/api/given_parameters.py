@@ -11,7 +11,7 @@ from numbers import Real
 from typing import Any, cast
 
 from p2p_labeldp.api.arguments import warn_of_unused
-from p2p_labeldp.unknown_arguments import F
+from p2p_labeldp.user_io.unknown_arguments import F
 
 ADDED = ("flip", "flip_probability", "cluster_size", "adversary")
 """The parameters that came with version 0.10.0. In a subclass, they count only if they were handed to our class."""

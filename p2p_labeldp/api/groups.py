@@ -28,7 +28,7 @@ from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol import manifest_size
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 BESIDE_GROUPS = "beside groups, which are the clusters; leave it out"
 """Why the arguments ``clusters``, ``cluster_size`` and ``minimum_size`` have no effect."""

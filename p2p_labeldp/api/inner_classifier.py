@@ -17,7 +17,7 @@ from sklearn.base import clone
 from sklearn.pipeline import Pipeline
 
 from p2p_labeldp.errors import ConfigurationError, warn_caller
-from p2p_labeldp.plain_values import plain_arguments
+from p2p_labeldp.user_io.plain_values import plain_arguments
 
 _TRIAL_ROWS = 200
 _PREDICTIONS = ("predict", "predict_proba", "decision_function")

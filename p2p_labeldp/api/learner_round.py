@@ -47,9 +47,9 @@ from p2p_labeldp.optional.updates.public_rows import PublicRows
 from p2p_labeldp.optional.updates.public_run import PublicRun
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.randomness import Secret, secure
-from p2p_labeldp.remedies import for_python
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.user_io.remedies import for_python
 
 _log = logging.getLogger("p2p_labeldp.api.take_part")  # the name under which programs have configured it
 

@@ -21,7 +21,7 @@ from pathlib import Path
 from types import CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
-from p2p_labeldp import user_paths
+from p2p_labeldp.user_io import user_paths
 
 _SCRIPT = "__mechanism__"  # name of the module for a file that was given by its path
 _PACKAGE = Path(__file__).resolve().parents[1]

@@ -13,7 +13,6 @@ from typing import Any, TypeVar
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.api import array_warnings
 from p2p_labeldp.api.frames import feature_matrix
 from p2p_labeldp.common_settings import LOSS, QUORUM, SETTINGS
@@ -22,10 +21,11 @@ from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Event
 from p2p_labeldp.network import options, secret_or_id
 from p2p_labeldp.randomness import secure
-from p2p_labeldp.remedies import for_python
 from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.runtime.sockets.stop_signals import first_of
-from p2p_labeldp.wording import as_typed
+from p2p_labeldp.user_io import durable_files
+from p2p_labeldp.user_io.remedies import for_python
+from p2p_labeldp.user_io.wording import as_typed
 
 _T = TypeVar("_T")
 ARGUMENTS = {

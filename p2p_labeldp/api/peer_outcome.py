@@ -8,16 +8,16 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
-from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.api import array_warnings
 from p2p_labeldp.events import Adversary, Away, Ended, Event, Explained, Guaranteed, Outcome, Reason
 from p2p_labeldp.network import deployed_peers
 from p2p_labeldp.network.peer_causes import explain_outcome, objection_in
 from p2p_labeldp.protocol.peer.policy import Policy
-from p2p_labeldp.remedies import for_python, with_options
 from p2p_labeldp.results import epsilon_scale, peer_guarantee
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
-from p2p_labeldp.wording import in_utc
+from p2p_labeldp.user_io.added_fields import fills_added_fields
+from p2p_labeldp.user_io.remedies import for_python, with_options
+from p2p_labeldp.user_io.wording import in_utc
 
 if TYPE_CHECKING:
     from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation

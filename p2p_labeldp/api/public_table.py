@@ -23,7 +23,7 @@ from p2p_labeldp.data.user_tables.table import category_options, look_at, rows_o
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.network import own_features
-from p2p_labeldp.remedies import for_python
+from p2p_labeldp.user_io.remedies import for_python
 
 _FIELD = "features"
 _NO_ROWS = f"the table has no rows; give the peers' rows or similar ones, or {public_round.NO_ROWS_REMEDY}"

@@ -45,9 +45,9 @@ from p2p_labeldp.experiment.suggested_clusters import count_for
 from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
-from p2p_labeldp.remedies import for_python
 from p2p_labeldp.results import central_mechanisms, epsilon_scale
-from p2p_labeldp.unknown_arguments import explains_fields
+from p2p_labeldp.user_io.remedies import for_python
+from p2p_labeldp.user_io.unknown_arguments import explains_fields
 
 Ids: TypeAlias = npt.NDArray[np.int64]
 Floats: TypeAlias = npt.NDArray[np.float64]

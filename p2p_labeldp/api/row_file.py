@@ -10,8 +10,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TypeVar
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.errors import ConfigurationError, refusing_path
+from p2p_labeldp.user_io import durable_files
 
 Row = TypeVar("Row")
 

@@ -9,7 +9,6 @@ import msgspec
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.api import array_warnings, class_values
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.fitted_classifier import ResultWithModel
@@ -18,7 +17,6 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import for_python
 from p2p_labeldp.reports import losses, privacy_answer, summary
 from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.terminal import result_table
@@ -26,7 +24,9 @@ from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.result import NoisyReports, Result, ViewResult
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.results.turnout import count_stranded
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.added_fields import fills_added_fields
+from p2p_labeldp.user_io.remedies import for_python
+from p2p_labeldp.user_io.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.api.saved_classifier import SavedClassifier

@@ -33,8 +33,8 @@ from p2p_labeldp.experiment import cluster_remarks, default_count, run_experimen
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
-from p2p_labeldp.remedies import for_python
 from p2p_labeldp.results import central_mechanisms
+from p2p_labeldp.user_io.remedies import for_python
 
 Engine: TypeAlias = Literal["population", "virtual", "processes"]
 Predictions: TypeAlias = Literal["text", "as given"]

@@ -29,10 +29,10 @@ from p2p_labeldp.network import deployed_peers, options
 from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.polling_peer import PollingPeer
-from p2p_labeldp.plain_values import plain, plain_arguments
-from p2p_labeldp.remedies import for_python
 from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.runtime.sockets.tls import Tls
+from p2p_labeldp.user_io.plain_values import plain, plain_arguments
+from p2p_labeldp.user_io.remedies import for_python
 
 if TYPE_CHECKING:
     from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation

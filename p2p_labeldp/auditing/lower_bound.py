@@ -21,11 +21,11 @@ from typing import Any
 import numpy as np
 import scipy  # loads its slow parts at their first use
 
-from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.auditing import ranges
 from p2p_labeldp.auditing.observations import Reals
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.errors import ConfigurationError, check_integer
+from p2p_labeldp.user_io.added_fields import fills_added_fields
 
 CONFIDENCE = AUDIT_CONFIDENCE
 

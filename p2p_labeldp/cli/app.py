@@ -22,8 +22,8 @@ from p2p_labeldp.cli.options import paths, repeated
 from p2p_labeldp.cli.output import streams
 from p2p_labeldp.common_settings import SETTINGS
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, printing_warnings
-from p2p_labeldp.plain_values import plain
 from p2p_labeldp.runtime.sockets import open_files
+from p2p_labeldp.user_io.plain_values import plain
 
 NAME = "p2p-labeldp"
 FAILED = 1

@@ -27,7 +27,7 @@ from p2p_labeldp.reports import plots
 from p2p_labeldp.reports.terminal import comparison_table, curves_table, layout
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.results.spreadsheet_text import as_csv
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 _USUAL_EPSILONS = (0.25, 0.5, 1, 2, 4, 8)
 TABLE = "compare.csv"

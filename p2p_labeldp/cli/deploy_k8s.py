@@ -12,7 +12,7 @@ from p2p_labeldp.deployment import build_context, files, kubernetes
 from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE, Plan
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.runtime.processes import machine_limits
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 
 def main(options: KubernetesOptions) -> None:

@@ -13,7 +13,7 @@ from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.network.options import bytes_of, keys_in, keys_of, peer_id
 from p2p_labeldp.reports.terminal import layout
-from p2p_labeldp.wording import as_typed, counted
+from p2p_labeldp.user_io.wording import as_typed, counted
 
 HELP = """\
 The peer presents this file to join rounds that require enrolments. A round requires them if its manifest names the id

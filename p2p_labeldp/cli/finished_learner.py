@@ -37,7 +37,7 @@ from p2p_labeldp.results.turnout import UNKNOWN, Turnout
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.sockets import event_loop
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
-from p2p_labeldp.wording import clock_time
+from p2p_labeldp.user_io.wording import clock_time
 
 SUPERVISED_SECONDS = 2 * waiting.QUIET_SECONDS
 """How long it listens with ``--exit-status``, where an orchestrator waits for it. A waiting peer asks this often.

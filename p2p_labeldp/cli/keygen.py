@@ -26,9 +26,9 @@ def command(
     file: Annotated[str, typer.Argument(metavar="FILE", help="New file for the secret.")],
     as_json: Annotated[bool, typer.Option("--json", help="Print the id as a JSON object.")] = False,
 ) -> None:
-    from p2p_labeldp import durable_files
     from p2p_labeldp.cli.output import new_file
     from p2p_labeldp.randomness import secure
+    from p2p_labeldp.user_io import durable_files
 
     secret = secure()
     new_file.write(file, secret.to_hex().encode() + b"\n", mode=0o600, field="FILE", kind=new_file.KEY)

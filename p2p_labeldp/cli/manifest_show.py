@@ -10,7 +10,7 @@ from p2p_labeldp.cli.options.manifest_file import manifest_in
 from p2p_labeldp.cli.usage.manifest import ShowOptions
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.reports.terminal import layout
-from p2p_labeldp.wording import in_utc
+from p2p_labeldp.user_io.wording import in_utc
 
 
 def main(options: ShowOptions) -> None:

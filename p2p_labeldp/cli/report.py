@@ -12,7 +12,7 @@ import typer
 from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.reports.terminal import layout
-from p2p_labeldp.wording import shortened
+from p2p_labeldp.user_io.wording import shortened
 
 if TYPE_CHECKING:
     from p2p_labeldp.reports.plots import Band

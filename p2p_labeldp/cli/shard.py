@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 import typer
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options.garbage_collection import rare_collections
 from p2p_labeldp.cli.options.own_example import example_of
@@ -40,6 +39,7 @@ from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.runtime.sockets.open_files import raise_descriptor_limit
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
+from p2p_labeldp.user_io import durable_files
 
 if TYPE_CHECKING:
     from p2p_labeldp.optional.updates.peer import UpdatePeer

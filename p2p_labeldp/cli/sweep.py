@@ -11,7 +11,7 @@ from p2p_labeldp.cli.usage.sweep import SweepOptions
 from p2p_labeldp.errors import LabelDPError, TransportError
 from p2p_labeldp.reports import sweep_answer
 from p2p_labeldp.reports.terminal import layout
-from p2p_labeldp.wording import duration
+from p2p_labeldp.user_io.wording import duration
 
 
 def main(options: SweepOptions) -> None:

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
 from p2p_labeldp.config.uses import Pipeline
-from p2p_labeldp.remedies import Reader, for_python, plainly
+from p2p_labeldp.user_io.remedies import Reader, for_python, plainly
 
 
 class EntryPoint(NamedTuple):

@@ -14,7 +14,7 @@ import msgspec
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.plain_values import plain
+from p2p_labeldp.user_io.plain_values import plain
 
 
 class Rule(Protocol):

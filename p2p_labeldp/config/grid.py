@@ -16,7 +16,7 @@ from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.spellings import REPEATED
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, check_integer
-from p2p_labeldp.remedies import with_options
+from p2p_labeldp.user_io.remedies import with_options
 
 Point: TypeAlias = tuple[Any, ...]
 

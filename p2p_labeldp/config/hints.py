@@ -17,8 +17,8 @@ from p2p_labeldp import common_settings
 from p2p_labeldp.config.conditions import Conditions
 from p2p_labeldp.config.fields import dotted, fields, walk
 from p2p_labeldp.config.sections import Config
-from p2p_labeldp.remedies import Wording, remedy
-from p2p_labeldp.unknown_arguments import KEY_OF, MEANINGS, meaning_of
+from p2p_labeldp.user_io.remedies import Wording, remedy
+from p2p_labeldp.user_io.unknown_arguments import KEY_OF, MEANINGS, meaning_of
 
 _FIELDS = dict(walk(Config))
 _KEYS = [name for name, field in _FIELDS.items() if field.section is None]

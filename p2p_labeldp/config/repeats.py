@@ -14,7 +14,7 @@ from p2p_labeldp.config.saved_runs import SavedSettings
 from p2p_labeldp.config.sources import Source
 from p2p_labeldp.config.uses import ENGINES, Use
 from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, warn_caller
-from p2p_labeldp.remedies import Wording
+from p2p_labeldp.user_io.remedies import Wording
 
 
 def removals(source: Source, changes: Sequence[Change], entry: EntryPoint) -> Iterator[Change]:

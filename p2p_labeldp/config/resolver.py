@@ -31,7 +31,7 @@ from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.sources import Source
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.wording import as_typed
+from p2p_labeldp.user_io.wording import as_typed
 
 _LEAVE_OUT = "data.leave_out"
 _OPPOSITES = {"leave_out": "data.keep", "keep": _LEAVE_OUT}

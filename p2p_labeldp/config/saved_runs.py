@@ -17,12 +17,12 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from p2p_labeldp import user_paths
 from p2p_labeldp.config import pixels, tolerated_loss
 from p2p_labeldp.config.fields import dotted
 from p2p_labeldp.config.origins import GIVEN, Origin, flat
 from p2p_labeldp.config.sections import Clusters, Config, Data
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io import user_paths
 
 T = TypeVar("T")
 

@@ -12,7 +12,7 @@ from p2p_labeldp.config import uses
 from p2p_labeldp.config.data import ROWS_IN_PYTHON
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.uses import Use, Uses
-from p2p_labeldp.remedies import Wording, with_options
+from p2p_labeldp.user_io.remedies import Wording, with_options
 
 
 class Need(NamedTuple):

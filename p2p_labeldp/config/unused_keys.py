@@ -14,7 +14,7 @@ from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import Wording, joined, with_options
+from p2p_labeldp.user_io.remedies import Wording, joined, with_options
 
 _SHARED_SECTIONS = ("data.", "network.", "updates.")
 

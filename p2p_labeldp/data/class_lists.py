@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.wording import unescaped
+from p2p_labeldp.user_io.wording import unescaped
 
 HOW_TO_NAME_A_COMMA = r"write a comma within a name with a backslash, as in Yes\, daily"
 

@@ -10,8 +10,8 @@ import re
 from pathlib import Path
 from typing import NamedTuple
 
-from p2p_labeldp import user_paths
 from p2p_labeldp.errors import ConfigurationError, refusing_path
+from p2p_labeldp.user_io import user_paths
 
 _NUMBER = re.compile(r"\+?[0-9]{1,15}(?:[.,][0-9]{0,20})?(?:[eE][+-]?[0-9]{1,2})?")  # NumPy writes 23 as 2.3e+01
 _COLUMNS = (("source", "target"), ("from", "to"), ("src", "dst"), ("u", "v"))

@@ -34,11 +34,11 @@ from functools import cache
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.randomness import keyed_stream
-from p2p_labeldp.user_state import state_directory
+from p2p_labeldp.user_io import durable_files
+from p2p_labeldp.user_io.user_state import state_directory
 
 SECRET_FILE = "row-order.secret"  # noqa: S105  the name of a file
 _SECRET_BYTES = 32

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from p2p_labeldp.errors import ConfigurationError, refusing_path
-from p2p_labeldp.wording import straightened, without_invisible
+from p2p_labeldp.user_io.wording import straightened, without_invisible
 
 _FORM = '{"features": {"name": value, ...}, "label": "class"}'
 _KEYS = ("features", "label")

@@ -12,12 +12,12 @@ from typing import Any
 import numpy as np
 import yaml
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.config import Config
 from p2p_labeldp.data import row_order, user_tables
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.experiment import preparation
 from p2p_labeldp.results.spreadsheet_text import as_texts
+from p2p_labeldp.user_io import durable_files
 
 IMAGE_USER = 10_001
 HELD_OUT = "held-out.csv"

@@ -15,7 +15,6 @@ import os
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.config import Config
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import sharing
@@ -23,6 +22,7 @@ from p2p_labeldp.protocol.learner import gossip_survey
 from p2p_labeldp.protocol.learner.pools import MAX_POLLS_PER_SECOND
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.runtime.waiting import MIN_POLLS_LEFT
+from p2p_labeldp.user_io.added_fields import fills_added_fields
 
 VIRTUAL_PERIOD_SECONDS = 1.0
 LEAST_PERIOD_SECONDS = 0.5  # with a shorter period, waking up a process costs more than its gossip

@@ -3,7 +3,7 @@
 from typing import NamedTuple
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import with_options
+from p2p_labeldp.user_io.remedies import with_options
 
 
 class EngineKind(NamedTuple):

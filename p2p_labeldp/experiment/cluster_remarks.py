@@ -6,7 +6,7 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.clustering import Floats
 from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
-from p2p_labeldp.remedies import Wording
+from p2p_labeldp.user_io.remedies import Wording
 
 _MUCH_LARGER = 1.2
 """Ratio of the mean size of a peer's cluster to that of equal parts, above which the user is told."""

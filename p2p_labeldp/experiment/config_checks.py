@@ -22,8 +22,8 @@ from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.protocol import letters, manifest_size
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
-from p2p_labeldp.remedies import Wording, with_options
 from p2p_labeldp.results import central_mechanisms
+from p2p_labeldp.user_io.remedies import Wording, with_options
 
 ENGINES = table.ENGINES
 MAX_PROCESSES = table.MAX_PROCESSES

@@ -18,8 +18,8 @@ from p2p_labeldp.errors import TOO_LARGE_FOR_PEERS, ConfigurationError
 from p2p_labeldp.experiment import config_checks, preparation, suggested_clusters
 from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.mechanisms.kinds import Kind
-from p2p_labeldp.remedies import Wording
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.remedies import Wording
+from p2p_labeldp.user_io.wording import counted
 
 
 def is_suggested(

@@ -12,10 +12,10 @@ from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
 from p2p_labeldp.mechanisms import kinds, masked_feature_sums, no_privacy, randomized_response
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
-from p2p_labeldp.remedies import Wording
 from p2p_labeldp.results import epsilon_scale, round_guarantees
 from p2p_labeldp.results.epsilon_scale import SMALL_CLUSTER
 from p2p_labeldp.results.rounding import places_up
+from p2p_labeldp.user_io.remedies import Wording
 
 KNOWN_SEED = "anyone who knows the seed can compute every flip; for private labels, leave it out"
 

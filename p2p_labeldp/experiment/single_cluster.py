@@ -11,10 +11,10 @@ from p2p_labeldp.experiment import suggested_clusters
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.protocol.roster import plan_for
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
-from p2p_labeldp.remedies import remedy
 from p2p_labeldp.results.class_shares import ClassShare, Survey
 from p2p_labeldp.results.result import NoisyReports
 from p2p_labeldp.results.verdict import Usefulness, Verdict
+from p2p_labeldp.user_io.remedies import remedy
 
 _MAX_PLANNED_SIZE = 200  # a larger roster takes seconds to plan, and its few flips hardly change the interval
 

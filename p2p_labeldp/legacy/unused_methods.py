@@ -12,7 +12,7 @@ import msgspec
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, cause
 from p2p_labeldp.protocol.messages import MAX_EAGER_BYTES
 from p2p_labeldp.protocol.stored_events import ReadyWith
-from p2p_labeldp.remedies import with_options
+from p2p_labeldp.user_io.remedies import with_options
 
 if TYPE_CHECKING:
     from collections.abc import Callable

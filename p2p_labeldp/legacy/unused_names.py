@@ -13,7 +13,7 @@ from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.accounting.views import guarantee_against_learner
 from p2p_labeldp.errors import check_integer, check_number
 from p2p_labeldp.mechanisms import kinds, staged_rr
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 MANY, TRIED_ROWS, PIPE_WAIT_SECONDS = 1000, 20_000, 0.1  # have no effect
 ROUND_OPTIONS = "classes epsilon clusters leave_out keep read sheet separator decimal encoding"

@@ -6,11 +6,11 @@ They are apart from ``unused_names``, because a peer can be installed without th
 from collections.abc import Iterable, Sequence
 
 from p2p_labeldp.legacy.stored_sentences import method_code
-from p2p_labeldp.remedies import Reader
 from p2p_labeldp.reports import explanations, losses, privacy_answer
 from p2p_labeldp.reports.html import markup
 from p2p_labeldp.results.adversaries import NAMES
 from p2p_labeldp.results.result import Result
+from p2p_labeldp.user_io.remedies import Reader
 
 WHO = {view: (NAMES[view], sees) for view, sees in explanations.SEES.items()}
 """Name of each adversary of resampling, and what it sees, by the name of its view."""

@@ -14,7 +14,7 @@ from typing import Any, Literal
 
 from p2p_labeldp import mechanisms
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import with_options
+from p2p_labeldp.user_io.remedies import with_options
 
 RESAMPLING = "resampling"
 OWN = "own"

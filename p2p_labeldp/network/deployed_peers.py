@@ -24,9 +24,9 @@ from p2p_labeldp.network.polling_peer import PollingPeer
 from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.randomness import Secret
-from p2p_labeldp.remedies import with_options
 from p2p_labeldp.runtime.address import MERGEABLE, NOWHERE, Address
 from p2p_labeldp.runtime.sockets.tls import Tls
+from p2p_labeldp.user_io.remedies import with_options
 
 
 @contextmanager

@@ -26,7 +26,7 @@ from p2p_labeldp.runtime.codec import Message
 from p2p_labeldp.runtime.sockets.host import Host
 from p2p_labeldp.runtime.sockets.stop_signals import first_of
 from p2p_labeldp.runtime.waiting import GONE_SECONDS
-from p2p_labeldp.wording import clock_time, duration
+from p2p_labeldp.user_io.wording import clock_time, duration
 
 _log = logging.getLogger(__name__)
 

@@ -14,10 +14,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.remedies import with_options
+from p2p_labeldp.user_io import durable_files
+from p2p_labeldp.user_io.remedies import with_options
 
 STATE_SUFFIX = ".state"
 USED_SUFFIX = ".used"

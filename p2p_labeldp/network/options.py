@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, refusing_path, renaming_field
-from p2p_labeldp.remedies import with_options
-from p2p_labeldp.wording import as_typed
+from p2p_labeldp.user_io.remedies import with_options
+from p2p_labeldp.user_io.wording import as_typed
 
 if TYPE_CHECKING:
     from p2p_labeldp.crypto.keys import Keys

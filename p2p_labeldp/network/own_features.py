@@ -32,9 +32,9 @@ from p2p_labeldp.network.manifest_request import SILENT_SECONDS, fetch_columns, 
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import messages, wire
 from p2p_labeldp.protocol.stored_events import Described
-from p2p_labeldp.remedies import joined
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.http import HttpClient
+from p2p_labeldp.user_io.remedies import joined
 
 # The duration to which the conversion of a secret row is padded. It grows with the description, because a learner could
 # otherwise make the conversion outlast it. It is about ten times what the slowest descriptions that we know need on one

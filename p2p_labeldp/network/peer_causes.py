@@ -1,7 +1,7 @@
 """Says in words why a deployed peer did not report. Commands and Python programs share these sentences."""
 
 from p2p_labeldp.events import Ended, Event, Explained, Outcome, Reason, Rejected
-from p2p_labeldp.remedies import with_options
+from p2p_labeldp.user_io.remedies import with_options
 
 _POLICY_PREFIX = "policy: "  # begins the text of a refusal for which the round does not fit the peer
 _CAUSES: dict[Outcome | Reason, str] = {

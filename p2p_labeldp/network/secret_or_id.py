@@ -19,7 +19,7 @@ from pathlib import Path
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, warn_caller
 from p2p_labeldp.randomness import Secret
-from p2p_labeldp.wording import as_typed
+from p2p_labeldp.user_io.wording import as_typed
 
 _MAX_ENTRIES = 200  # of each folder, so that a program with thousands of keys still starts quickly
 _MAX_SUBFOLDERS = 20

@@ -23,7 +23,6 @@ from typing import TypeVar
 
 import msgspec
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.errors import ConfigurationError, InUse
 from p2p_labeldp.events import Event, Flipped
 from p2p_labeldp.protocol import stored_events
@@ -58,6 +57,7 @@ from p2p_labeldp.protocol.stored_events import (
     Waited,
 )
 from p2p_labeldp.runtime.sockets import open_files
+from p2p_labeldp.user_io import durable_files
 
 APPLICATION_ID = 0x70326C64  # "p2ld"
 

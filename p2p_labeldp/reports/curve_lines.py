@@ -9,7 +9,7 @@ from typing import Any
 
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports.terminal.comparison_table import CLAIMED
-from p2p_labeldp.wording import shortened
+from p2p_labeldp.user_io.wording import shortened
 
 Record = Mapping[str, Any]
 

@@ -15,7 +15,7 @@ from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports import curve_lines, plots
 from p2p_labeldp.reports.curve_lines import BEST_FLIPPING, CONSTANT, METRIC_NAMES, NO_PRIVACY, Line, Record
 from p2p_labeldp.reports.terminal.comparison_table import WITHOUT_STRONG_FIT
-from p2p_labeldp.wording import rounded_up
+from p2p_labeldp.user_io.wording import rounded_up
 
 _STYLE = plots.STYLE | {"font.size": 10}
 _SIZE = (8.0, 6.2)

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.events import SHORT_ID, Outcome, Reason
-from p2p_labeldp.remedies import Reader, Wording, joined
 from p2p_labeldp.results.result import ConditionsResult, Result
 from p2p_labeldp.results.turnout import UNKNOWN, Cause, LostCluster, Turnout, count_stranded, tolerated_loss_for_all
+from p2p_labeldp.user_io.remedies import Reader, Wording, joined
 
 _MOST_LISTED = 15  # clusters in a line
 _NAMED_MEMBERS = 3

@@ -20,7 +20,7 @@ from typing import Any
 import numpy as np
 
 from p2p_labeldp.errors import warn_caller
-from p2p_labeldp.wording import printable
+from p2p_labeldp.user_io.wording import printable
 
 FORMATS = ("png", "svg", "pdf")
 DPI = 200

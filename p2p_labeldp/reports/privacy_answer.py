@@ -14,13 +14,13 @@ from dataclasses import dataclass
 
 from p2p_labeldp.data.user_tables.findings import about_several_rows
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.remedies import Wording
 from p2p_labeldp.reports import chances, explanations, losses
 from p2p_labeldp.results import epsilon_scale, masked_rounds, peer_guarantee
 from p2p_labeldp.results.adversaries import LEARNER, NAMES, RULES, RuleClaims, ordered
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.results.result import Result, ViewResult, with_codes
 from p2p_labeldp.results.rounding import digits_up, places_up
+from p2p_labeldp.user_io.remedies import Wording
 
 METHODS = {
     "exact": "exact",

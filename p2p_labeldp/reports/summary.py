@@ -6,10 +6,10 @@ The terminal, the report page and the dashboard all show these texts. ``privacy_
 import math
 
 from p2p_labeldp.learning import convergence
-from p2p_labeldp.remedies import Reader, Wording
 from p2p_labeldp.results import gossip_spread
 from p2p_labeldp.results.result import Result, infer_engine
 from p2p_labeldp.results.turnout import count_stranded
+from p2p_labeldp.user_io.remedies import Reader, Wording
 
 
 def is_simulated(result: Result) -> bool:

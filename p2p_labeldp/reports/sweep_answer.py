@@ -5,10 +5,10 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from p2p_labeldp.common_settings import EPSILON, SETTINGS
-from p2p_labeldp.remedies import Reader, Wording, with_options
 from p2p_labeldp.reports.curve_lines import Record
 from p2p_labeldp.reports.terminal import layout
-from p2p_labeldp.wording import counted, rounded_up, shortened
+from p2p_labeldp.user_io.remedies import Reader, Wording, with_options
+from p2p_labeldp.user_io.wording import counted, rounded_up, shortened
 
 NOT_PRIVATE = "A sweep uses seeds and the true labels, so its results are not private."
 GUARANTEES = ("epsilon", "delta", "local_epsilon")

@@ -11,7 +11,7 @@ Where the user chooses delta, as in private updates, a strong guarantee must fol
 
 from typing import Literal
 
-from p2p_labeldp.wording import rounded_up
+from p2p_labeldp.user_io.wording import rounded_up
 
 STRONG_UP_TO = 1.0
 """Largest epsilon that is called strong."""

@@ -14,9 +14,9 @@ from p2p_labeldp.accounting import masked_sums
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Counted
 from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
-from p2p_labeldp.remedies import Wording
 from p2p_labeldp.results.peer_guarantee import proof_of_sum
 from p2p_labeldp.results.result import ClusterResult, ViewResult
+from p2p_labeldp.user_io.remedies import Wording
 
 # These follow the sentence of ``proof_of_sum``, so "that number" is the corruption threshold.
 _NOBODY_CAN_RELY = "In an open round, owners cannot rely on that number."

@@ -13,7 +13,7 @@ from typing import Protocol
 
 from p2p_labeldp.events import Adversary, Guaranteed
 from p2p_labeldp.results.adversaries import NO_OWN_MEMBERS, RuleClaims, rule_of, weakest
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 MASKED_SUM = "This round is a masked sum, not an exchange of flipped labels."
 _OPEN = (

@@ -3,7 +3,7 @@
 import math
 from decimal import ROUND_CEILING, ROUND_FLOOR, Decimal
 
-from p2p_labeldp.wording import rounded_up
+from p2p_labeldp.user_io.wording import rounded_up
 
 
 def places_up(value: float) -> str:

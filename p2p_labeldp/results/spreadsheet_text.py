@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from p2p_labeldp.data.user_tables.columns.column_readings import is_missing
 from p2p_labeldp.data.user_tables.columns.number_formats import number
-from p2p_labeldp.wording import printable
+from p2p_labeldp.user_io.wording import printable
 
 FORMULA = ("=", "+", "-", "@", "\t", "\r", "＝", "＋", "－", "＠")
 """First characters of formulas. Some spreadsheets also take the wide forms."""

@@ -18,8 +18,8 @@ import numpy.typing as npt
 
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.remedies import Reader, Wording, plain_words
 from p2p_labeldp.results.risk_figures import NORMAL, RiskFigures, share_interval
+from p2p_labeldp.user_io.remedies import Reader, Wording, plain_words
 
 Labels = npt.NDArray[np.integer[Any]]
 

@@ -13,7 +13,7 @@ import msgspec
 
 from p2p_labeldp.crypto.identity import ID_BYTES
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.wording import as_typed
+from p2p_labeldp.user_io.wording import as_typed
 
 # Given the id of an authenticated sender and a body, returns the body of the reply, at once.
 Handler: TypeAlias = Callable[[bytes, bytes], bytes]

@@ -19,8 +19,8 @@ from pathlib import Path
 from typing import Any, Protocol, Self, TypeVar
 
 from lib.frame import Row, Simulation
-from p2p_labeldp import durable_files
 from p2p_labeldp.engines import tasks
+from p2p_labeldp.user_io import durable_files
 
 Value = dict[str, Any]
 """Result of a cell, as JSON values."""

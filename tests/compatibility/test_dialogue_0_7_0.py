@@ -15,7 +15,7 @@ import pytest
 from support.rounds.stored_rounds import check_predictions, json_output, verified_statuses, work_in_copy_of
 
 from p2p_labeldp.cli.dialogue import earlier_answers, own_folder
-from p2p_labeldp.user_state import state_directory
+from p2p_labeldp.user_io.user_state import state_directory
 
 
 @pytest.fixture(autouse=True)

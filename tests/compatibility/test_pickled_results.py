@@ -8,7 +8,7 @@
     predictions.json    for each model, some rows and what it predicted for them
     fields.json         the fields that each pickled dataclass had
 
-If a new field makes one of these tests fail, see ``p2p_labeldp/added_fields.py``.
+If a new field makes one of these tests fail, see ``p2p_labeldp/user_io/added_fields.py``.
 """
 
 import copy

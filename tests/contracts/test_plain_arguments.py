@@ -19,7 +19,7 @@ from p2p_labeldp import config, experiment
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.updates.mechanisms.separated import Separated
-from p2p_labeldp.plain_values import plain
+from p2p_labeldp.user_io.plain_values import plain
 
 X = np.random.default_rng(0).normal(size=(60, 2))
 Y = np.arange(60) * 7 % 11 % 2

@@ -23,7 +23,7 @@ from p2p_labeldp.data import topology
 from p2p_labeldp.data.datasets import local_files
 from p2p_labeldp.network import key_state
 from p2p_labeldp.optional.sites import office
-from p2p_labeldp.user_paths import resolved
+from p2p_labeldp.user_io.user_paths import resolved
 
 TABLE = "age,ill\n" + "".join(f"{20 + i * 7 % 31},{i % 2}\n" for i in range(40))
 NAMED_LIKE_A_PATH = re.compile(

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from support.features import needs
 
-from p2p_labeldp import durable_files, simulate
+from p2p_labeldp import simulate
 from p2p_labeldp.api.measuring import saved_rows
 from p2p_labeldp.cli import main
 from p2p_labeldp.config.origins import DEFAULTS
@@ -19,6 +19,7 @@ from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.nodes.node_state import open_state_file
 from p2p_labeldp.optional.sites import site_state
 from p2p_labeldp.results.run_directory import claimed
+from p2p_labeldp.user_io import durable_files
 
 pytestmark = needs("flock")
 REFUSAL = """

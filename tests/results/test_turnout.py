@@ -6,12 +6,12 @@ from support.results.example_runs import changed, kept
 
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.events import Accepted, Listed, Settled, Signed
-from p2p_labeldp.remedies import plainly
 from p2p_labeldp.reports import losses
 from p2p_labeldp.reports.dashboard.page import closing_of
 from p2p_labeldp.reports.html import page
 from p2p_labeldp.results import result, turnout
 from p2p_labeldp.results.turnout import Cause
+from p2p_labeldp.user_io.remedies import plainly
 
 SIZE, MINIMUM = 20, 15
 

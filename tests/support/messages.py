@@ -10,7 +10,7 @@ from functools import cache
 from pathlib import Path
 
 import p2p_labeldp
-from p2p_labeldp.remedies import for_python, with_options
+from p2p_labeldp.user_io.remedies import for_python, with_options
 
 PACKAGE = Path(p2p_labeldp.__file__).parent
 

@@ -24,7 +24,6 @@ from support.network.free_ports import free_ports
 from support.rounds.five_sites import LocalStudy, on_own_clock, write_description
 
 import p2p_labeldp
-from p2p_labeldp import durable_files
 from p2p_labeldp.api.measuring import saved_rows
 from p2p_labeldp.cli.app import COMMANDS, main
 from p2p_labeldp.cli.output import next_commands
@@ -35,6 +34,7 @@ from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.optional.sites import codes, invitation
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.runtime.processes import parent_death
+from p2p_labeldp.user_io import durable_files
 
 SYSTEM = os.environ.get("STAND_IN", sys.platform)
 SMALL = "--set data.peers=12 --set clusters.count=1 --set clusters.minimum_size=12"

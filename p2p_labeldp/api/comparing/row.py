@@ -3,13 +3,13 @@
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 
-from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.api.comparing.confidence_interval import CONFIDENCE
 from p2p_labeldp.api.comparing.difference import PairedDifference
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.terminal import comparison_table
+from p2p_labeldp.user_io.added_fields import fills_added_fields
 
 READS = (
     "this comparison reads the true labels of all rows many times, so run it only on data that you may see; its"

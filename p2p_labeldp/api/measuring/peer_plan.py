@@ -18,7 +18,7 @@ from p2p_labeldp.engines import table
 from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 LEAST_TRIALS = 3
 """Smallest number of audited clusters: one each in which no member, one member and all members have label 1."""

@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
-from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.measuring import Row, printed_tables, result_files, short_answer
 from p2p_labeldp.api.measuring.row import columns
 from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.terminal.layout import TextSection
+from p2p_labeldp.user_io.added_fields import fills_added_fields
 
 
 @fills_added_fields

@@ -13,7 +13,7 @@ from p2p_labeldp.api.measuring.settings import MeasureSettings
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.reports import plots
 from p2p_labeldp.reports.measurements import percent
-from p2p_labeldp.wording import counted, printable
+from p2p_labeldp.user_io.wording import counted, printable
 
 TABLE = "measure.csv"
 FIGURE = "measure"

@@ -14,7 +14,7 @@ from p2p_labeldp.api.measuring.settings import MeasureSettings
 from p2p_labeldp.engines import table, tasks
 from p2p_labeldp.engines.peer_source import unwatched
 from p2p_labeldp.errors import ConfigurationError, TransportError
-from p2p_labeldp.remedies import remedy, with_options
+from p2p_labeldp.user_io.remedies import remedy, with_options
 
 _AFTER_DEAD_WORKER = remedy(
     "; use fewer --jobs. The finished sizes are saved, so the same command continues",

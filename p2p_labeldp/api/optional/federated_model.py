@@ -12,7 +12,6 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.accounting.ledger.releases import NoisySteps, PureRelease, UpdateRounds
-from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.api import class_values, new_rows
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import own_errors
@@ -25,12 +24,13 @@ from p2p_labeldp.data.user_tables.columns.spellings import normalised
 from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
 from p2p_labeldp.optional.updates import advice, given_rows, saved_run, updates_summary, updates_table
 from p2p_labeldp.optional.updates.shared_result import Finished, SharedResult
-from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results import run_directory
-from p2p_labeldp.unknown_arguments import explains_fields
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.added_fields import fills_added_fields
+from p2p_labeldp.user_io.plain_values import plain_arguments
+from p2p_labeldp.user_io.unknown_arguments import explains_fields
+from p2p_labeldp.user_io.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.api.saved_classifier import SavedClassifier

@@ -26,8 +26,8 @@ from p2p_labeldp.optional.updates import experiment, given_rows, table_split
 from p2p_labeldp.optional.updates.guarantees import compared_rows
 from p2p_labeldp.optional.updates.mechanisms.masked_average import GRID
 from p2p_labeldp.optional.updates.result import FederatedResult
-from p2p_labeldp.remedies import for_python
 from p2p_labeldp.results.rounding import digits_up, places_up
+from p2p_labeldp.user_io.remedies import for_python
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)

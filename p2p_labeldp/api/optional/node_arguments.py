@@ -11,9 +11,9 @@ import msgspec
 import numpy as np
 
 from p2p_labeldp.errors import ConfigurationError, check_integer, check_number, warn_caller
-from p2p_labeldp.plain_values import plain
 from p2p_labeldp.runtime.virtual.faults import NodeFault, Partition
 from p2p_labeldp.runtime.virtual.network import DEFAULT_LATENCY
+from p2p_labeldp.user_io.plain_values import plain
 
 _FAULTS = {kind.__struct_config__.tag: kind for kind in get_args(NodeFault)}
 _LAWS = ("uniform", "exponential", "pareto")

@@ -16,8 +16,8 @@ from p2p_labeldp.optional.fault_search import node_faults
 from p2p_labeldp.optional.fault_search.shrinking import needed_faults
 from p2p_labeldp.optional.nodes.node_checks import Callback
 from p2p_labeldp.optional.nodes.virtual_nodes import DRAWN_FAULTS
-from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.randomness import MAX_SEED, Stream, node_generator
+from p2p_labeldp.user_io.plain_values import plain_arguments
 
 Faults: TypeAlias = list[dict[str, Any]]
 _Trial: TypeAlias = Callable[[int, Faults], object]

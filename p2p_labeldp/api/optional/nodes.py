@@ -19,9 +19,9 @@ from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field,
 from p2p_labeldp.optional.nodes import virtual_nodes
 from p2p_labeldp.optional.nodes.node import Group, Kept, Node, NodeMachine, check_class, warn_of_misspelling
 from p2p_labeldp.optional.nodes.node_checks import Callback
-from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.runtime.address import parse_host
-from p2p_labeldp.wording import as_typed
+from p2p_labeldp.user_io.plain_values import plain_arguments
+from p2p_labeldp.user_io.wording import as_typed
 
 _LAST_REQUESTS_SECONDS = 5.0  # for the requests that a real node made just before it ended
 

@@ -9,9 +9,9 @@ from typing import Any
 
 from p2p_labeldp.api.comparing.confidence_interval import half_width
 from p2p_labeldp.api.frames import Tabular
-from p2p_labeldp.remedies import for_python
 from p2p_labeldp.reports import sweep_answer, sweep_plot
 from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.user_io.remedies import for_python
 
 
 @dataclass(frozen=True, repr=False)

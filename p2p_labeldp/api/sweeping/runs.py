@@ -25,7 +25,7 @@ from p2p_labeldp.engines import tasks
 from p2p_labeldp.errors import ConfigurationError, check_integer, warn_caller
 from p2p_labeldp.reports import plots
 from p2p_labeldp.results.spreadsheet_text import as_csv
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 SAVED = "sweep.jsonl"
 TABLE = "runs.csv"

@@ -9,7 +9,6 @@ from dataclasses import dataclass, replace
 
 from msgspec import structs
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.cli.app import INTERRUPTED
 from p2p_labeldp.cli.dialogue import (
     earlier_answers,
@@ -35,6 +34,7 @@ from p2p_labeldp.protocol.peer.policy import disagreement
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.stored_events import Described
 from p2p_labeldp.runtime.sockets import event_loop
+from p2p_labeldp.user_io import durable_files
 
 _REASON_COLUMNS = 300
 _NOTHING_TO_LEAVE = "You are in no round, so there is nothing to leave."

@@ -11,12 +11,12 @@ from itertools import count
 
 import msgspec
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.cli.dialogue.own_folder import OwnFolder
 from p2p_labeldp.cli.dialogue.quoting import quote
 from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol.peer.restart import Past
+from p2p_labeldp.user_io import durable_files
 
 _FILE = "questions.json"
 _NAME_COLUMNS = 60

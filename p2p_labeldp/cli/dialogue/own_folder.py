@@ -12,7 +12,6 @@ from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, InUse
 from p2p_labeldp.network import key_state
@@ -21,7 +20,8 @@ from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.stored_events import EndedIn
 from p2p_labeldp.randomness import Secret, secure
-from p2p_labeldp.user_state import state_directory
+from p2p_labeldp.user_io import durable_files
+from p2p_labeldp.user_io.user_state import state_directory
 
 _FOLDER_NAME = "answers"
 _KEY_FILE = "peer.key"

@@ -21,7 +21,7 @@ from p2p_labeldp.reports.chances import about_guessing
 from p2p_labeldp.runtime.address import MERGEABLE, Address
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.runtime.sockets.tls import Tls
-from p2p_labeldp.wording import rounded_up
+from p2p_labeldp.user_io.wording import rounded_up
 
 _SHORT_ID_DIGITS = 4  # as in the learner's list of those who have joined
 _CAUSE_COLUMNS = 300

@@ -16,7 +16,7 @@ from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.column_description import Columns
 from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ColumnReading, NumberColumn
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 _QUESTION_PREFIX = "public "
 _HINT_PREFIX = "  public: "

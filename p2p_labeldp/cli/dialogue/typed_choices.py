@@ -4,7 +4,7 @@ import re
 import unicodedata
 from collections.abc import Sequence
 
-from p2p_labeldp.wording import straightened
+from p2p_labeldp.user_io.wording import straightened
 
 _ACCENTS = re.compile("[\u0300-\u036f]")  # the marks of other scripts are often vowels, so they count
 _QUOTES = "'\""

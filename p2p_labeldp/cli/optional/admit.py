@@ -10,7 +10,7 @@ import typer
 from p2p_labeldp.cli.optional.study_options import InvitationFile, KeyFile
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.options import keys_in
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 HELP = """\
 Call the site at a number that you already had. Never take a code from a mail or from a caller: anyone with the

@@ -10,7 +10,7 @@ from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.errors import ConfigurationError, check_integer, renaming_field
 from p2p_labeldp.reports.terminal import layout
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.optional.fault_search.scenario import ScenarioResult

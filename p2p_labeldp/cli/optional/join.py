@@ -26,7 +26,7 @@ from p2p_labeldp.protocol.peer.policy import check_delta
 from p2p_labeldp.results.epsilon_scale import delta_warning
 from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 _UNTRUSTED = (
     ", if its learner breaks the protocol, because an earlier version wrote the invitation; ask the office for a new"

@@ -29,7 +29,7 @@ from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.results.statement import evidence_checks
 from p2p_labeldp.runtime.sockets import event_loop
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 
 def start(

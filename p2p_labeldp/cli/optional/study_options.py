@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 import typer
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.wording import printable
+from p2p_labeldp.user_io.wording import printable
 
 if TYPE_CHECKING:
     import ssl

@@ -12,7 +12,7 @@ from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.peer_causes import explain_outcome
 from p2p_labeldp.optional.updates.protocol.contributor import LEAST_PATIENCE_SECONDS
 from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation
-from p2p_labeldp.wording import printable
+from p2p_labeldp.user_io.wording import printable
 
 
 def announcer(say: Callable[[str], None], *, budget: float | None) -> Callable[[OpenedFederation], None]:

@@ -12,8 +12,8 @@ from p2p_labeldp.common_settings import LOSS, PEERS, QUORUM, SETTINGS
 from p2p_labeldp.config import uses
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import Wording
-from p2p_labeldp.unknown_arguments import KEY_OF, meaning_of
+from p2p_labeldp.user_io.remedies import Wording
+from p2p_labeldp.user_io.unknown_arguments import KEY_OF, meaning_of
 
 _MEANINGS = {
     "delta": ("updates.delta",),

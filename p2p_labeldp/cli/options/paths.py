@@ -4,8 +4,8 @@ import functools
 import re
 from typing import Any
 
-from p2p_labeldp import user_paths
 from p2p_labeldp.errors import warn_caller
+from p2p_labeldp.user_io import user_paths
 
 PLACEHOLDERS = frozenset(("FILE", "DIR", "PATH", "TABLE", "PAGE", "CSV", "RUN", "EXAMPLE", "STUDY", "INVITATION"))
 

@@ -11,8 +11,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from p2p_labeldp import user_paths
 from p2p_labeldp.errors import ConfigurationError, refusing_path
+from p2p_labeldp.user_io import user_paths
 
 _PAGE_START = b"<!DOCTYPE html>"
 _PAGE_POLICY = b"""content="default-src 'none'; style-src 'unsafe-inline'; img-src data:">"""

@@ -14,7 +14,7 @@ from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.reports.chances import about_guessing
 from p2p_labeldp.results.epsilon_scale import STRONG_UP_TO
-from p2p_labeldp.wording import counted, rounded_up
+from p2p_labeldp.user_io.wording import counted, rounded_up
 
 OF_AN_OPEN_ROUND = "The learner could add members of its own, and only --max-local-epsilon E holds against them."
 _STRICTER = "The limits in the command below hold the learner to that, and you may make them stricter."

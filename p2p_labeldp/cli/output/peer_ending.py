@@ -4,7 +4,7 @@ from p2p_labeldp.cli.options.exit_status import AFTER_A_FAULT, INTERRUPTED
 from p2p_labeldp.events import Ended, Explained, Outcome, Reason
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.peer_causes import explain_outcome
-from p2p_labeldp.wording import printable
+from p2p_labeldp.user_io.wording import printable
 
 EARLIER = "nothing was sent now; this is the stored outcome of the last round"
 _LEFT_FREE = (

@@ -7,7 +7,7 @@ import typer
 
 from p2p_labeldp import events
 from p2p_labeldp.network.peer_causes import objection_in
-from p2p_labeldp.wording import clock_time
+from p2p_labeldp.user_io.wording import clock_time
 
 
 class Objections:

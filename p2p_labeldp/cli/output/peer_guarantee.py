@@ -9,7 +9,7 @@ from p2p_labeldp.events import Event, Guaranteed
 from p2p_labeldp.network.deployed_peers import epsilon_of
 from p2p_labeldp.results.epsilon_scale import delta_warning
 from p2p_labeldp.results.peer_guarantee import MASKED_SUM, about_letters, of_event, proof_of_sum
-from p2p_labeldp.wording import rounded_up
+from p2p_labeldp.user_io.wording import rounded_up
 
 
 class Announcer:

@@ -6,7 +6,7 @@ import math
 from typing import TYPE_CHECKING
 
 from p2p_labeldp.deployment import duration
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.deployment.plan import Plan

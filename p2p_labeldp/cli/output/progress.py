@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, ClassVar
 from p2p_labeldp.engines import table
 from p2p_labeldp.events import Committed, Event, Listening, Name, Ready, Reported, Took
 from p2p_labeldp.reports.terminal import layout
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.engines.phase_lengths import Pace

@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from p2p_labeldp.events import Away, Event, Explained, Name
 from p2p_labeldp.network.exits import Exit
-from p2p_labeldp.wording import clock_time, in_utc
+from p2p_labeldp.user_io.wording import clock_time, in_utc
 
 
 class Returns:

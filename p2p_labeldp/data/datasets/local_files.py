@@ -18,9 +18,9 @@ from dataclasses import dataclass
 from enum import Enum
 from pathlib import Path
 
-from p2p_labeldp import user_paths
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS, DataFile, ImageSet
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io import user_paths
 
 VARIABLE = "P2P_LABELDP_DATA"
 _OTHER_CHECKSUM = "does not have the published checksum"

@@ -10,13 +10,13 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp import randomness
-from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
 from p2p_labeldp.data.datasets.images import Images, read_images
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.randomness import Stream
+from p2p_labeldp.user_io.added_fields import fills_added_fields
 
 SYNTHETIC_PEERS = 1000
 """Number of training rows of ``synthetic`` if no number of peers is given."""

@@ -14,9 +14,9 @@ from p2p_labeldp.data.user_tables.findings import Finding, quoted, short, table_
 from p2p_labeldp.data.user_tables.printed_names import texts_named
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError, warn_caller
-from p2p_labeldp.plain_values import classes_in
-from p2p_labeldp.remedies import Wording
-from p2p_labeldp.wording import unescaped, without_invisible
+from p2p_labeldp.user_io.plain_values import classes_in
+from p2p_labeldp.user_io.remedies import Wording
+from p2p_labeldp.user_io.wording import unescaped, without_invisible
 
 READ = "data.read"
 HIDDEN_ROWS = "hidden rows"

@@ -8,8 +8,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import Wording, Wordings, for_python, joined, worded, wordings_of
-from p2p_labeldp.wording import counted, printable
+from p2p_labeldp.user_io.remedies import Wording, Wordings, for_python, joined, worded, wordings_of
+from p2p_labeldp.user_io.wording import counted, printable
 
 FIELD = "data.csv"
 LOST_BY_PANDAS = "pandas reads a class such as 'None' or 'NA' as missing, unless it gets keep_default_na=False"

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Sequence
 
 from p2p_labeldp.data.user_tables.findings import Finding, short
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 ROUTINE = (
     *("category", "codes", "dates", "decimal sign", "fractions", "gaps", "left out", "limit"),

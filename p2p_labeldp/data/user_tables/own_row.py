@@ -42,7 +42,7 @@ from p2p_labeldp.data.user_tables.own_separators import Habits, chosen_sign
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table_reading import TableReading
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import remedy
+from p2p_labeldp.user_io.remedies import remedy
 
 BLANK = "FILL IN"
 """Stands for each value in the example that a learner prints."""

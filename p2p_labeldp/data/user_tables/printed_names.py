@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
 from p2p_labeldp.data.user_tables.columns.spellings import folded, normalised
-from p2p_labeldp.wording import printable, straightened, unescaped, without_invisible
+from p2p_labeldp.user_io.wording import printable, straightened, unescaped, without_invisible
 
 _ELLIPSIS = "..."
 _SHORTEST_CUT = 30  # characters of a name that was cut off; a shorter one has dots of its own, as in "I feel..."

@@ -42,7 +42,7 @@ from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import UserTable, look_at
 from p2p_labeldp.data.user_tables.table_reading import TableReading
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import Wording
+from p2p_labeldp.user_io.remedies import Wording
 
 _ABOUT_LABELS = ("classes", "no label", "rare class", "disclosure")
 """Kinds of notes that are true of a round of labels only, where features are public and labels are flipped."""

@@ -11,7 +11,7 @@ import numpy.typing as npt
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.columns.spellings import folded
 from p2p_labeldp.data.user_tables.printed_names import PrintedColumns
-from p2p_labeldp.wording import straightened
+from p2p_labeldp.user_io.wording import straightened
 
 _MOST_PLACES = 10  # lines that one message names
 

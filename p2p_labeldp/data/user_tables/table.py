@@ -12,7 +12,6 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp import randomness
-from p2p_labeldp.added_fields import fills_added_fields
 from p2p_labeldp.data.datasets.split import Split, check_test_share
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import unused_readings, vector_advice
@@ -44,7 +43,8 @@ from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table_reading import TableReading
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.randomness import Stream
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.added_fields import fills_added_fields
+from p2p_labeldp.user_io.wording import counted
 
 NAME = "own data"
 MIN_ROWS = 10

@@ -34,7 +34,7 @@ from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table_reading import TableReading
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import Wording, joined
+from p2p_labeldp.user_io.remedies import Wording, joined
 
 PUBLIC_TABLE = "updates.public_table"
 _FORM = ("sheet", "encoding", "separator", "decimal")

@@ -34,7 +34,7 @@ from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.files.records import check_features
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, table_error
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.remedies import plainly
+from p2p_labeldp.user_io.remedies import plainly
 
 _AMBIGUOUS = (
     "is a date in another format than in the training table, and the order of day and month is unclear; write the dates"

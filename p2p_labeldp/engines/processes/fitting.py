@@ -14,9 +14,9 @@ from p2p_labeldp.config.fields import Default
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import capacity, sharing
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import Wording, with_options
 from p2p_labeldp.runtime.processes import machine_limits, uses_spawn
 from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
+from p2p_labeldp.user_io.remedies import Wording, with_options
 
 _RESOURCES = {
     "memory": "the free memory",

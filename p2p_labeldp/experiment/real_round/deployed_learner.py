@@ -32,11 +32,11 @@ from p2p_labeldp.protocol.roster import plan_for
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import Rostered
-from p2p_labeldp.remedies import remedy
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
-from p2p_labeldp.wording import duration
+from p2p_labeldp.user_io.remedies import remedy
+from p2p_labeldp.user_io.wording import duration
 
 _log = logging.getLogger("p2p_labeldp.experiment.deployed_learner")  # the name that programs have configured
 

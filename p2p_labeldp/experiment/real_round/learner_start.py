@@ -31,7 +31,7 @@ from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.results.run_directory import RunDirectory, claimed
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 _Say = Callable[[str], None]
 _Labels = Config | PublicRound  # the plan of a round of labels

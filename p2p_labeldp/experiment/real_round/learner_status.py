@@ -20,7 +20,14 @@ from p2p_labeldp.protocol.learner.state import PhaseProgress
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import NOWHERE, Address, authority
-from p2p_labeldp.wording import MOST_SILENT_SECONDS, SECONDS_BETWEEN_LOOKS, StatusLine, clock_time, counted, duration
+from p2p_labeldp.user_io.wording import (
+    MOST_SILENT_SECONDS,
+    SECONDS_BETWEEN_LOOKS,
+    StatusLine,
+    clock_time,
+    counted,
+    duration,
+)
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.peer_context import HostWatcher

@@ -15,7 +15,7 @@ import numpy as np
 from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
 from p2p_labeldp.defaults import DIALOGUE_MINIMUM_SIZE
 from p2p_labeldp.protocol.learner.merging import Grouping
-from p2p_labeldp.remedies import remedy
+from p2p_labeldp.user_io.remedies import remedy
 
 TURNOUT = 0.8
 _MERGE_SIZE_FACTOR = 3  # times the minimum size; clusters below that size can then always form two rosters

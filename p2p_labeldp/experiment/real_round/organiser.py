@@ -12,7 +12,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import SHORT_ID
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.learner.early_start import EarlyStart, Presence
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.peer_context import HostWatcher

@@ -36,8 +36,8 @@ from p2p_labeldp.experiment import cluster_remarks, config_checks, fitted_cluste
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.real_round import low_turnout
 from p2p_labeldp.protocol import manifest_size
-from p2p_labeldp.remedies import remedy
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.remedies import remedy
+from p2p_labeldp.user_io.wording import counted
 
 SUFFIX = ".public.json"
 NO_ROWS_REMEDY = "for a questionnaire, add a few invented rows that have the extremes of each number and every category"

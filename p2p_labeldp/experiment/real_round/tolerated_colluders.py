@@ -15,7 +15,7 @@ import msgspec
 
 from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts, colluders_among, groups_for_peers
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.experiment.preparation import PreparedRun

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.learner.outlook import Outlook, Prospect
-from p2p_labeldp.wording import clock_time, counted, duration
+from p2p_labeldp.user_io.wording import clock_time, counted, duration
 
 _MAX_NAMED = 10  # clusters in a line; more are only counted
 _NOTABLE_SECONDS = 60.0  # by which an announced time must move to be announced again

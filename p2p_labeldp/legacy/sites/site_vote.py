@@ -15,7 +15,7 @@ from p2p_labeldp.optional.sites.services import FAILURES, ServiceClient
 from p2p_labeldp.optional.sites.site_state import SiteState
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import AnyMessage, Receipt, Refusal
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 
 class VotingSite:

@@ -12,11 +12,11 @@ from pathlib import Path
 
 import msgspec
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.errors import ConfigurationError, InUse, refusing_path
 from p2p_labeldp.events import SHORT_ID
 from p2p_labeldp.optional.nodes.node import Kept
 from p2p_labeldp.optional.nodes.node_codec import NodeCodec
+from p2p_labeldp.user_io import durable_files
 
 _FORMAT = "p2p-labeldp node 1"
 _HEAD = b"\x95" + msgspec.msgpack.encode(_FORMAT)  # an array of five elements, and its first one

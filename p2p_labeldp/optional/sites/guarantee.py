@@ -13,7 +13,7 @@ from p2p_labeldp.optional.sites.invitation import Invitation
 from p2p_labeldp.optional.sites.study import Study
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.results.adversaries import rule_of
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 _ADVISED_SIZE = 20  # rows of a cluster, for a delta of 1/400
 

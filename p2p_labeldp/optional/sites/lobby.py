@@ -18,7 +18,7 @@ from p2p_labeldp.optional.sites.roll_call import LineUp
 from p2p_labeldp.optional.sites.services import ANSWER_SECONDS
 from p2p_labeldp.optional.sites.site_list import SiteList
 from p2p_labeldp.optional.sites.study import Study
-from p2p_labeldp.wording import in_utc
+from p2p_labeldp.user_io.wording import in_utc
 
 CALL_PULSES = 4  # time between two roll calls, in units of ``Study.pulse``
 

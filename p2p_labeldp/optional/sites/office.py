@@ -8,7 +8,6 @@ from pathlib import Path
 
 import numpy as np
 
-from p2p_labeldp import durable_files, user_paths
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data import clustering, user_tables
 from p2p_labeldp.data.user_tables.findings import FIELD
@@ -28,7 +27,8 @@ from p2p_labeldp.optional.sites.messages import Find, Found, Listed
 from p2p_labeldp.optional.sites.services import ServiceClient
 from p2p_labeldp.optional.sites.site_list import Application, SiteList, open_application
 from p2p_labeldp.optional.sites.study import Study
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io import durable_files, user_paths
+from p2p_labeldp.user_io.wording import counted
 
 _ID = re.compile("[0-9a-f]{64}")
 

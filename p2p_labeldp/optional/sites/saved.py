@@ -5,8 +5,8 @@ from typing import Any, Generic, TypeVar
 
 import msgspec
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io import durable_files
 
 S = TypeVar("S", bound=msgspec.Struct)
 

@@ -25,7 +25,7 @@ from p2p_labeldp.optional.sites.site_state import SiteState
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.runtime.address import authority
 from p2p_labeldp.runtime.sockets.http import HttpClient
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.legacy.sites.site_vote import VotingSite

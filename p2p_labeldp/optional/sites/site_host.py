@@ -20,7 +20,7 @@ from p2p_labeldp.protocol.wire import CODEC
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.host import Host
 from p2p_labeldp.runtime.sockets.http.client import TrafficCount
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 _IF_IT_LASTS = "if this lasts, ask the office whether the study has ended"
 

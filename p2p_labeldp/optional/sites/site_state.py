@@ -26,7 +26,6 @@ from pathlib import Path
 
 import msgspec
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.crypto.identity import derive_seed
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example
@@ -41,7 +40,8 @@ from p2p_labeldp.optional.sites.saved import Saved
 from p2p_labeldp.optional.sites.site_list import SiteList
 from p2p_labeldp.protocol.messages import STATE_BYTES
 from p2p_labeldp.randomness import Secret
-from p2p_labeldp.user_state import state_directory
+from p2p_labeldp.user_io import durable_files
+from p2p_labeldp.user_io.user_state import state_directory
 
 PROGRESS = "progress.json"
 LOG = "site.state"

@@ -17,7 +17,7 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.optional.sites.limits import MAX_CLUSTERS, MAX_FEATURES, MAX_ROWS, MAX_SITES
 from p2p_labeldp.runtime.address import parse_place
-from p2p_labeldp.wording import printable
+from p2p_labeldp.user_io.wording import printable
 
 PULSES_A_PHASE = 10
 LONGEST_PULSE_SECONDS = 15.0

@@ -23,7 +23,7 @@ from p2p_labeldp.data.user_tables.printed_names import class_places
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.sites.study import Study
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 _REMEDY = "the study asks for it, so talk to the office before you take part"
 _MANY_ROWS = 20  # fewer rows often have one class by chance

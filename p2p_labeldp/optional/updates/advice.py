@@ -27,9 +27,9 @@ from p2p_labeldp.optional.updates.accounting.epsilon import PeerLedger, Rounds, 
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms, standardised
 from p2p_labeldp.optional.updates.mechanisms.separated import Separated
 from p2p_labeldp.optional.updates.public_rows import PublicRows
-from p2p_labeldp.remedies import Wording, joined
 from p2p_labeldp.results.risk_figures import auc
 from p2p_labeldp.results.verdict import SMALL_SKILL, USEFUL_AUC
+from p2p_labeldp.user_io.remedies import Wording, joined
 
 _FOLDS = 5
 _REPEATS = 4

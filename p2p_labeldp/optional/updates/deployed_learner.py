@@ -27,7 +27,7 @@ from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.results.statement import Engine
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.host import Host
-from p2p_labeldp.wording import SECONDS_BETWEEN_LOOKS, StatusLine
+from p2p_labeldp.user_io.wording import SECONDS_BETWEEN_LOOKS, StatusLine
 
 _log = logging.getLogger("p2p_labeldp.updates.deployed_learner")  # the name that programs have configured
 

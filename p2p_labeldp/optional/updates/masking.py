@@ -13,7 +13,7 @@ from p2p_labeldp.mechanisms.masked_counts import MAX_GROUP, Group
 from p2p_labeldp.optional.updates.accounting.epsilon import Rounds
 from p2p_labeldp.optional.updates.mechanisms.masked_average import GRID, MaskedAverage
 from p2p_labeldp.optional.updates.result import Central, Masks
-from p2p_labeldp.remedies import with_options
+from p2p_labeldp.user_io.remedies import with_options
 
 MAX_DIMENSION = 1 << 16  # then a typical coordinate is four steps of the grid; smaller ones would be truncated to 0
 

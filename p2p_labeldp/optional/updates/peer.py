@@ -31,12 +31,12 @@ from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import Described, RunClosed
 from p2p_labeldp.randomness import Secret
-from p2p_labeldp.remedies import with_options
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.machine import StateMachine
 from p2p_labeldp.runtime.sockets.host import Sink
 from p2p_labeldp.runtime.sockets.shared_clock import SharedClock
 from p2p_labeldp.runtime.waiting import PATIENCE_SECONDS
+from p2p_labeldp.user_io.remedies import with_options
 
 _log = logging.getLogger("p2p_labeldp.updates.peer")  # the name under which programs have configured it
 

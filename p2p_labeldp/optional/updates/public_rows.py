@@ -20,7 +20,7 @@ from p2p_labeldp.data.user_tables import Choices, TableReading, UserTable, prote
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats, NumberColumn
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import plain_words
+from p2p_labeldp.user_io.remedies import plain_words
 
 Source: TypeAlias = Literal["held-out rows", "public rows"]
 _INDICATOR_SCALE = 0.5

@@ -38,7 +38,7 @@ from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.updates.public_rows import PublicRows, Source
 from p2p_labeldp.randomness import Stream
-from p2p_labeldp.remedies import Wording
+from p2p_labeldp.user_io.remedies import Wording
 
 PUBLIC_TABLE = table_pairs.PUBLIC_TABLE
 

@@ -9,7 +9,7 @@ from p2p_labeldp.reports.privacy_answer import Statement
 from p2p_labeldp.results import epsilon_scale
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.results.statement import Engine
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 REMEDIES = {
     "seeded": "Use a seed only for tests and public data.",

@@ -7,12 +7,12 @@ from p2p_labeldp.optional.updates import updates_summary
 from p2p_labeldp.optional.updates.guarantees import compared_rows
 from p2p_labeldp.optional.updates.result import Central, FederatedResult
 from p2p_labeldp.optional.updates.shared_result import CENTRAL_ADVERSARY, LOCAL_ADVERSARY, SharedResult
-from p2p_labeldp.remedies import Reader
 from p2p_labeldp.reports.terminal import layout, privacy_section, result_table
 from p2p_labeldp.reports.terminal.layout import Bullets, Part, TextSection
 from p2p_labeldp.results import epsilon_scale
 from p2p_labeldp.results.statement import Engine
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.remedies import Reader
+from p2p_labeldp.user_io.wording import counted
 
 _HEADING = "features and label are protected against"
 _ABOUT_LOCAL = f"The last row is the local epsilon, against {LOCAL_ADVERSARY}."

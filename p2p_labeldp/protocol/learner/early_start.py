@@ -21,7 +21,7 @@ from p2p_labeldp.protocol.learner import merging
 from p2p_labeldp.protocol.learner.attendance import Attendance
 from p2p_labeldp.protocol.learner.peer_records import PeerRecords
 from p2p_labeldp.protocol.manifest import OpenedManifest
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -8,7 +8,7 @@ smaller one, and if the learner cannot simply add members of its own, in a Sybil
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.peer.policy import Policy
-from p2p_labeldp.remedies import with_options
+from p2p_labeldp.user_io.remedies import with_options
 
 _CANNOT_RELY = "this round is a masked sum, and you cannot rely on the number of malicious members that it tolerates"
 _IN_AN_OPEN_ROUND = (

@@ -41,7 +41,7 @@ from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
 from p2p_labeldp.protocol.admission import describe_admission
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS, exchange_is_shorter
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 LEAST_SIZE = 2
 MECHANISMS = "resampling", "masked_counts"  # those that a learner can announce to its peers

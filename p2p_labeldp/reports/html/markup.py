@@ -5,13 +5,13 @@ from importlib import resources
 
 import jinja2
 
-from p2p_labeldp.remedies import plainly
 from p2p_labeldp.reports import explanations
 from p2p_labeldp.reports.html import svg_charts
 from p2p_labeldp.reports.html.svg_charts import Drawing
 from p2p_labeldp.results import epsilon_scale
 from p2p_labeldp.results.rounding import digits_up, places_up
-from p2p_labeldp.wording import with_joiners
+from p2p_labeldp.user_io.remedies import plainly
+from p2p_labeldp.user_io.wording import with_joiners
 
 STYLE = resources.files(__package__).joinpath("templates", "page.css").read_text("utf-8")
 HYPHEN = "\N{NON-BREAKING HYPHEN}"

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.config.origins import flat
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.remedies import plainly
 from p2p_labeldp.reports import explanations, losses, privacy_answer, result_warnings, run_differences, summary
 from p2p_labeldp.reports.html import figures, markup
 from p2p_labeldp.reports.html.svg_charts import Row
@@ -16,6 +15,7 @@ from p2p_labeldp.results.adversaries import SITE
 from p2p_labeldp.results.result import ClusterResult, Result
 from p2p_labeldp.results.saved_run import SavedRun
 from p2p_labeldp.results.verdict import mechanisms_by_trust
+from p2p_labeldp.user_io.remedies import plainly
 
 NBSP = "\N{NO-BREAK SPACE}"
 MOST_ROWS = 60

@@ -14,7 +14,7 @@ from p2p_labeldp.reports.terminal import layout, privacy_section
 from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, TextTable, Tone
 from p2p_labeldp.results.adversaries import RuleClaims, name_of, rule_of
 from p2p_labeldp.results.rounding import digits_up, places_up
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 _ALL_TAKE_PART = (
     "The first row is proved for a cluster in which all members take part and the learner follows the protocol. For a"

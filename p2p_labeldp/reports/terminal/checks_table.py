@@ -6,7 +6,7 @@ from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, Tone
 from p2p_labeldp.results import epsilon_scale
 from p2p_labeldp.results.statement.check_result import Check, Status
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 _PRINTED_NAMES = {
     "terms": "settings",

@@ -27,7 +27,7 @@ from enum import Enum
 from importlib.util import find_spec
 from typing import IO, TYPE_CHECKING, TypeAlias
 
-from p2p_labeldp.wording import printable, with_joiners
+from p2p_labeldp.user_io.wording import printable, with_joiners
 
 if TYPE_CHECKING:
     from rich.console import Console

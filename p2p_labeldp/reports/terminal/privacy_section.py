@@ -9,7 +9,6 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.remedies import Reader
 from p2p_labeldp.reports import chances, privacy_answer
 from p2p_labeldp.reports.privacy_answer import Claims, Protection
 from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, TextTable, Tone, warning
@@ -18,6 +17,7 @@ from p2p_labeldp.results.adversaries import LEARNER, NAMES, name_of
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.rounding import digits_up, places_up
+from p2p_labeldp.user_io.remedies import Reader
 
 TITLE = "Privacy"
 PUBLIC_FEATURES = "The features are public."

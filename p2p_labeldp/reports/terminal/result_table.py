@@ -6,7 +6,6 @@ The terminal, the dashboard and a notebook show these same sections. Epsilons an
 import math
 from collections.abc import Iterator, Sequence
 
-from p2p_labeldp.remedies import Reader
 from p2p_labeldp.reports import losses, summary
 from p2p_labeldp.reports.terminal import layout, privacy_section
 from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSection, TextTable, Tone
@@ -14,7 +13,8 @@ from p2p_labeldp.results.result import ClusterResult, Result
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.results.turnout import count_stranded
 from p2p_labeldp.results.verdict import Usefulness, Verdict
-from p2p_labeldp.wording import counted, printable
+from p2p_labeldp.user_io.remedies import Reader
+from p2p_labeldp.user_io.wording import counted, printable
 
 SEEDED = "seeded run: no privacy for these labels"
 UNVERIFIED = "the data set differs from the published one"

@@ -22,7 +22,7 @@ from p2p_labeldp.results.statement import content, event_summary, evidence_check
 from p2p_labeldp.results.statement.check_result import Check, failed, passed, unchecked
 from p2p_labeldp.results.statement.content import MAX_BYTES, Engine, Statement
 from p2p_labeldp.results.statement.event_summary import Happened
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 _MODEL_FILES = (saved_model.MODEL, saved_model.COLUMNS)
 _CHECKED_FILES = {content.NAME, evidence_checks.NAME, "config.json", "result.json", "facts.jsonl", "noisy.csv"}

@@ -31,7 +31,7 @@ from p2p_labeldp.results.statement import untrusted_files
 from p2p_labeldp.results.statement.check_result import Check, failed, passed, unchecked
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
 from p2p_labeldp.results.statement.event_summary import Happened
-from p2p_labeldp.wording import rounded_up
+from p2p_labeldp.user_io.wording import rounded_up
 
 NAME = "evidence.json"
 MAX_BYTES = 1 << 30

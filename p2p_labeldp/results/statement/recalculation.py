@@ -30,7 +30,7 @@ from p2p_labeldp.results.adversaries import LEARNER, NAMES, RELAY, SITE, among_s
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 from p2p_labeldp.results.statement.check_result import Check, failed, passed
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 TOLERANCE = 1e-9
 MAX_CLUSTER_SIZE = MAX_ACCOUNTED_SIZE

@@ -12,7 +12,7 @@ from p2p_labeldp.data.user_tables import Choices
 from p2p_labeldp.data.user_tables.cells import cleaned
 from p2p_labeldp.data.user_tables.findings import quoted, short
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.wording import printable, with_joiners
+from p2p_labeldp.user_io.wording import printable, with_joiners
 
 SMOKES = "سیگار می\u200cکشید"
 SCOTLAND = "\U0001f3f4\U000e0067\U000e0062\U000e0073\U000e0063\U000e0074\U000e007f"

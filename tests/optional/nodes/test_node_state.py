@@ -9,11 +9,12 @@ import pytest
 from support.network.free_ports import free_ports
 from support.rounds.own_nodes import Counting, Note, node_with
 
-from p2p_labeldp import ConfigurationError, durable_files, serve_node
+from p2p_labeldp import ConfigurationError, serve_node
 from p2p_labeldp.errors import InUse
 from p2p_labeldp.network.options import keys_of
 from p2p_labeldp.optional.nodes import node_state
 from p2p_labeldp.optional.nodes.node_codec import NodeCodec
+from p2p_labeldp.user_io import durable_files
 
 ADA, BEN, CODEC = b"A" * 32, b"B" * 32, NodeCodec(Note)
 

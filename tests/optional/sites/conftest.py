@@ -3,10 +3,10 @@ from pathlib import Path
 
 import pytest
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.errors import PeerUnreachable
 from p2p_labeldp.optional.sites.messages import No
 from p2p_labeldp.optional.sites.site_host import SiteHost
+from p2p_labeldp.user_io import durable_files
 
 
 @pytest.fixture(autouse=True)

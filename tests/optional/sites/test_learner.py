@@ -19,7 +19,6 @@ from support.rounds.five_sites import (
     signed_reach,
 )
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.sites import messages
@@ -30,6 +29,7 @@ from p2p_labeldp.optional.sites.protocol import votes
 from p2p_labeldp.protocol import pool, wire
 from p2p_labeldp.protocol.messages import GetPool
 from p2p_labeldp.protocol.stored_events import OpenedWith
+from p2p_labeldp.user_io import durable_files
 
 ALL_THREE = 0b111
 AGAINST = 0b000

@@ -10,9 +10,9 @@ import pytest
 from support.features import WINDOWS, needs
 from support.rounds.five_sites import KEYS
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.optional.sites import office, services
 from p2p_labeldp.optional.sites.study import Service
+from p2p_labeldp.user_io import durable_files
 
 if not WINDOWS:
     import fcntl

@@ -7,13 +7,13 @@ import pytest
 from support.features import WINDOWS
 from support.rounds.five_sites import admitted_sites, new_invitation, raise_disk_full
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Reason
 from p2p_labeldp.optional.sites import site_state
 from p2p_labeldp.protocol.stored_events import EnteredRound, GotSealedLabels, LeftRound
-from p2p_labeldp.user_state import state_directory
+from p2p_labeldp.user_io import durable_files
+from p2p_labeldp.user_io.user_state import state_directory
 
 DIRECTORY = Path("new site")
 EXAMPLES = [Example(features=(50.0,), label=1)]

@@ -10,8 +10,8 @@ from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.columns.spellings import abbreviated, is_slip, merged, mistyped
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS, is_printed_vector
-from p2p_labeldp.remedies import remedy
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.remedies import remedy
+from p2p_labeldp.user_io.wording import counted
 
 MAX_CATEGORIES = 20
 GROUP_THE_VALUES = f"; a column can have at most {MAX_CATEGORIES} categories, so group its values"

@@ -14,7 +14,7 @@ import numpy.typing as npt
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER, number, unit_of
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
-from p2p_labeldp.wording import straightened
+from p2p_labeldp.user_io.wording import straightened
 
 MISSING = frozenset({
     *("", "na", "n/a", "nan", "null", "?", ".", "-", "--"),

@@ -12,7 +12,7 @@ from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.columns.number_formats import Signs, number, signs
 from p2p_labeldp.data.user_tables.findings import Finding
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import remedy
+from p2p_labeldp.user_io.remedies import remedy
 
 SAMPLE = 50  # distinct texts that are sampled to decide whether a column holds numbers
 

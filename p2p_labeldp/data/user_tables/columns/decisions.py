@@ -11,7 +11,7 @@ from p2p_labeldp.data.user_tables.choices import ColumnChoice
 from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, Floats, missing_texts
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, quoted
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 Mask: TypeAlias = npt.NDArray[np.bool_]
 

@@ -30,7 +30,7 @@ from p2p_labeldp.data.user_tables.files.records import check_features
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable, quoted, table_error
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS
-from p2p_labeldp.remedies import Wording, joined, remedy
+from p2p_labeldp.user_io.remedies import Wording, joined, remedy
 
 MAX_MISSING = 0.3
 _MOST_NAMED = 20  # columns that one question names

@@ -28,7 +28,7 @@ from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quote
 from p2p_labeldp.data.user_tables.printed_names import class_places
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.remedies import Wording, remedy
+from p2p_labeldp.user_io.remedies import Wording, remedy
 
 MAX_MISSING = 0.3
 MAX_READ = 20  # classes read from a column; more are a measurement, or must be given

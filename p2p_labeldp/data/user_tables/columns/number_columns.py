@@ -19,8 +19,8 @@ from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifie
 from p2p_labeldp.data.user_tables.columns.number_formats import Number, number, unit_of
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import Wording, remedy
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.remedies import Wording, remedy
+from p2p_labeldp.user_io.wording import counted
 
 _Forms: TypeAlias = dict[int, Number | None]
 _CODE = re.compile(r"^(\d+[eE]\d+|0\d\d+)$", re.MULTILINE)

@@ -13,7 +13,6 @@ from dataclasses import dataclass
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp import remedies
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.columns.column_readings import is_missing
 from p2p_labeldp.data.user_tables.columns.feature_columns import Features
@@ -29,6 +28,7 @@ from p2p_labeldp.data.user_tables.disclosure.revealing_columns import (
     values_and_places,
 )
 from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.user_io import remedies
 
 EQUAL_ROWS = "the features of an earlier row"
 TELLS = 0.98

@@ -14,7 +14,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn,
 from p2p_labeldp.data.user_tables.columns.identifier_columns import is_numbered
 from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import is_named_as_personal
 from p2p_labeldp.data.user_tables.disclosure.personal_columns import is_contact, names_personal_number
-from p2p_labeldp.remedies import remedy
+from p2p_labeldp.user_io.remedies import remedy
 
 _EVERYBODY = "everybody who has the learner's address can see"
 _FEW_TEXTS = 3  # fewer are usually the answers of a questionnaire, such as yes and no

@@ -50,7 +50,7 @@ from p2p_labeldp.data.user_tables.files.table_layout import (
 from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import remedy
+from p2p_labeldp.user_io.remedies import remedy
 
 SEPARATORS = {",": "comma", ";": "semicolon", "\t": "tab", "|": "bar"}
 _PART = 500  # records that are parsed at once

@@ -12,10 +12,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
-from p2p_labeldp import user_paths
 from p2p_labeldp.data.user_tables.findings import FIELD, table_error
 from p2p_labeldp.errors import ConfigurationError, refusing_path
-from p2p_labeldp.remedies import Wording
+from p2p_labeldp.user_io import user_paths
+from p2p_labeldp.user_io.remedies import Wording
 
 SHEET_OPTION = Wording("--sheet NAME", python="data.sheet")
 MAX_BYTES = 1 << 30

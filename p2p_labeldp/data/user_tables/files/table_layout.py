@@ -22,7 +22,7 @@ from p2p_labeldp.data.user_tables.files.records import Part, Record, Records, ch
 from p2p_labeldp.data.user_tables.findings import FIELD, table_error
 from p2p_labeldp.data.user_tables.printed_names import PrintedColumns, visible_form
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.wording import counted
+from p2p_labeldp.user_io.wording import counted
 
 NO_ROWS = "no rows"  # code of the error
 NO_HEADER = (

@@ -23,7 +23,7 @@ from p2p_labeldp.optional.updates.mechanisms.norms import Update, Vector
 from p2p_labeldp.optional.updates.mechanisms.privunit import Calibration, PrivUnit2
 from p2p_labeldp.optional.updates.mechanisms.privunit_infinity import PrivUnitInfinity
 from p2p_labeldp.optional.updates.mechanisms.scalar import GridScalar, ScalarDP, ScalarRelDP
-from p2p_labeldp.plain_values import plain_arguments
+from p2p_labeldp.user_io.plain_values import plain_arguments
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

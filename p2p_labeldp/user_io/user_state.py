@@ -3,7 +3,7 @@
 import os
 from pathlib import Path
 
-from p2p_labeldp import durable_files
+from p2p_labeldp.user_io import durable_files
 
 
 def state_directory() -> Path:

@@ -21,9 +21,9 @@ from p2p_labeldp.data.user_tables.columns import feature_columns
 from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.legacy import stored_sentences
-from p2p_labeldp.remedies import Wording, for_python, plainly, remedy, with_options
 from p2p_labeldp.reports import losses, privacy_answer
 from p2p_labeldp.results import verdict
+from p2p_labeldp.user_io.remedies import Wording, for_python, plainly, remedy, with_options
 
 PACKAGE = Path(p2p_labeldp.__file__).parent
 ONLY_FOR_COMMANDS = (

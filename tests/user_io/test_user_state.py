@@ -5,7 +5,7 @@ import os
 import pytest
 from support.features import WINDOWS, has_mode
 
-from p2p_labeldp.user_state import state_directory
+from p2p_labeldp.user_io.user_state import state_directory
 
 
 def test_the_directory_is_created_for_the_user_alone(own_state):

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from p2p_labeldp.added_fields import fills_added_fields
+from p2p_labeldp.user_io.added_fields import fills_added_fields
 
 
 @fills_added_fields

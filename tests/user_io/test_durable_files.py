@@ -19,7 +19,6 @@ from support.inputs.stored_events import ME
 from support.rounds import five_sites
 from support.rounds.own_nodes import Note
 
-from p2p_labeldp import durable_files
 from p2p_labeldp.api import parties
 from p2p_labeldp.cli import keygen, shard
 from p2p_labeldp.cli.dialogue import earlier_answers, own_folder
@@ -35,6 +34,7 @@ from p2p_labeldp.optional.sites import office, site_state
 from p2p_labeldp.optional.sites.saved import Saved
 from p2p_labeldp.optional.sites.site_list import SiteList
 from p2p_labeldp.results import run_directory
+from p2p_labeldp.user_io import durable_files
 
 
 class Disk:

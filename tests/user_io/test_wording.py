@@ -1,6 +1,6 @@
 """Counts and the texts of other parties, as people read them."""
 
-from p2p_labeldp.wording import StatusLine, counted, printable
+from p2p_labeldp.user_io.wording import StatusLine, counted, printable
 
 
 def test_only_one_thing_is_singular():

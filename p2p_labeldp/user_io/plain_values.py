@@ -14,9 +14,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence, Sized
 from pathlib import Path
 from typing import Any, TypeVar, cast
 
-from p2p_labeldp import user_paths
 from p2p_labeldp.errors import ConfigurationError, warn_caller
-from p2p_labeldp.unknown_arguments import check_call
+from p2p_labeldp.user_io import user_paths
+from p2p_labeldp.user_io.unknown_arguments import check_call
 
 F = TypeVar("F", bound=Callable[..., Any])
 
