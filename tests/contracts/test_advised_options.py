@@ -86,7 +86,7 @@ EXCEPTIONS = {
         ("config.scopes.", "--flip --pool --set --shards pool= sizes= updates.budget", ANYONE),
         ("config.unused_keys._reason", "--engine engine=", ANYONE),
         (
-            "unknown_arguments.",
+            "user_io.unknown_arguments.",
             "budget= cluster_size= conditions= epsilon= flip= label= overrides= peers= settings= tolerated_loss= y=",
             ANYONE,
         ),
