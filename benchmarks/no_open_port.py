@@ -45,7 +45,7 @@ from p2p_labeldp.config import Conditions
 from p2p_labeldp.config.sections import Exchange
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.interface import LocalRound, of_study
+from p2p_labeldp.engines.interface import LocalRound, local_peer_setup
 from p2p_labeldp.events import Away, Ended, Event, Flipped
 from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol import stored_events, wire
@@ -135,7 +135,7 @@ class Round:
         keys, learner = self.cast.rings[peer], self.cast.learner.peer_id
         if keys.peer_id in self.ended:
             return
-        setup = replace(of_study(self.cast.specs[peer], keys), store=self.stores[peer], once=once)
+        setup = replace(local_peer_setup(self.cast.specs[peer], keys), store=self.stores[peer], once=once)
         reply = self.network.reached(learner, setup.manifest_request(), keys.peer_id)
         assert isinstance(reply, ManifestReply)
         self.sent(keys.peer_id, learner, setup.manifest_request(), 0.0)

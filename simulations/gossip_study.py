@@ -52,7 +52,7 @@ import p2p_labeldp
 from lib.frame import Simulation
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.engines.interface import LocalRound, of_study
+from p2p_labeldp.engines.interface import LocalRound, local_peer_setup
 from p2p_labeldp.engines.virtual import cast
 from p2p_labeldp.events import Exchanged
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -134,7 +134,7 @@ class World:
 
     def _start(self, i: int, contacts: tuple[Address, ...] | None = None) -> None:
         ring, spec = self._cast.rings[i], self._cast.specs[i]
-        party = of_study(spec, ring)
+        party = local_peer_setup(spec, ring)
         if contacts is not None:
             party = replace(party, contacts=contacts)
         peer = self.alive[i] = party.peer(self._cast.opened)

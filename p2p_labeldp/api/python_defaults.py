@@ -41,7 +41,7 @@ def with_stronger_flip(resolved: Resolved, *, engine: str) -> Resolved:
         float(EPSILON),
         config.mechanism.tolerated_loss,
         num_classes=len(prepared.split.label_space),
-        rule=Rule.of(prepared.study.terms.adversary),
+        rule=Rule.of(prepared.parameters.adversary),
     )
     if any(flip < plan.flip_probability for plan in plans):
         return resolved

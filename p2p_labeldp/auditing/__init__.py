@@ -38,7 +38,7 @@ from p2p_labeldp.auditing.conformance import Conformance, ConformanceVerdict
 from p2p_labeldp.auditing.lower_bound import LowerBound
 from p2p_labeldp.auditing.mechanism import Mechanism, measured_epsilon
 from p2p_labeldp.auditing.observations import OnesSample, Rounds
-from p2p_labeldp.auditing.transcripts import rounds_of_facts
+from p2p_labeldp.auditing.transcripts import rounds_of_events
 
 __all__ = [
     "Audit",
@@ -49,5 +49,5 @@ __all__ = [
     "OnesSample",
     "Rounds",
     "measured_epsilon",
-    "rounds_of_facts",
+    "rounds_of_events",
 ]

@@ -18,7 +18,7 @@ from p2p_labeldp.events import Accepted, Asked, Committed, Event, Joined, Name
 Rosters = dict[int, list[Name]]
 
 
-def rounds_of_facts(
+def rounds_of_events(
     *runs: Iterable[Event],
     labels: Mapping[Name, int] | Sequence[Mapping[Name, int]] | None = None,
     clusters: Mapping[Name, int] | None = None,

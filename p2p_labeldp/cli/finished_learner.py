@@ -107,8 +107,8 @@ def _asked_for(chosen: Plan, signed: bytes, keys: Keys) -> tuple[Config, TableRe
     manifest = manifests.open_manifest(signed, keys=keys, learner=keys.peer_id).manifest
     prepared = public_round.prepare_deployed(chosen, signed=learner_start.clustering_of(manifest))
     prepared = tolerated_colluders.adopt_signed_threshold(prepared, manifest)
-    terms = prepared.deployed_terms
-    differing = [name for name in ("classes", "clustering") if getattr(manifest, name) != getattr(terms, name)]
+    parameters = prepared.deployed_parameters
+    differing = [name for name in ("classes", "clustering") if getattr(manifest, name) != getattr(parameters, name)]
     return preparation.with_deployed_adversary(prepared.config), public_round.reading_of(prepared), differing
 
 

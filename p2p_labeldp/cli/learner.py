@@ -192,7 +192,8 @@ def _collect_and_train(options: LearnerOptions, learner: _Learner[_LabelPlan], p
     """Runs the round, beside a console that lists who has joined. Returns None if a signal has interrupted it."""
     joined = Organiser(learner.dashboard)  # keeps track of who has joined
     setup = replace(learner.setup, watcher=joined)
-    can_start = bool(prepared.deployed_terms.mail)  # only a round with relaying can be started early, by typing "start"
+    # Only a round with relaying can be started early, by typing "start".
+    can_start = bool(prepared.deployed_parameters.mail)
     with typed_lines() as terminal:
         answer = options.serving.say_always
         console = JoiningConsole(joined, terminal, learner.dashboard, can_start=can_start, answer=answer)

@@ -24,7 +24,7 @@ def main(options: CreateOptions) -> None:
     keys = keys_in(options.key)
     new_file.check(out, field="--out", kind=new_file.MANIFEST)
     new_file.check(secret_file, field="--out", kind=new_file.KEY)
-    parameters = _prepare(options).deployed_terms
+    parameters = _prepare(options).deployed_parameters
     secret = os.urandom(ROUND_KEY_BYTES)
     manifest = parameters.manifest(round_key=Keys(secret).sealing_public, opened=time.time())
     envelope = manifests.sign(manifest, keys)

@@ -45,7 +45,7 @@ def _manifest_record(opened: OpenedManifest) -> dict[str, Any]:
     return {
         "round": opened.round_id.hex(),
         "learner": opened.learner.hex(),
-        "kind": "study" if parameters.study else "deployment",
+        "kind": "study" if parameters.is_local else "deployment",
         "opened": parameters.opened,
         "classes": list(parameters.classes),
         "clusters": (opened.counted or opened.clustering).count,

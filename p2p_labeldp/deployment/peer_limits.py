@@ -39,17 +39,17 @@ def with_raised_minimum(prepared: PreparedRun, *, shards: int) -> PreparedRun:
     that is to go on with fewer peers than all keeps its minimum, because its clusters can have any size.
     """
     config = prepared.config
-    parameters = prepared.study.terms
+    parameters = prepared.parameters
     size = config.clusters.size
     waits_for_all = parameters.quorum == prepared.sizes.sum()
     if size is None or not config.resamples or not waits_for_all or parameters.minimum_size != USUAL_MINIMUM_SIZE:
         return prepared
     in_one_shard = math.ceil(size / shards) if shards > 1 else 0
-    remaining = min(holding_minimum(size, prepared.deployed_terms.tolerated_loss), size - in_one_shard)
+    remaining = min(holding_minimum(size, prepared.deployed_parameters.tolerated_loss), size - in_one_shard)
     minimum_size = max(remaining, USUAL_MINIMUM_SIZE)
     config = with_value(config, "clusters.minimum_size", minimum_size)
     parameters = msgspec.structs.replace(parameters, minimum_size=minimum_size)
-    return replace(prepared, config=config, study=replace(prepared.study, terms=parameters))
+    return replace(prepared.with_parameters(parameters), config=config)
 
 
 def of_round(prepared: PreparedRun, sizes: Sequence[int], colluders: int) -> ShardLimits:
@@ -75,7 +75,7 @@ def of_round(prepared: PreparedRun, sizes: Sequence[int], colluders: int) -> Sha
         max_local_epsilon=local_limit,
         colluders=colluders if insists else policy.colluders,
         max_colluder_epsilon=epsilon if insists else policy.colluder_epsilon,
-        minimum_size=prepared.study.terms.minimum_size,
+        minimum_size=prepared.parameters.minimum_size,
         trust_learner=config.exchange.adversary == "curious" and has_epsilon_limit,
         mechanism=config.mechanism.kind,
     )
@@ -137,12 +137,12 @@ def _possible_rosters(parameters: RoundParameters, sizes: Sequence[int]) -> list
 def _largest_epsilon(prepared: PreparedRun, sizes: Sequence[int]) -> float:
     """Returns the largest epsilon that an honest learner's rosters can have, each at its own delta."""
     target = prepared.config.mechanism.target_epsilon
-    return target or worst_cluster.largest_epsilon(_possible_rosters(prepared.deployed_terms, sizes))
+    return target or worst_cluster.largest_epsilon(_possible_rosters(prepared.deployed_parameters, sizes))
 
 
 def _largest_local_epsilon(prepared: PreparedRun, sizes: Sequence[int], colluders: int) -> float:
     """Returns the largest local epsilon that an honest learner's rosters can have."""
-    parameters = prepared.deployed_terms
+    parameters = prepared.deployed_parameters
     mechanism = prepared.mechanism
     minimum_size = parameters.minimum_size
     if isinstance(mechanism, MaskedCounts):  # the more members share the noise, the less each one adds

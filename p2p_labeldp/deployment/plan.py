@@ -133,7 +133,7 @@ def _prepare_round(chosen: Config, peers: int, examples: Sequence[ShardContent] 
     if examples is not None and chosen.clusters.size is not None:
         prepared = _with_clusters_of(examples, prepared, chosen.clusters.size)
     smallest = int(prepared.sizes.min())
-    if smallest < (needed := prepared.study.terms.minimum_size):
+    if smallest < (needed := prepared.parameters.minimum_size):
         raise ConfigurationError(
             f"{peers} given; a cluster would have {smallest} members, and {needed} are needed", field="--peers"
         )
@@ -153,12 +153,12 @@ def _with_clusters_of(examples: Sequence[ShardContent], prepared: PreparedRun, s
 
 def _shuffle_examples(prepared: PreparedRun, examples: Sequence[ShardContent] | None) -> list[ShardContent]:
     """Returns the checked examples, by default the rows of the data, in a secret random order."""
-    study = prepared.study
-    classes = study.terms.classes
+    local = prepared.local_round
+    classes = local.parameters.classes
     if examples is None:
-        rows = zip(study.features, study.labels, strict=True)
+        rows = zip(local.features, local.labels, strict=True)
         examples = [ShardContent(features=row.tolist(), label=classes[int(label)]) for row, label in rows]
-    examples = check_examples(examples, classes=classes, dimension=study.features.shape[1])
+    examples = check_examples(examples, classes=classes, dimension=local.features.shape[1])
     # A peer's host and port are public and give its index, so the index must not show the order of the examples.
     examples = sorted(examples, key=lambda example: (example.features, example.label))
     random.SystemRandom().shuffle(examples)
@@ -167,27 +167,27 @@ def _shuffle_examples(prepared: PreparedRun, examples: Sequence[ShardContent] | 
 
 def _assign_clusters(prepared: PreparedRun, examples: Sequence[ShardContent]) -> list[int]:
     with renaming_field({"features": "--examples"}):
-        clustering = Clustering.from_payload(prepared.study.terms.clustering)
+        clustering = Clustering.from_payload(prepared.parameters.clustering)
         return list(map(int, clustering.assign([example.features for example in examples])))
 
 
 def _tolerated_losses(prepared: PreparedRun, sizes: tuple[int, ...], colluders: int) -> ShardLosses:
-    masking = prepared.study.terms.masking
+    masking = prepared.parameters.masking
     return ShardLosses(
         shards=1,  # the number that it needs does not depend on the number that it has
         cluster_sizes=sizes,
-        tolerated_loss=prepared.deployed_terms.tolerated_loss,
-        needs_majority=prepared.config.resamples and prepared.deployed_terms.adversary == "malicious",
+        tolerated_loss=prepared.deployed_parameters.tolerated_loss,
+        needs_majority=prepared.config.resamples and prepared.deployed_parameters.adversary == "malicious",
         masking=None if masking is None else replace(masking, colluders=colluders),
     )
 
 
 def _bytes_of_a_member(prepared: PreparedRun, examples: Sequence[ShardContent]) -> int:
     # The mean, because the hub of a star would otherwise make every peer seem as large as itself.
-    mean_contacts = math.ceil(sum(map(len, prepared.study.neighbours)) / len(examples))
+    mean_contacts = math.ceil(sum(map(len, prepared.local_round.neighbours)) / len(examples))
     contacts = max(prepared.config.topology.degree, mean_contacts)
     rows = [example.features for example in examples]
-    return member_bytes(rows, classes=prepared.study.terms.classes, contacts=contacts)
+    return member_bytes(rows, classes=prepared.parameters.classes, contacts=contacts)
 
 
 def _deal_to_shards(
@@ -210,7 +210,7 @@ def _deal_to_shards(
     }
     office = Keys(secure().identity())
     peers_by_shard = [dealt[shard :: len(hosts)] for shard in range(len(hosts))]
-    neighbours = prepared.study.neighbours
+    neighbours = prepared.local_round.neighbours
     topology = prepared.config.topology
     if topology.kind == "seeds":
         neighbours = first_contacts.through_seeds(peers_by_shard, degree=topology.degree, rng=random.SystemRandom())
@@ -220,7 +220,7 @@ def _deal_to_shards(
         enrolment = admission.enrol(addresses[i].peer_id, office).hex()
         return Member(key=keys[i], port=addresses[i].port, example=examples[i], contacts=contacts, enrolment=enrolment)
 
-    classes = prepared.study.terms.classes
+    classes = prepared.parameters.classes
     shards = tuple(
         Shard(learner=str(learner), classes=list(classes), host=host, limits=limits, peers=list(map(member, peers)))
         for host, peers in zip(hosts, peers_by_shard, strict=True)

@@ -20,7 +20,7 @@ With a quorum, a round without faults does not wait for these deadlines."""
 
 def effort_of(prepared: PreparedRun, sizes: Sequence[int], *, shards: int) -> duration.Effort:
     """Returns the effort of a round with clusters of these sizes."""
-    parameters = prepared.study.terms
+    parameters = prepared.parameters
     peers = sum(sizes)
     calls = 0
     pairs = 0
@@ -52,10 +52,10 @@ def choose(
     call_seconds = duration.CALL_SECONDS * calls / min(max(cores, 1.0), shards)
     pace = prepared.pace
     configured = prepared.config.exchange.deadlines
-    quorum = prepared.study.terms.quorum
-    patience = prepared.deployed_terms.patience
+    quorum = prepared.parameters.quorum
+    patience = prepared.deployed_parameters.patience
     exchange_seconds = _EXCHANGE_TIMES * pace.exchange
-    if prepared.deployed_terms.adversary == "malicious":
+    if prepared.deployed_parameters.adversary == "malicious":
         without_calls = phase_lengths.phases(peers=int(prepared.sizes.sum()), engine="processes")
         exchange_seconds = without_calls.exchange + call_seconds
         if shards_return and quorum and prepared.config.resamples:

@@ -51,10 +51,10 @@ class AnswerReader:
     def play(self) -> list[Event]:
         """Returns the events of the round, followed by the opened answers and by all traffic that was wrong."""
         played = virtual.play(self._local, on_event=self._note_event, taps=[self._note_call], on_reply=self._note_reply)
-        if self._local.terms.adversary == "malicious":  # a curious learner does not watch who is called
+        if self._local.parameters.adversary == "malicious":  # a curious learner does not watch who is called
             for peer, selected in self._selected.items():
                 self._eavesdropper.guess_selection(self._called[peer], selected)
-        return [*played.facts, *self._findings]
+        return [*played.events, *self._findings]
 
     def _note_event(self, event: Event) -> None:
         peer = event.peer

@@ -50,7 +50,7 @@ class Round:
     mates: npt.NDArray[np.int64]
     reports: npt.NDArray[np.uint8]
 
-    def facts(self) -> Iterator[Event]:
+    def events(self) -> Iterator[Event]:
         """Returns a label request, its answer, an accepted report and an outcome for each peer, all at time 0."""
         columns = zip(self.mates.tolist(), self.clusters.tolist(), self.reports.tolist(), strict=True)
         for peer, (member, cluster, label) in enumerate(columns):

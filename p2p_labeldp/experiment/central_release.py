@@ -48,7 +48,7 @@ class CentralRelease:
         rows = [] if self.counts is None else self.counts.tolist()
         return [Counted(peer="learner", cluster=i, members=sizes[i], counts=tuple(row)) for i, row in enumerate(rows)]
 
-    def facts(self) -> Iterator[Event]:
+    def events(self) -> Iterator[Event]:
         """Yields a report and an outcome for each peer. There are no label requests."""
         yield from self.counted()
         for peer, (cluster, label) in enumerate(zip(self.clusters.tolist(), self.labels.tolist(), strict=True)):

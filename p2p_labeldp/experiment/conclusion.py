@@ -70,7 +70,7 @@ def conclude(
         **origin,
         **guarantees,
         seconds=seconds(),
-        round_seconds=max((event.at for event in played.facts if isinstance(event, Accepted)), default=None),
+        round_seconds=max((event.at for event in played.events if isinstance(event, Accepted)), default=None),
         outcomes=played.outcomes,
         messages=played.messages,
         bytes=played.bytes,
@@ -80,7 +80,7 @@ def conclude(
         accuracy=accuracy,
         learner=learner,
         verdict=_verdict(prepared, model, noisy, guarantees, is_deployed=is_deployed) if prepared else None,
-        shares=estimate_shares(played.rosters, noisy, played.facts, label_space.classes) if config.resamples else [],
+        shares=estimate_shares(played.rosters, noisy, played.events, label_space.classes) if config.resamples else [],
         gossip=_gossip(prepared, played, is_deployed=is_deployed) if prepared else None,
         unverified=prepared is not None and not prepared.split.verified,
         mechanism=adversaries.mechanism_code(config.mechanism.kind, config.exchange.kind),
@@ -102,7 +102,7 @@ def _verdict(
 
 
 def _gossip(prepared: PreparedRun, played: RoundResult, *, is_deployed: bool) -> gossip_spread.GossipResult | None:
-    gossip = gossip_spread.of_events(played.facts, fan_out=prepared.study.terms.fan_out)
-    if is_deployed and prepared.study.terms.mail and gossip is not None and not gossip.knew_cluster:
+    gossip = gossip_spread.of_events(played.events, fan_out=prepared.parameters.fan_out)
+    if is_deployed and prepared.parameters.mail and gossip is not None and not gossip.knew_cluster:
         return None  # outbound-only peers do not gossip, so nothing has failed
     return gossip

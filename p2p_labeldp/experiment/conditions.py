@@ -26,15 +26,15 @@ def effects(prepared: PreparedRun, played: EngineResult) -> ConditionsResult | N
     if table.named(prepared.engine).has_processes and conditions == Conditions():
         return None
     reports = played.collected.reports
-    ends = {event.peer: event.reason or event.outcome for event in played.facts if isinstance(event, Ended)}
-    left = {event.peer for event in played.facts if isinstance(event, Left)}
-    without_report = set(range(len(prepared.study))).difference(report.peer for report in reports)
+    ends = {event.peer: event.reason or event.outcome for event in played.events if isinstance(event, Ended)}
+    left = {event.peer for event in played.events if isinstance(event, Left)}
+    without_report = set(range(len(prepared.local_round))).difference(report.peer for report in reports)
 
     def count_by_reason(peers: set[int]) -> dict[str, int]:
         reasons = Counter(str(ends.get(peer, "failed")) for peer in sorted(peers))
         return dict(reasons.most_common())
 
-    large_enough = np.flatnonzero(prepared.sizes >= prepared.study.terms.minimum_size).tolist()
+    large_enough = np.flatnonzero(prepared.sizes >= prepared.parameters.minimum_size).tolist()
     lost = sorted(set(large_enough).difference(report.cluster for report in reports))
     return ConditionsResult(
         **msgspec.structs.asdict(conditions),
@@ -54,7 +54,7 @@ def _tolerated_loss_needed(
 ) -> float | None:
     """Returns the smallest tolerated loss that would have saved all ``lost`` clusters, or None if there is none."""
     if any(roster.adversary is not None for roster in played.collected.rosters):
-        causes = {cluster.id: cluster for cluster in turnout.of_events(played.facts).lost_clusters}
+        causes = {cluster.id: cluster for cluster in turnout.of_events(played.events).lost_clusters}
         if not causes.keys() >= set(lost):
             return None
         return turnout.tolerated_loss_for_all(causes[cluster_id] for cluster_id in lost)
@@ -66,15 +66,15 @@ def _needed_without_pool(prepared: PreparedRun, played: EngineResult, lost: list
     # legacy: the prediction for the rule of 0.2.0, which masked sums use too
     from p2p_labeldp.legacy import leaving  # imports scipy.stats, which takes half a second
 
-    parameters = prepared.study.terms
+    parameters = prepared.parameters
     mechanism = prepared.mechanism
     rosters: dict[int, set[Name]] = defaultdict(set)
-    for event in played.facts:
+    for event in played.events:
         if isinstance(event, Listed):
             rosters[event.cluster].add(event.peer)
-    held = {event.peer for event in played.facts if isinstance(event, Held)}
+    held = {event.peer for event in played.events if isinstance(event, Held)}
     tallies = {
-        event.peer: int.from_bytes(event.holding).bit_count() for event in played.facts if isinstance(event, Tallied)
+        event.peer: int.from_bytes(event.holding).bit_count() for event in played.events if isinstance(event, Tallied)
     }
 
     def reports(members: set[Name], loss: float) -> float:

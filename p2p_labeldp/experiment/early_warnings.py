@@ -86,13 +86,13 @@ def _smallest_roster(config: Config, sizes: Sequence[int]) -> int:
 
 
 def _about_simulation(prepared: PreparedRun) -> Iterator[str]:
-    local = prepared.study
+    local = prepared.local_round
     if local.seed is not None and prepared.config.data.csv is not None:  # the labels of a bundled data set are public
         yield KNOWN_SEED
-    if local.conditions.affect_messages and local.terms.adversary == "curious":
+    if local.conditions.affect_messages and local.parameters.adversary == "curious":
         option = Wording("--adversary malicious", python="adversary='malicious'", plain="exchange.adversary=malicious")
         yield "calls can fail on this network, so only the local epsilon will be proved; to prove both, use " + option
-    tolerated_loss = local.terms.tolerated_loss
+    tolerated_loss = local.parameters.tolerated_loss
     if local.conditions.leaving > tolerated_loss:
         yield (
             f"a share of {local.conditions.leaving:g} of the peers will leave, but only {tolerated_loss:g} may be"
@@ -133,7 +133,7 @@ def _epsilon_of_fixed_flip(prepared: PreparedRun, sizes: Sequence[int]) -> float
         return local_epsilon
     if max(sizes) < minimum_size(config):  # no cluster will release a label
         return 0.0
-    parameters = prepared.study.terms
+    parameters = prepared.parameters
     plan = roster.plan_for(_smallest_roster(config, sizes), parameters)
     [cluster] = round_guarantees.of_clusters([CollectedRoster.of(0, plan, parameters.adversary)], config, num_classes)
     return cluster.epsilon

@@ -74,6 +74,11 @@ class RoundResult:
     conditions: ConditionsResult | None = None
     peer_processes: int | None = None
 
+    @property
+    def events(self) -> Iterable[Event]:
+        """All public events of the round."""
+        return self.facts
+
 
 def starting(engine: str) -> AbstractContextManager[None]:
     """Starts what the engine can start before the round is prepared, for one ``play`` in the block."""
@@ -89,7 +94,7 @@ def expected_pace(prepared: PreparedRun) -> Pace:
     """Returns the pace of a round that starts now. Its peers share processes if the computer is too small for them."""
     if not table.named(prepared.engine).has_processes:
         return prepared.pace
-    processes = fitting.expected_processes(len(prepared.study), prepared.study.peers_per_process)
+    processes = fitting.expected_processes(len(prepared.local_round), prepared.local_round.peers_per_process)
     return replace(prepared.pace, processes=processes)
 
 
@@ -105,10 +110,10 @@ def play(prepared: PreparedRun, progress: Progress) -> RoundResult:
     if engine.has_processes:
         played = _run_on_processes(prepared, progress)
     else:
-        played = virtual.play(prepared.study, on_event=progress.happened)
+        played = virtual.play(prepared.local_round, on_event=progress.happened)
     return RoundResult(
-        facts=played.facts,
-        outcomes=count_outcomes(played.facts, len(prepared.study)),
+        facts=played.events,
+        outcomes=count_outcomes(played.events, len(prepared.local_round)),
         rosters=list(played.collected.rosters),
         noisy=noisy_of(prepared, played.collected),
         seconds=played.seconds,
@@ -137,14 +142,14 @@ def _run_on_processes(prepared: PreparedRun, progress: Progress) -> EngineResult
             accounting.start()
         progress.happened(event)
 
-    played = launcher.play(prepared.study, on_fact=happened)
+    played = launcher.play(prepared.local_round, on_fact=happened)
     if accounting.ident is not None:
         accounting.join()
     return played
 
 
 def _account_for_plans(prepared: PreparedRun) -> None:
-    parameters = prepared.study.terms
+    parameters = prepared.parameters
     rosters = [
         CollectedRoster.of(cluster, plan_for(size, parameters), parameters.adversary)
         for cluster, size in enumerate(prepared.sizes.tolist())
@@ -180,7 +185,7 @@ def reports_of(collected: Collected, width: int, names: tuple[str, ...] | None) 
 def noisy_of(prepared: PreparedRun, collected: Collected) -> NoisyReports:
     """Returns the learner's reports as arrays. With masked counts, each report also gets a soft training target: the
     label distribution estimated from its cluster's noisy counts."""
-    noisy = reports_of(collected, prepared.study.features.shape[1], prepared.split.feature_names)
+    noisy = reports_of(collected, prepared.local_round.features.shape[1], prepared.split.feature_names)
     if not collected.counted:
         return noisy
     counts = np.zeros((len(prepared.sizes), len(prepared.split.label_space)), dtype=np.int64)
@@ -193,11 +198,11 @@ def noisy_of(prepared: PreparedRun, collected: Collected) -> NoisyReports:
 def _run_on_population(prepared: PreparedRun) -> RoundResult:
     """Runs the round as arrays. A cluster below the minimum size abstains, as its peers would on a network."""
     began = time.monotonic()
-    local = prepared.study
+    local = prepared.local_round
     exchange = prepared.config.exchange.kind
-    parameters = local.terms
+    parameters = local.parameters
     sizes = prepared.sizes.tolist()
-    classes = len(local.terms.classes)
+    classes = len(local.parameters.classes)
     if exchange == PERMUTE:
         target = parameters.target_epsilon
         flip = parameters.flip_probability
@@ -232,14 +237,14 @@ def _run_on_population(prepared: PreparedRun) -> RoundResult:
 def _run_central_mechanism(prepared: PreparedRun, mechanism: AnyMechanism) -> RoundResult:
     """Releases all labels at once. No peer abstains, because none waits for another."""
     began = time.monotonic()
-    local = prepared.study
+    local = prepared.local_round
     risks = training.has_risks(prepared)
     played = central_release.play(
         mechanism, local.labels, prepared.clusters, seed=local.seed, features=local.features, risks=risks
     )
     noisy = prepared.reported(played.labels)
     return RoundResult(
-        facts=LazyEvents(played.facts),
+        facts=LazyEvents(played.events),
         outcomes={Outcome.REPORTED.value: len(local)},
         rosters=[],
         noisy=replace(noisy, targets=played.targets, counts=played.counts, feature_sums=played.feature_sums),
@@ -259,7 +264,7 @@ class LazyEvents:
 
 
 def _population_events(played: population.Round, taking_part: npt.NDArray[np.bool_]) -> Iterator[Event]:
-    for event in played.facts():
+    for event in played.events():
         # The selected member is in the same cluster, so both ends of an answer take part or neither does.
         assert isinstance(event.peer, int)
         if taking_part[event.peer]:
@@ -274,7 +279,7 @@ Release = Callable[[npt.NDArray[np.integer[Any]]], npt.NDArray[np.integer[Any]]]
 
 def released(prepared: PreparedRun, release: Release) -> NoisyReports:
     """Applies ``release`` to the true labels of each cluster, and returns the results as reports. No round is run."""
-    labels = prepared.study.labels
+    labels = prepared.local_round.labels
     reported = np.empty(len(labels), dtype=np.int64)
     for cluster in range(len(prepared.sizes)):
         members = np.flatnonzero(prepared.clusters == cluster)

@@ -43,7 +43,7 @@ def announcement(prepared: PreparedRun) -> str:
     """Returns what a real round of one cluster will show, before any label is spent; empty for any other round."""
     if len(prepared.sizes) != 1 or not prepared.config.resamples:
         return ""
-    parameters = prepared.deployed_terms
+    parameters = prepared.deployed_parameters
     peers = parameters.quorum or int(prepared.sizes[0])
     try:
         flip = plan_for(min(peers, _MAX_PLANNED_SIZE), parameters).flip_probability

@@ -219,7 +219,7 @@ def accuracy_of(prepared: PreparedRun, model: Any) -> Accuracy:
     held_out = len(prepared.split.test_labels)
     private = held_out_accuracy(prepared, model) if held_out and model is not None else None
     # A result without a seed can be shared, so it must not use peers' true labels.
-    with_baselines = held_out > 0 and prepared.study.seed is not None
+    with_baselines = held_out > 0 and prepared.local_round.seed is not None
     non_private, majority = baseline_accuracies(prepared) if with_baselines else (None, None)
     return Accuracy(private=private, non_private=non_private, majority=majority, held_out=held_out)
 

@@ -183,7 +183,8 @@ class _WithOldNames(Loader):
             setattr(names[owner], name, _OldMethod(function or name))
         for attribute, path in ATTRIBUTES.get(short, {}).items():
             owner, name = attribute.split(".")
-            setattr(names[owner], name, _old_attribute(path))
+            renamed = getattr(names[owner], path, None)
+            setattr(names[owner], name, renamed if callable(renamed) else _old_attribute(path))
 
 
 sys.meta_path.insert(0, _Finder())  # before the usual finder, which would load a moved package's modules twice

@@ -43,7 +43,7 @@ async def run_label_peer(
     if setup.has_port:
         setup = await _listen(context, setup, host)
     context.announce(setup, host)
-    if not setup.has_port and not setup.study:
+    if not setup.has_port and not setup.is_local:
         await _run_without_port(context, setup, key, host, visit)
         return
     ending = await _take_part(context, setup, key, host)
@@ -126,7 +126,7 @@ async def _run_round(
     manifest = opened.manifest
     peer = setup.peer(opened, fan_out=reply.fan_out)
     elapsed = context.scout.elapsed(reply, manifest)
-    is_deployed = not setup.study
+    is_deployed = not setup.is_local
     if is_deployed and (peer.is_newcomer(elapsed) or setup.is_in_a_round):
         _warn(context, setup, colluder_warning(opened, peer.policy))
     if is_deployed and setup.has_port and peer.is_newcomer(elapsed):

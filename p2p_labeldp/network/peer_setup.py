@@ -85,9 +85,14 @@ class PeerSetup:
     _start_id: bytes = field(default_factory=lambda: os.urandom(STATE_BYTES), compare=False, repr=False)
 
     @property
+    def is_local(self) -> bool:
+        """Whether the peer belongs to a local run, and not to a deployment."""
+        return self.study
+
+    @property
     def name(self) -> Name:
         """The peer's name in events: its index in a local run, otherwise its id."""
-        return self.ordinal if self.study else self.keys.peer_id.hex()
+        return self.ordinal if self.is_local else self.keys.peer_id.hex()
 
     @property
     def has_port(self) -> bool:
@@ -103,7 +108,7 @@ class PeerSetup:
         """
         if self.store is not None:
             return bytes.fromhex(self.store.state_id)[:STATE_BYTES]
-        return self.keys.peer_id[:STATE_BYTES] if self.study else self._start_id
+        return self.keys.peer_id[:STATE_BYTES] if self.is_local else self._start_id
 
     def with_features(self, features: tuple[float, ...]) -> Self:
         """Returns the setup with these features in its example."""
@@ -116,7 +121,7 @@ class PeerSetup:
 
     def manifest_request(self) -> GetManifest:
         """Returns the peer's first message to the learner."""
-        insists = not self.study and self.policy is not None and self.policy.insists
+        insists = not self.is_local and self.policy is not None and self.policy.insists
         return GetManifest(self.host, self.port, self.state_id, insists, self._flip_limits())
 
     def _flip_limits(self) -> FlipLimits | None:
@@ -124,7 +129,7 @@ class PeerSetup:
         if len(self.label_space) == 2:
             return None
         policy = self.policy or Policy()
-        if self.study:
+        if self.is_local:
             policy = replace(policy, trust_learner=True)
         ledger = Ledger() if self.store is None else self.store.ledger()
         return flip_limits.derive_from_policy(policy, ledger, self.example.label_id, num_classes=len(self.label_space))
@@ -291,7 +296,7 @@ class PeerSetup:
             learner=self.learner,
             contacts=self.contacts,
             ordinal=self.ordinal,
-            study=self.study,
+            study=self.is_local,
             sequence=self.sequence,
             policy=self.policy,
             ledger=None if self.store is None else self.store.ledger(),

@@ -40,6 +40,11 @@ class PollingPeer(ABC):
     given: GivenRow | None = None
 
     @property
+    def is_local(self) -> bool:
+        """Whether the peer belongs to a local run, and not to a deployment."""
+        return self.study
+
+    @property
     def is_in_a_run(self) -> bool:
         """Whether the peer has taken part in a run, and has not seen its end."""
         return False

@@ -127,6 +127,11 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
             raise ConfigurationError("an allowlist needs an enrolment key; open admission has none", field="admission")
 
     @property
+    def is_local(self) -> bool:
+        """Whether the round is a local run, and not a deployment."""
+        return self.study
+
+    @property
     def newcomers_until(self) -> float:
         """Time until which peers can join, in seconds since the round opened."""
         return self.deadlines.join - NEWCOMER_PERIODS * self.gossip_period

@@ -223,8 +223,8 @@ def plan_together(sizes: Iterable[int], terms: RosterParameters) -> None:
         )
 
 
-def _default_rule(terms: RosterParameters) -> Rule:
-    return Rule.of(getattr(terms, "adversary", None))
+def _default_rule(parameters: RosterParameters) -> Rule:
+    return Rule.of(getattr(parameters, "adversary", None))
 
 
 @lru_cache(maxsize=4096)

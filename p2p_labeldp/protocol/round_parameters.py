@@ -55,7 +55,12 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
         if self.masking is not None:
             msgspec.structs.force_setattr(self, "adversary", None)
         elif self.adversary is _BY_KIND_OF_RUN:
-            msgspec.structs.force_setattr(self, "adversary", "curious" if self.study else "malicious")
+            msgspec.structs.force_setattr(self, "adversary", "curious" if self.is_local else "malicious")
+
+    @property
+    def is_local(self) -> bool:
+        """Whether the round is a local run, and not a deployment."""
+        return self.study
 
     def manifest_fields(self) -> dict[str, Any]:
         """Returns the values that the manifest has too."""

@@ -73,7 +73,7 @@ def make(
     roster_seconds = max(delivery, acceptance)
     with_large_margin = min(SHORT_EXCHANGE_TIMES * roster_seconds, SHORT_EXCHANGE_SECONDS)
     exchange_seconds = max(with_large_margin, LOCAL_EXCHANGE_TIMES * roster_seconds)
-    if opened.manifest.study:
+    if opened.manifest.is_local:
         exchange_seconds = max(exchange_seconds, LEAST_LOCAL_EXCHANGE_SECONDS)
     else:  # over a network never shorter than in a local run, which would otherwise predict too many reports
         shortest = LEAST_EXCHANGE_SECONDS

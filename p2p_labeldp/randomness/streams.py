@@ -107,7 +107,7 @@ def generator_seed(seed: int, stream: Stream, ordinal: int = 0) -> int:
     return word(seed, stream, ordinal, 0) >> 32
 
 
-def study_word(seed: int | None, stream: int, ordinal: int, index: int = 0) -> int:
+def draw_word(seed: int | None, stream: int, ordinal: int, index: int = 0) -> int:
     """Returns 64 random bits: derived from ``seed`` as in ``word``, or from the operating system if it is None."""
     return int.from_bytes(os.urandom(8), "big") if seed is None else word(seed, stream, ordinal, index)
 

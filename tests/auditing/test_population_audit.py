@@ -8,7 +8,7 @@ from support import depth
 from p2p_labeldp.auditing.audit import audit, nobody_or_everybody
 from p2p_labeldp.auditing.conformance import ConformanceVerdict, conformance
 from p2p_labeldp.auditing.observations import Rounds
-from p2p_labeldp.auditing.transcripts import rounds_of_facts
+from p2p_labeldp.auditing.transcripts import rounds_of_events
 from p2p_labeldp.engines import population
 
 
@@ -70,8 +70,8 @@ def test_events_of_its_rounds_conform():
     labels = nobody_or_everybody(8, 16)
     truth = dict(enumerate(labels.ravel().tolist()))
     runs = [list(engine.play(labels).facts()) for _ in range(40)]
-    (rounds,) = rounds_of_facts(*runs, labels=truth)
+    (rounds,) = rounds_of_events(*runs, labels=truth)
     assert rounds.clusters == 8
     assert conformance(rounds, flip_probability=0.1).verdict is ConformanceVerdict.PASS
     again = [*runs, runs[3]]  # a round whose random choices are repeated
-    assert "repeated_rounds" in conformance(*rounds_of_facts(*again, labels=truth), flip_probability=0.1).failed
+    assert "repeated_rounds" in conformance(*rounds_of_events(*again, labels=truth), flip_probability=0.1).failed

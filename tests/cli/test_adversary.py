@@ -145,9 +145,9 @@ def test_round_of_an_earlier_version_keeps_its_defaults(resumed):
     if resumed:
         with closing(setup.store):
             assert learner.in_a_round(setup.store)
-    assert all(getattr(signed, name) == value for name, value in prepared.deployed_terms.manifest_fields().items())
+    assert all(getattr(signed, name) == value for name, value in prepared.deployed_parameters.manifest_fields().items())
     assert prepared.config.mechanism.tolerated_loss == 0.05
-    assert prepared.deployed_terms.adversary == "malicious"
+    assert prepared.deployed_parameters.adversary == "malicious"
     loss, times = said
     assert loss.endswith("keeps its tolerated loss of 0.05")
     assert "keeps the times that it was signed with: exchange.patience=0, " in times
@@ -163,7 +163,9 @@ def test_round_of_an_earlier_version_keeps_its_defaults(resumed):
 def test_manifest_is_still_refused_if_more_than_a_default_differs(signed, given, differs):
     setup = signed_by_0_2_0(*signed, resumed=False)
     with pytest.raises(ConfigurationError, match=f"differs from the configuration in {differs};"):
-        learner.check_proposal(setup.proposal, terms=prepared_for(setup, *given)[0].deployed_terms, keys=setup.keys)
+        learner.check_proposal(
+            setup.proposal, terms=prepared_for(setup, *given)[0].deployed_parameters, keys=setup.keys
+        )
 
 
 @pytest.mark.parametrize(("given", "loss"), [({}, 0.25), ({"tolerated_loss": 0.05}, 0.05)])

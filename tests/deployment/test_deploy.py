@@ -322,7 +322,7 @@ def test_the_learner_of_a_table_gets_the_same_whatever_the_labels_are(deployed, 
     new_key = re.compile("[0-9a-f]{64}")  # each deployment has its own enrolment key
     assert (new_key.sub("", " ".join(arguments)), files) == (new_key.sub("", " ".join(first[0])), first[1])
     Path("given.public.json").write_text(files[arguments[1]])
-    parameters = public_round.read("given.public.json").prepared().deployed_terms
+    parameters = public_round.read("given.public.json").prepared().deployed_parameters
     assert (parameters.classes, parameters.target_epsilon) == (("ill", "well"), 2.0)
 
 

@@ -96,7 +96,7 @@ def test_the_limit_of_a_fixed_flip_probability_refuses_no_roster_of_an_honest_le
 def test_peers_insist_on_nearly_the_given_size_and_the_learner_knows_it(deployed, tmp_path, options, shards, minimum):
     limits, printed = deployed("--cluster-size", "60", *options, shards=shards)
     learner_file = public_round.read(str(tmp_path / "round/round.public.json"))
-    assert limits["minimum_size"] == learner_file.prepared().deployed_terms.minimum_size == minimum
+    assert limits["minimum_size"] == learner_file.prepared().deployed_parameters.minimum_size == minimum
     assert first_row(printed)[1] == pytest.approx(1 / minimum**2, rel=0.01)
 
 

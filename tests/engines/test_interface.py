@@ -4,7 +4,7 @@ import dataclasses
 
 import msgspec
 
-from p2p_labeldp.engines.interface import PeerSpec, draw_secrets, of_study, peer_specs
+from p2p_labeldp.engines.interface import PeerSpec, draw_secrets, local_peer_setup, peer_specs
 from p2p_labeldp.engines.virtual import transparent_keys
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.runtime.address import Address
@@ -20,7 +20,7 @@ def test_a_policy_reaches_every_peer_unchanged(round_of):
     specs = peer_specs(local, secrets=[None] * 5, ids=ids, places=places, learner=Address(bytes(32), "l", 1))
     arrived = msgspec.msgpack.decode(msgspec.msgpack.encode(specs), type=list[PeerSpec])
     assert arrived == specs
-    assert {of_study(spec, transparent_keys(b"x")).policy for spec in arrived} == {policy}
+    assert {local_peer_setup(spec, transparent_keys(b"x")).policy for spec in arrived} == {policy}
 
 
 def test_without_a_seed_every_peer_has_only_a_new_secret(round_of):

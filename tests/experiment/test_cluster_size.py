@@ -145,7 +145,7 @@ def test_deploy_fits_the_size_to_the_given_examples():
     options = ["--peers", "60", "--shards", "2", "--examples", "examples", "--cluster-size", "20"]
     assert main(["deploy", "compose", "breast-cancer", *options, "--out", "d"]) == 0
     [file] = Path("d").rglob("*.public.json")
-    signed = Clustering.from_payload(public_round.read(str(file)).prepared().deployed_terms.clustering)
+    signed = Clustering.from_payload(public_round.read(str(file)).prepared().deployed_parameters.clustering)
     rows = [json.loads(example.read_text())["features"] for example in Path("examples").iterdir()]
     assert np.bincount(signed.assign(rows)).tolist() == [20] * 3
 

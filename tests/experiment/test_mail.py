@@ -70,7 +70,7 @@ def test_a_setting_that_cannot_work_is_refused_before_the_round(settings, messag
 def test_the_defaults_of_a_real_round_leave_time_to_join_and_for_all_visits(mail, quorum):
     terms = prepare(
         config(f"exchange.mail={mail}", f"exchange.quorum={quorum}"), engine="virtual", seed=0
-    ).deployed_terms
+    ).deployed_parameters
     assert terms.adversary == "malicious"
     assert terms.patience >= max(86_400, mail) + (letters.VISITS - 1) * mail
     assert terms.deadlines.join > mail

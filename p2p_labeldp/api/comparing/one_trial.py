@@ -98,7 +98,7 @@ def run(
         split = trial.split
         require_held_out(split, by="a comparison")
         if clustered is None:
-            clustering = Clustering.from_payload(trial.study.terms.clustering)
+            clustering = Clustering.from_payload(trial.parameters.clustering)
             known_clusters[config.clusters] = Clustered(clustering=clustering, clusters=trial.clusters)
         baselines = baselines or _score_baselines(trial)
         results.append(_score_mechanisms(trial, own, baselines))

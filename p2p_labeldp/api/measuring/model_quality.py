@@ -76,7 +76,7 @@ def measured(
     fields["accuracy_majority"] = fmean(constants)
     fields["single_cluster_runs"] = single_cluster_runs
     fields["accuracy_runs"] = tuple(private["accuracy"] for private, _ in trials)
-    fields["split_sizes"] = (len(prepared.study), len(prepared.split.test_labels))
+    fields["split_sizes"] = (len(prepared.local_round), len(prepared.split.test_labels))
     for name in ("accuracy", "auc"):
         pairs = [(private[name], true[name]) for private, true in trials if name in private]
         fields |= _summary(name, pairs, prepared) if len(pairs) > 1 else {}
@@ -85,7 +85,7 @@ def measured(
 
 def _summary(name: str, pairs: Sequence[tuple[float, float]], prepared: PreparedRun) -> dict[str, float]:
     private, true = zip(*pairs, strict=True)
-    low, high = interval(private, held_out=len(prepared.split.test_labels), trained_on=len(prepared.study))
+    low, high = interval(private, held_out=len(prepared.split.test_labels), trained_on=len(prepared.local_round))
     return {name: float(np.mean(private)), f"{name}_low": low, f"{name}_high": high, f"{name}_non_private": fmean(true)}
 
 
@@ -103,12 +103,12 @@ def _reports(prepared: PreparedRun, leaving: float) -> NoisyReports:
     played = run_round.play(prepared, run_round.NoProgress())
     if not leaving:
         return played.noisy
-    rng = np.random.default_rng(randomness.study_word(prepared.study.seed, randomness.Stream.FAULTS, 0))
-    stays = np.zeros(len(prepared.study), dtype=bool)
+    rng = np.random.default_rng(randomness.draw_word(prepared.local_round.seed, randomness.Stream.FAULTS, 0))
+    stays = np.zeros(len(prepared.local_round), dtype=bool)
     for cluster in range(len(prepared.sizes)):
         members = np.flatnonzero(prepared.clusters == cluster)
         stays[rng.choice(members, pool_size(len(members), leaving), replace=False)] = True
-    selected: dict[Any, Any] = {event.peer: event.mate for event in played.facts if isinstance(event, Asked)}
+    selected: dict[Any, Any] = {event.peer: event.mate for event in played.events if isinstance(event, Asked)}
     noisy = played.noisy
     peers = np.array(played.noisy.peers)
     kept = stays[peers] & stays[[selected[peer] for peer in noisy.peers]]

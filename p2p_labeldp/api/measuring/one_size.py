@@ -182,7 +182,7 @@ def _accuracy(settings: MeasureSettings, size: int, flip: float | None, show: Ca
             features = experiment.split_of(config, seed=seed, table=table).train_features
             known = fitted_clusters.kept(clusterings[0], features, sized.clusters)
         prepared = experiment.prepare(sized, engine=POPULATION, seed=seed, table=table, kind=kind, clustered=known)
-        clusterings.append(Clustering.from_payload(prepared.study.terms.clustering))
+        clusterings.append(Clustering.from_payload(prepared.parameters.clustering))
         return prepared
 
     return model_quality.measured(

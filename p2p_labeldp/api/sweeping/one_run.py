@@ -85,5 +85,5 @@ def _defaults(prepared: PreparedRun, done: Run, given: set[str]) -> dict[str, An
     if engines.named(prepared.engine).has_peers:
         for phase in done.config.exchange.deadlines.__struct_fields__:
             values[f"exchange.deadlines.{phase}"] = getattr(prepared.pace, phase)
-        values["exchange.patience"] = prepared.study.terms.patience
+        values["exchange.patience"] = prepared.parameters.patience
     return {key: value for key, value in values.items() if key not in given}

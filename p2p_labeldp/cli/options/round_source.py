@@ -187,7 +187,7 @@ class CommandSource:
 
     def hurries_owners(self, prepared: PreparedRun) -> bool:
         """Whether joining is too short to start peers by hand, although the user has not chosen its length."""
-        parameters = prepared.deployed_terms
+        parameters = prepared.deployed_parameters
         is_chosen = self.subject is None or _JOIN in self.resolved.given
         return not (parameters.quorum or is_chosen) and parameters.deadlines.join < _SECONDS_BY_HAND
 

@@ -73,7 +73,7 @@ class Joining:
 
 def for_labels(prepared: PreparedRun, learner: Address, *, has_tls: bool, least_flip: float) -> list[str]:
     """Returns the lines for a round of labels: for owners with a file, and with a table also for the dialogue."""
-    parameters = prepared.deployed_terms
+    parameters = prepared.deployed_parameters
     joining = Joining(
         reading=public_round.reading_of(prepared),
         learner=learner,

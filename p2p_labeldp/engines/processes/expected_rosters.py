@@ -36,7 +36,7 @@ class ExpectedRosters(msgspec.Struct, frozen=True, array_like=True):
 
 def expected_rosters(study: LocalRound) -> ExpectedRosters | None:
     """Plans the rosters that a run has if all its peers join. None if there is no flip probability to plan."""
-    parameters = study.terms
+    parameters = study.parameters
     if parameters.target_epsilon is None or parameters.masking is not None:
         return None
     counts = np.bincount(Clustering.from_payload(parameters.clustering).assign(study.features))

@@ -20,7 +20,7 @@ import msgspec
 
 from p2p_labeldp import events, randomness
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.engines.interface import PeerSpec, of_study
+from p2p_labeldp.engines.interface import PeerSpec, local_peer_setup
 from p2p_labeldp.engines.processes.learner import print_address
 from p2p_labeldp.events import Event
 from p2p_labeldp.network.learner import LearnerSetup, run_learner
@@ -69,7 +69,7 @@ async def _run_peer(spec: PeerSpec) -> None:
     keys = Keys(spec.coins().identity())
     stopped = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopped.set)
-    await run_peers([of_study(spec, keys, bind=EVERYWHERE)], _print_event, stopped=stopped)
+    await run_peers([local_peer_setup(spec, keys, bind=EVERYWHERE)], _print_event, stopped=stopped)
 
 
 def _print_event(event: Event) -> None:

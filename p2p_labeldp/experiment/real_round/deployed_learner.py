@@ -82,7 +82,7 @@ async def lead(
     warn = warn or say
     opening = _check_opening(prepared, setup)
     prepared = opening.prepared
-    parameters = prepared.deployed_terms
+    parameters = prepared.deployed_parameters
     kept = KeptEvents()
 
     def train(collected: Collected, seen: Sequence[Event]) -> Run:
@@ -130,8 +130,8 @@ class _Opening:
     warnings: list[str]
 
     def announce(self, address: Address, *, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
-        """Tells the operator where the learner listens, and under which terms."""
-        parameters = self.prepared.deployed_terms
+        """Tells the operator where the learner listens, and with which parameters."""
+        parameters = self.prepared.deployed_parameters
         left = parameters.deadlines.join - (0.0 if self.opened_at is None else time.time() - self.opened_at)
         what = "it resumes its interrupted round" if self.resumed else f"peers can join for {left:.0f} s"
         say(f"the learner is {address!s}; {what}; version {__version__}")
@@ -157,7 +157,7 @@ def _check_opening(prepared: PreparedRun, setup: LearnerSetup) -> _Opening:
     """Refuses a round that cannot be deployed, or that differs from the signed one, before the learner listens."""
     signed = learner.signed_manifest(setup)
     prepared = tolerated_colluders.adopt_signed_threshold(prepared, signed)
-    parameters = prepared.deployed_terms
+    parameters = prepared.deployed_parameters
     prepared = replace(prepared, config=preparation.with_deployed_adversary(prepared.config))  # the result names it
     resumed = learner.in_a_round(setup.store)
     opened_at = None
@@ -248,7 +248,7 @@ def _warn_of_older_members(roster: Signed, parameters: RoundParameters, least_fl
 
 def open_round_warning(prepared: PreparedRun, keys: Keys) -> str:
     """Returns the warning for a round that the learner with these keys could let anyone join; empty for any other."""
-    parameters = prepared.deployed_terms
+    parameters = prepared.deployed_parameters
     if not admission.is_open_to_all(parameters.enrolment_key, learner=keys.peer_id):
         return ""
     strangers = ""

@@ -39,7 +39,7 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
     config = prepared.config
     all_members = turnout.of_events(events, complete=collected.complete, minimum_size=minimum_size(config))
     collected, events = _without_refused_rosters(collected, events, minimum_size(config))
-    open_to_all = admission.is_open_to_all(prepared.study.terms.enrolment_key, learner=keys.peer_id)
+    open_to_all = admission.is_open_to_all(prepared.parameters.enrolment_key, learner=keys.peer_id)
     traffic = [event for event in events if isinstance(event, Traffic)]
     sent = sum(event.messages for event in traffic), sum(event.bytes for event in traffic)
     played = _as_played(config, collected, events, run_round.noisy_of(prepared, collected), sent)

@@ -108,7 +108,7 @@ def plan_or_resume(source: RoundSource, planned: _Labels, signed: Manifest | Non
     loss_is_given = source.resolved.origins["mechanism.tolerated_loss"] is not Origin.DEFAULT
     prepared = with_signed_defaults(planned, signed, say, loss_is_given=loss_is_given)
     has_size = prepared.config.clusters.size is not None
-    if has_size and signed is not None and signed.clustering == prepared.study.terms.clustering:
+    if has_size and signed is not None and signed.clustering == prepared.parameters.clustering:
         clusters = counted(len(prepared.sizes), "cluster")
         say(f"note: the round keeps the {clusters} of {prepared.sizes.min():,} or more that it was signed with")
     return prepared
@@ -141,7 +141,7 @@ def _adopt_signed_times(prepared: PreparedRun, signed: Manifest, say: Callable[[
     Returns the round with the ``signed`` times. ``say`` hears which of them differ from today's defaults.
     """
     config = prepared.config
-    planned = prepared.deployed_terms
+    planned = prepared.deployed_parameters
     given_lengths = {
         phase: seconds
         for phase, seconds in msgspec.structs.asdict(config.exchange.deadlines).items()
@@ -162,7 +162,7 @@ def _adopt_signed_times(prepared: PreparedRun, signed: Manifest, say: Callable[[
         return prepared
 
     resumed = replace(prepared, pace=pace, signed_times=times)
-    if not changed_settings.of_round(resumed.deployed_terms, signed):
+    if not changed_settings.of_round(resumed.deployed_parameters, signed):
         kept = ", ".join(f"{change.setting}={change.signed}" for change in changed_settings.of_times(planned, signed))
         if kept:
             say(f"note: the round keeps the times that it was signed with: {kept}")
@@ -179,7 +179,7 @@ def promised_flip(prepared: PreparedRun) -> float:
 
     Returns the flip probability below which the learner signs no roster; 0 if it promises none.
     """
-    parameters = prepared.deployed_terms
+    parameters = prepared.deployed_parameters
     if parameters.target_epsilon is None or parameters.adversary != "curious":
         return parameters.flip_probability or 0.0
 

@@ -110,9 +110,9 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         unset = [phase for phase in _MIN_PHASE_SECONDS if getattr(self.config.exchange.deadlines, phase) is None]
         longer: dict[str, Any] = {phase: max(getattr(local.pace, phase), _MIN_PHASE_SECONDS[phase]) for phase in unset}
         pace = replace(local.pace, **longer)
-        parameters = msgspec.structs.replace(local.study.terms, deadlines=pace.deadlines())
-        study = replace(local.study, terms=parameters)
-        return replace(local, pace=pace, study=study, reading=self.reading, notes=(*local.notes, *(self.notes or ())))
+        parameters = msgspec.structs.replace(local.parameters, deadlines=pace.deadlines())
+        local = local.with_parameters(parameters)
+        return replace(local, pace=pace, reading=self.reading, notes=(*local.notes, *(self.notes or ())))
 
 
 def of(prepared: PreparedRun) -> PublicRound:
@@ -127,7 +127,7 @@ def of(prepared: PreparedRun) -> PublicRound:
     return PublicRound(
         config=config,
         reading=reading_of(prepared),
-        clustering=prepared.study.terms.clustering,
+        clustering=prepared.parameters.clustering,
         sizes=prepared.sizes.tolist(),
         notes=about_several_rows(prepared.notes) or msgspec.UNSET,
     )

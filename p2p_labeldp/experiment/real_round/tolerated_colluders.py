@@ -38,13 +38,12 @@ def adopt_signed_threshold(prepared: PreparedRun, signed: Manifest | None) -> Pr
         return prepared
     assert isinstance(mechanism, MaskedCounts)
     parameters = msgspec.structs.replace(
-        prepared.study.terms, masking=msgspec.structs.replace(planned, colluders=colluders)
+        prepared.parameters, masking=msgspec.structs.replace(planned, colluders=colluders)
     )
     return replace(
-        prepared,
+        prepared.with_parameters(parameters),
         config=with_value(prepared.config, "mechanism.colluders", colluders),
         mechanism=replace(mechanism, colluders=colluders),
-        study=replace(prepared.study, terms=parameters),
     )
 
 
@@ -59,7 +58,7 @@ def threshold_for_known_peers(prepared: PreparedRun) -> int:
         return 0
     if prepared.config.mechanism.colluders is not None:
         return prepared.config.mechanism.colluders
-    members = sizes.sum() if mechanism.is_one_group(prepared.study.terms.quorum) else sizes.min()
+    members = sizes.sum() if mechanism.is_one_group(prepared.parameters.quorum) else sizes.min()
     return colluders_among(int(members), mechanism.colluding_share)
 
 

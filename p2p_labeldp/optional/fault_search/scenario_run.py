@@ -6,7 +6,7 @@ from collections import Counter
 from dataclasses import replace
 
 from p2p_labeldp import randomness
-from p2p_labeldp.engines.interface import of_study
+from p2p_labeldp.engines.interface import local_peer_setup
 from p2p_labeldp.engines.virtual import cast, joins_at
 from p2p_labeldp.errors import LabelDPError, ProtocolError
 from p2p_labeldp.events import Ended, Event, Flipped, Name, Outcome, Reason
@@ -240,12 +240,12 @@ class ScenarioRun:
         A peer that lost its state repeats its choices, as a deployed peer does, which derives them from its key.
         """
         starts = self._erased.get(party, starts)
-        setup = of_study(self.cast.specs[party], self.cast.rings[party])
+        setup = local_peer_setup(self.cast.specs[party], self.cast.rings[party])
         setup = replace(setup, store=self._disks[party], sequence=7)  # type: ignore[arg-type]  # a store in memory
         if self._scenario.study.terms.enrolment_key is not None:
             setup = made_up_members.enrolled(setup)
         if starts > 1:
-            other = randomness.study_word(self.study.seed, Stream.FAULTS, COINS, min(starts - 1, 3)) % MAX_SEED
+            other = randomness.draw_word(self.study.seed, Stream.FAULTS, COINS, min(starts - 1, 3)) % MAX_SEED
             setup = replace(setup, coins=randomness.replay(other, party))
         if self._moves[party]:
             setup = replace(setup, host=f"elsewhere-{party}-{self._moves[party]}", sequence=3)

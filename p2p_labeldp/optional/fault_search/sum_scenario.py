@@ -127,7 +127,7 @@ class SumScenarioRun(ScenarioRun):
             summed = [learner.reports[member] for member in roster.members if member in learner.reports]
             if not summed or group not in learner.ended:  # the learner can be gone after some of its reports
                 continue
-            parameters = counts.terms_of(opened, roster=roster.digest, members=roster.members)
+            parameters = counts.parameters_of(opened, roster=roster.digest, members=roster.members)
             if len(summed) < parameters.group.minimum:
                 yield f"group {group}: {len(summed)} members are summed, but the noise needs {parameters.group.minimum}"
             vectors = [

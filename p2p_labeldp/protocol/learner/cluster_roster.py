@@ -46,7 +46,7 @@ class ClusterRoster:
             adversary=content.adversary,
         )
 
-    def facts(self, *, by: Name, at: float, name_of: Callable[[bytes], Name]) -> Iterator[Event]:
+    def events(self, *, by: Name, at: float, name_of: Callable[[bytes], Name]) -> Iterator[Event]:
         """Returns the events about this roster: one with its parameters, then one for each member."""
         plan = self.plan
         yield Signed(

@@ -252,7 +252,7 @@ class Collector(StateMachine):
             match event:
                 case Rostered():
                     for signed in event.rosters:
-                        yield from self.rosters[signed.cluster].facts(by=self.name, at=event.at, name_of=self.name_of)
+                        yield from self.rosters[signed.cluster].events(by=self.name, at=event.at, name_of=self.name_of)
                 case AcceptedFrom() | Pooled() | Settled():
                     public_event = exported(event)
                     if public_event is not None:

@@ -297,7 +297,7 @@ class EarlyEndings:
 
         Skipped in a local run, whose launcher ends the peers.
         """
-        if self._opened.manifest.study:
+        if self._opened.manifest.is_local:
             return
         for member in self._acceptance_seconds:
             if member in self._awaiting_release:

@@ -126,7 +126,7 @@ class Pools:
         was_frozen = now > self._next_tick + waiting.PAUSE_SECONDS
         if self._manifest.patience and was_frozen:
             self._listens_since = now  # the silence says nothing about the members
-        if not self._manifest.study:  # the peers of a local run wait for a core anyway, and its clock waits for them
+        if not self._manifest.is_local:  # the peers of a local run wait for a core anyway, and its clock waits for them
             self.pause = self._pause_between_polls(unfinished, now)
         for agreement in unfinished:
             agreement.tick(now, started=self._listens_since, pause=self.pause)
@@ -145,7 +145,7 @@ class Pools:
         quiet_seconds = now - max(self._listens_since, news_at)
         pause = waiting.idle_backoff(quiet_seconds - waiting.SLOW_SECONDS, kinds=bool(self._manifest.patience))
         next_tick = now + max(TICK_SECONDS, pause)
-        if not self._manifest.study:
+        if not self._manifest.is_local:
             return next_tick
         # In a local run nothing is due earlier, and each step of its clock costs real time.
         first_due = min(agreement.waiting.for_all for agreement in unfinished)

@@ -141,7 +141,7 @@ class Policy:
             return f"policy: mechanism {mechanism} instead of {self.mechanism}"
         deadlines = opened.manifest.deadlines
         shortest = self.least_exchange_seconds
-        is_deployed_resampling = not opened.manifest.study and not is_masked_sum
+        is_deployed_resampling = not opened.manifest.is_local and not is_masked_sum
         if is_deployed_resampling and exchange_is_shorter(deadlines, shortest):
             seconds = deadlines.exchange - deadlines.join
             return f"policy: exchange.deadlines.exchange {seconds:g} s, below {shortest:g} s"
@@ -207,9 +207,9 @@ def disagreement(opened: OpenedManifest, *, policy: Policy, dimension: int, stud
     about = policy.against_manifest(opened)
     if about is not None:
         return about
-    if opened.manifest.study != study:
+    if opened.manifest.is_local != study:
         kinds = {True: "local run", False: "deployment"}
-        return f"policy: the round is a {kinds[opened.manifest.study]}, but this peer joins only {kinds[study]}s"
+        return f"policy: the round is a {kinds[opened.manifest.is_local]}, but this peer joins only {kinds[study]}s"
     if dimension != opened.clustering.dimension:
         return f"policy: {opened.clustering.dimension} features instead of {dimension}"
     return None

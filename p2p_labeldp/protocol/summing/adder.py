@@ -28,7 +28,7 @@ from p2p_labeldp.protocol.messages import (
 )
 from p2p_labeldp.protocol.report import check_features
 from p2p_labeldp.protocol.summing import lists
-from p2p_labeldp.protocol.summing.lists import BOX_BYTES, MASK_KEY, SEED, MaskedVector, MemberList, SumTerms, piece
+from p2p_labeldp.protocol.summing.lists import BOX_BYTES, MASK_KEY, SEED, MaskedVector, MemberList, SumParameters, piece
 from p2p_labeldp.protocol.wire import decode_payload
 
 _decoder = msgspec.msgpack.Decoder(MaskedVector)
@@ -53,7 +53,7 @@ class Adder:
         dimension: Number of public features that each member sends beside its masked vector.
     """
 
-    def __init__(self, terms: SumTerms, *, keys: KeyRing, round_keys: KeyRing, dimension: int = 0) -> None:
+    def __init__(self, terms: SumParameters, *, keys: KeyRing, round_keys: KeyRing, dimension: int = 0) -> None:
         self.parameters = terms
         self.step = Step.DEALING
         self.waiting = set(range(terms.group.size))  # members whose reply in this step is missing

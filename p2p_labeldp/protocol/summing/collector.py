@@ -173,7 +173,7 @@ class SumCollector(Collector):
         group = roster.cluster
         ends = self._deadlines
         try:
-            parameters = counts.terms_of(self.opened, roster=roster.digest, members=roster.members)
+            parameters = counts.parameters_of(self.opened, roster=roster.digest, members=roster.members)
         except (ClusterTooSmall, ConfigurationError) as exc:  # its members do not accept the roster
             self.observe(Rejected(peer=self.name, about=f"group {group}: {exc}"))
             return

@@ -3,7 +3,7 @@
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.manifest import OpenedManifest
-from p2p_labeldp.protocol.summing.lists import SumTerms
+from p2p_labeldp.protocol.summing.lists import SumParameters
 
 MAX_NUMBERS = 1 << 16  # longest vector: 256 KiB, which fit into a message beside 60,000 features
 
@@ -37,7 +37,7 @@ def row_of(opened: OpenedManifest, features: tuple[float, ...]) -> int:
     return 0 if opened.counted is None else int(opened.counted.assign(features)[0])
 
 
-def terms_of(opened: OpenedManifest, *, roster: bytes, members: tuple[bytes, ...]) -> SumTerms:
+def parameters_of(opened: OpenedManifest, *, roster: bytes, members: tuple[bytes, ...]) -> SumParameters:
     """Returns the parameters of a group's sum. They follow from the manifest and the number of members alone.
 
     Raises:
@@ -52,7 +52,7 @@ def terms_of(opened: OpenedManifest, *, roster: bytes, members: tuple[bytes, ...
         raise ConfigurationError(
             f"the clusters and classes need {length} counts; a group adds up at most {MAX_NUMBERS}", field="clusters"
         )
-    return SumTerms(
+    return SumParameters(
         round_id=opened.round_id,
         roster=roster,
         members=members,

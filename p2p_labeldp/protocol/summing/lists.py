@@ -35,7 +35,7 @@ BOX_BYTES = 2 * SHARE_BYTES + TAG_BYTES
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SumTerms:
+class SumParameters:
     """Public parameters of one sum.
 
     Args:

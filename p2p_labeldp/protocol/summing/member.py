@@ -25,7 +25,7 @@ from p2p_labeldp.crypto.secret_sharing import SHARE_BYTES
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, RosterMismatch
 from p2p_labeldp.protocol.messages import Confirmations, Deal, Dealers, Report, Shares, Summands
 from p2p_labeldp.protocol.summing import lists
-from p2p_labeldp.protocol.summing.lists import BOX_BYTES, MASK_KEY, SEED, MaskedVector, MemberList, SumTerms, piece
+from p2p_labeldp.protocol.summing.lists import BOX_BYTES, MASK_KEY, SEED, MaskedVector, MemberList, SumParameters, piece
 
 
 def channel_key(secret: bytes, round_id: bytes) -> PairKey:
@@ -52,7 +52,7 @@ class Member:
         channels: The secret that it shares with each member, by roster index.
     """
 
-    def __init__(self, terms: SumTerms, *, keys: KeyRing, secret: bytes, channels: dict[int, bytes]) -> None:
+    def __init__(self, terms: SumParameters, *, keys: KeyRing, secret: bytes, channels: dict[int, bytes]) -> None:
         self.parameters = terms
         self._keys = keys
         self._channels = channels

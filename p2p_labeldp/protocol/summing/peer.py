@@ -49,14 +49,14 @@ class GroupCheck(RosterCheck):
     """Checks the roster of a round of masked counts against the parameters of a masked sum."""
 
     def _check_guarantee(self, pending: OpenedRoster) -> None:
-        group = counts.terms_of(self._opened, roster=pending.digest, members=pending.members).group
+        group = counts.parameters_of(self._opened, roster=pending.digest, members=pending.members).group
         if not pending.is_for_sum or pending.holding_minimum != group.minimum:
             raise PrivacyError("the roster's parameters are not those of a masked sum")
 
     def check_limits(self, pending: OpenedRoster) -> Approval | Objection:
         opened = self._opened
         mechanism = counts.mechanism_of(self._opened)
-        group = counts.terms_of(opened, roster=pending.digest, members=pending.members).group
+        group = counts.parameters_of(opened, roster=pending.digest, members=pending.members).group
         if about := self._policy.against_sum(mechanism, group):
             return Objection(Reason.POLICY, about)
         assert opened.manifest.target_epsilon is not None
@@ -202,7 +202,7 @@ class SummingPeer(Peer):
         records = map(self.directory.find, accepted.members)
         channel_keys = [b"" if entry is None else entry.content.sealing_key for entry in records]
         self._member = Member(
-            counts.terms_of(self.opened, roster=accepted.digest, members=accepted.members),
+            counts.parameters_of(self.opened, roster=accepted.digest, members=accepted.members),
             keys=self.keys,
             secret=secret,
             channels=channels(channel_key(secret, self.opened.round_id), channel_keys),

@@ -72,8 +72,8 @@ def _short_round(result: Result, reader: Reader) -> list[Part]:
 def _whole_round(result: Result, title: str, reader: Reader) -> list[Part]:
     # The first line on a bad network has the number of reports again.
     lost = losses.of_real_round(result, reader) or losses.of_bad_network(result, reader)[1:]
-    facts = [_costs(result, title), *_masked_groups(result), *summary.gossip(result), *lost]
-    return [_turnout(result), *_doubts(result), Bullets(facts), *_clusters(result.clusters)]
+    details = [_costs(result, title), *_masked_groups(result), *summary.gossip(result), *lost]
+    return [_turnout(result), *_doubts(result), Bullets(details), *_clusters(result.clusters)]
 
 
 def _turnout(result: Result) -> str:

@@ -148,7 +148,7 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True):
         """Returns the flip probability that a cluster's roster must have."""
         return (self.num_classes - 1) / max(self.num_classes, 1) if self.has_groups else cluster.flip_probability
 
-    def terms(self) -> config.Config:
+    def read_config(self) -> config.Config:
         """Returns the settings as a configuration. Its data set is arbitrary: no number of a statement depends on it.
 
         Raises:

@@ -135,10 +135,10 @@ def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
         raise Refused(f"the manifest has {signed_admission}, which differs from the statement")
     if len(parameters.classes) != statement.num_classes:
         raise Refused(f"the manifest has {len(parameters.classes)} classes, not {statement.num_classes}")
-    if parameters.study != (statement.engine is not Engine.DEPLOYMENT):
+    if parameters.is_local != (statement.engine is not Engine.DEPLOYMENT):
         raise Refused(
             "the manifest belongs to a local run, but the statement describes a deployment"
-            if parameters.study
+            if parameters.is_local
             else "the manifest belongs to a deployment, but the statement describes a local run"
         )
     return opened

@@ -43,7 +43,7 @@ def checks(statement: Statement, saved: Sequence[ViewResult] = ()) -> Iterator[C
     so it must agree with the signed text ``method``.
     """
     try:
-        config = statement.terms()
+        config = statement.read_config()
         _check_ranges(statement)
     except ConfigurationError as exc:
         yield failed("terms", str(exc))

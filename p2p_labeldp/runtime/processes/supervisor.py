@@ -34,7 +34,7 @@ if sys.platform != "win32":
     from p2p_labeldp.runtime.processes.forked_processes import ForkedProcesses
 
 T = TypeVar("T")
-OnFact = Callable[[Event], None]
+OnEvent = Callable[[Event], None]
 _early: ContextVar[dict[tuple[str, str], Processes]] = ContextVar("processes that were started early")
 
 
@@ -61,7 +61,7 @@ def conduct(
     order: Order,
     specs: Callable[[Address], Sequence[msgspec.Struct]],
     packed: int,
-    on_fact: OnFact,
+    on_fact: OnEvent,
     prepare: Callable[[], msgspec.Struct | None] = lambda: None,
     simulated_period: float | None = None,
     network: BadNetwork | None = None,

@@ -133,7 +133,7 @@ class VirtualNetwork:
         on_event: Callable[[Event], None] | None = None,
     ) -> None:
         self.now = 0.0
-        self.facts: list[Event] = []
+        self.events: list[Event] = []
         self.messages = 0
         self.tampers: dict[bytes, Tamper] = {}
         self.taps: list[Tap] = []
@@ -317,7 +317,7 @@ class VirtualNetwork:
             self._watcher.happened(party, event)
         if (public := exported(event)) is not None:
             self._trace.append(public)
-            self.facts.append(public)
+            self.events.append(public)
             if self._on_event is not None:
                 self._on_event(public)
 

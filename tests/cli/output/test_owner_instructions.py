@@ -184,7 +184,7 @@ def test_what_weakens_the_protection_is_explained(settings, words):
     def sentences(*changes):
         prepared = experiment.prepare(config.load("by-hand", changes), engine="processes", seed=None)
         return " ".join(
-            owner_limits.of_labels(prepared.deployed_terms, learner_start.promised_flip(prepared)).sentences
+            owner_limits.of_labels(prepared.deployed_parameters, learner_start.promised_flip(prepared)).sentences
         )
 
     assert words in sentences(*settings.split())

@@ -11,7 +11,7 @@ from p2p_labeldp import ConfigurationError, audit, config, events, experiment, r
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.interface import of_study
+from p2p_labeldp.engines.interface import local_peer_setup
 from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.network.learner import LearnerSetup, run_learner
 from p2p_labeldp.network.peers import run_peers
@@ -132,7 +132,7 @@ def test_a_lossy_round_has_the_deadlines_of_the_virtual_engine():
 
 def test_a_deployed_peer_refuses_a_simulated_network(round_of):
     spec = virtual.cast(round_of()).specs[0]
-    deployed = replace(of_study(spec, KEYS), study=False)
+    deployed = replace(local_peer_setup(spec, KEYS), study=False)
     with pytest.raises(ConfigurationError, match=r"^conditions: only a local run"):
         asyncio.run(run_peers([deployed], print, network=NETWORK))
 

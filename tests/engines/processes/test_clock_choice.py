@@ -13,7 +13,7 @@ from p2p_labeldp import config, randomness
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.interface import PeerSpec, of_study
+from p2p_labeldp.engines.interface import PeerSpec, local_peer_setup
 from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Opened, Ready
@@ -104,7 +104,7 @@ def test_a_deployed_peer_refuses_the_simulated_clock(clock):
         contacts=(),
         seed=0,
     )
-    deployed = dataclasses.replace(of_study(spec, KEYS), study=False)
+    deployed = dataclasses.replace(local_peer_setup(spec, KEYS), study=False)
     with pytest.raises(ConfigurationError, match=r"^network\.clock: only a local run"):
         asyncio.run(run_peers([deployed], print, clock=clock))
 

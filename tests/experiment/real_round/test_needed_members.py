@@ -14,7 +14,7 @@ pytestmark = pytest.mark.slow
 
 def parameters_of(*settings):
     chosen = config.load("iris", ["mechanism.kind=masked_counts", "clusters.count=1", *settings])
-    return experiment.prepare(chosen, engine="processes", seed=None).deployed_terms
+    return experiment.prepare(chosen, engine="processes", seed=None).deployed_parameters
 
 
 @pytest.mark.parametrize(

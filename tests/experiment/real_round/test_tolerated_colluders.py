@@ -33,7 +33,7 @@ def prepared(*settings):
 
 
 def manifest_of(run):
-    return run.deployed_terms.manifest(round_key=ROUND_KEYS.sealing_public, opened=0.0)
+    return run.deployed_parameters.manifest(round_key=ROUND_KEYS.sealing_public, opened=0.0)
 
 
 def test_the_number_follows_from_all_expected_peers_and_holds_in_a_small_group():
@@ -41,7 +41,7 @@ def test_the_number_follows_from_all_expected_peers_and_holds_in_a_small_group()
     opened = manifests.open_manifest(envelope, keys=LEARNER, learner=LEARNER.peer_id)
 
     def group(size):
-        return counts.terms_of(opened, roster=b"", members=(b"",) * size).group
+        return counts.parameters_of(opened, roster=b"", members=(b"",) * size).group
 
     assert [group(size).colluders for size in (30, 420, 455, 500)] == [23, 23, 23, 25]
     assert 2 * group(420).quorum > 420 + 23  # so 23 members that confirm two lists cannot give both a quorum
@@ -74,13 +74,13 @@ def test_a_manifest_without_the_number_has_the_fields_that_earlier_peers_read(se
 def test_a_round_that_was_signed_without_the_number_goes_on_without_it():
     earlier = manifest_of(prepared("exchange.quorum=455", "mechanism.colluders=0"))
     resumed = tolerated_colluders.adopt_signed_threshold(prepared("exchange.quorum=455"), earlier)
-    learner.check_same_parameters(resumed.deployed_terms, earlier)
+    learner.check_same_parameters(resumed.deployed_parameters, earlier)
     assert resumed.mechanism.colluders == 0
     insisting = tolerated_colluders.adopt_signed_threshold(
         prepared("exchange.quorum=455", "mechanism.colluders=2"), earlier
     )
     with pytest.raises(ConfigurationError, match="other parameters"):
-        learner.check_same_parameters(insisting.deployed_terms, earlier)
+        learner.check_same_parameters(insisting.deployed_parameters, earlier)
 
 
 @pytest.mark.medium

@@ -19,7 +19,7 @@ def manifest_with(*, colluding_share=0.0, colluders=1, **settings):
 
 def terms_for(size, opened):
     members = tuple(place.to_bytes(32) for place in range(size))
-    return counts.terms_of(opened, roster=b"r" * 32, members=members)
+    return counts.parameters_of(opened, roster=b"r" * 32, members=members)
 
 
 @pytest.mark.parametrize(("signed_number", "colluders", "quorum"), [(1, 3, 13), (4, 4, 13), (5, 5, 14)])

@@ -44,7 +44,7 @@ def terms_that_peers_accept(size, tolerated_loss):
     masking = Masking(colluding_share=0.0, one_group=True, colluders=1)
     opened = DeployedRound(masking=masking, tolerated_loss=tolerated_loss).opened
     members = tuple(Keys(bytes([place]) * 32).peer_id for place in range(size))
-    terms = counts.terms_of(opened, roster=b"r" * 32, members=members)
+    terms = counts.parameters_of(opened, roster=b"r" * 32, members=members)
     return replace(terms, length=LENGTH, learner=LEARNER.peer_id, round_key=LEARNER.sealing_public)
 
 

@@ -20,7 +20,7 @@ from p2p_labeldp.protocol.messages import DIGEST_BYTES, Confirmations, Deal, Dea
 from p2p_labeldp.protocol.summing import lists
 from p2p_labeldp.protocol.summing import member as member_module
 from p2p_labeldp.protocol.summing.adder import Step
-from p2p_labeldp.protocol.summing.lists import BOX_BYTES, MASK_KEY, SEED, SumTerms, piece
+from p2p_labeldp.protocol.summing.lists import BOX_BYTES, MASK_KEY, SEED, SumParameters, piece
 from p2p_labeldp.protocol.summing.member import Member, box_binding, channel_key, channels
 
 VICTIM = 0
@@ -332,7 +332,7 @@ def test_a_learner_that_denies_a_vector_cannot_read_it_but_could_without_own_mas
         return group.is_value_of(VICTIM, group.masked_vectors[VICTIM] - masks)
 
     assert not uncovers_the_vector()
-    monkeypatch.setattr(SumTerms, "own_mask", no_mask)
+    monkeypatch.setattr(SumParameters, "own_mask", no_mask)
     assert uncovers_the_vector()
 
 
@@ -344,7 +344,7 @@ def test_an_opened_seed_does_not_uncover_a_vector_but_would_without_pair_masks(m
         return group.is_value_of(VICTIM, group.masked_vectors[VICTIM] - own_mask)
 
     assert not uncovers_the_vector()
-    monkeypatch.setattr(SumTerms, "pair_masks", no_mask)
+    monkeypatch.setattr(SumParameters, "pair_masks", no_mask)
     assert uncovers_the_vector()
 
 

@@ -41,7 +41,7 @@ def reply_to_the_dealers(deployed, state, joined, events):
 
 def masked_numbers(deployed, sealed):
     members = tuple(sorted(keys.peer_id for keys in KEYS))
-    terms = counts.terms_of(deployed.opened, roster=deployed.learner.rosters[0].digest, members=members)
+    terms = counts.parameters_of(deployed.opened, roster=deployed.learner.rosters[0].digest, members=members)
     content = ROUND_KEYS.open(sealed, info=terms.info("vector", ME))
     return decode_vector(content).tolist()
 

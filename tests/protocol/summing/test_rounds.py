@@ -12,7 +12,7 @@ from support.rounds.chosen_scenarios import search_seeds
 
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.interface import of_study
+from p2p_labeldp.engines.interface import local_peer_setup
 from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.errors import LabelAlreadyReleased
 from p2p_labeldp.events import Ended, Exchanged, Flipped, Outcome, Reason, Reported
@@ -212,7 +212,7 @@ class RestartableRun(sum_scenario.SumScenarioRun):
 
     def reply_after_restart(self, *requests, label=0):
         """Restarts the peer with this label, sends it the requests, and returns its last reply."""
-        party = of_study(msgspec.structs.replace(self.cast.specs[0], label=label), self.cast.rings[0])
+        party = local_peer_setup(msgspec.structs.replace(self.cast.specs[0], label=label), self.cast.rings[0])
         peer = replace(party, store=self.store).peer(self.cast.opened)
         peer.start(15.0)
         for request in requests:

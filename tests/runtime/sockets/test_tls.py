@@ -13,7 +13,7 @@ from p2p_labeldp import events, randomness
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.interface import draw_secrets, of_study, peer_specs
+from p2p_labeldp.engines.interface import draw_secrets, local_peer_setup, peer_specs
 from p2p_labeldp.errors import ConfigurationError, PeerUnreachable
 from p2p_labeldp.legacy.unused_learner_functions import serve
 from p2p_labeldp.network.peers import run_peers
@@ -73,7 +73,9 @@ async def test_a_round_with_tls_equals_that_of_the_virtual_engine(tmp_path, roun
         places=places,
         learner=Address(at.peer_id, at.host, at.port),
     )
-    await run_peers([of_study(spec, ring) for spec, ring in zip(specs, rings, strict=True)], heard.append, tls=both)
+    await run_peers(
+        [local_peer_setup(spec, ring) for spec, ring in zip(specs, rings, strict=True)], heard.append, tls=both
+    )
     await serving
     assert events.transcript(heard) == events.transcript(virtual.play(local).facts)
 

@@ -164,7 +164,7 @@ MASKED = msgspec.structs.replace(
     flip_probability=None,
     masking=manifest.Masking(colluding_share=0.05, one_group=True),
 )
-SUM = counts.terms_of(replace(OPENED, manifest=MASKED), roster=ROSTER.digest, members=ROSTER.members)
+SUM = counts.parameters_of(replace(OPENED, manifest=MASKED), roster=ROSTER.digest, members=ROSTER.members)
 
 
 def open_vector(plaintext):

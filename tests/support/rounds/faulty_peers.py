@@ -6,7 +6,7 @@ from typing import Any, NamedTuple, Self
 
 from p2p_labeldp import events, randomness
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.engines.interface import LocalRound, of_study, peer_specs
+from p2p_labeldp.engines.interface import LocalRound, local_peer_setup, peer_specs
 from p2p_labeldp.engines.virtual import VirtualNetwork, transparent_keys
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Outcome, Reason
@@ -41,7 +41,7 @@ def local_setups(local_round: LocalRound, learner: Address, make_keys: Callable[
         places=[(f"peer-{ordinal}", 1) for ordinal in ordinals],
         learner=learner,
     )
-    return [of_study(spec, peer_keys) for spec, peer_keys in zip(specs, keys, strict=True)]
+    return [local_peer_setup(spec, peer_keys) for spec, peer_keys in zip(specs, keys, strict=True)]
 
 
 def start_time(local_round: LocalRound, ordinal: int) -> float:

@@ -20,7 +20,7 @@ from p2p_labeldp.mechanisms.masked_counts import Group
 from p2p_labeldp.protocol.messages import Confirmations, Dealers, GetDeal, Message, Summands
 from p2p_labeldp.protocol.summing import lists
 from p2p_labeldp.protocol.summing.adder import Adder, Step
-from p2p_labeldp.protocol.summing.lists import BOX_BYTES, MaskedVector, MemberList, SumTerms, piece
+from p2p_labeldp.protocol.summing.lists import BOX_BYTES, MaskedVector, MemberList, SumParameters, piece
 from p2p_labeldp.protocol.summing.member import Member, channel_key, channels
 
 LEARNER = transparent_keys(b"learner")
@@ -40,7 +40,7 @@ class HandDrivenSum:
 
     def __init__(self, size: int = 5, *, tolerated_loss: float = 0.2, colluding_share: float = 0.2) -> None:
         self._secrets = [bytes([place]) * 32 for place in range(size)]
-        self.terms = SumTerms(
+        self.terms = SumParameters(
             round_id=b"r" * 32,
             roster=b"l" * 32,
             members=tuple(transparent_keys(secret).peer_id for secret in self._secrets),

@@ -154,8 +154,10 @@ class _Stops:
         self.stop("api.measuring.cluster_audit:ClusterAudit.of_resampling", self.audit)
         self.stop("api.measuring.cluster_audit:ClusterAudit.of_stated", self.audit_of_mechanism)
         # `learner`, `manifest create` and `deploy` all sign the deployed terms of a prepared round.
-        signed = experiment.preparation.PreparedRun.deployed_terms.fget
-        self.replace("experiment.preparation:PreparedRun.deployed_terms", property(_after(self.real_round, signed)))
+        signed = experiment.preparation.PreparedRun.deployed_parameters.fget
+        self.replace(
+            "experiment.preparation:PreparedRun.deployed_parameters", property(_after(self.real_round, signed))
+        )
         self.stop("protocol.manifest:sign", lambda *arguments: None)
         self.stop("network.learner:run_learner", lambda planned, setup, stopped: _announce(setup))
         self.watch("optional.updates.deployed_learner:lead", self.real_updates)

@@ -22,7 +22,7 @@ from types import SimpleNamespace
 
 from p2p_labeldp import config, experiment
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.interface import of_study
+from p2p_labeldp.engines.interface import local_peer_setup
 from p2p_labeldp.protocol.messages import GetManifest
 from p2p_labeldp.protocol.parties import collector_for
 from p2p_labeldp.runtime.effects import Send
@@ -84,12 +84,16 @@ class Storm:
 
         def start(reply):
             if reply is not None and ring.peer_id not in self.parties:
-                self.parties[ring.peer_id] = peer = of_study(spec, ring).peer(self._cast.opened)
+                self.parties[ring.peer_id] = peer = local_peer_setup(spec, ring).peer(self._cast.opened)
                 self._call(ring.peer_id, peer.start)
 
         if ring.peer_id not in self.parties:
             pause = retries.silence(tries)
-            request = of_study(spec, ring).manifest_request() if self._adversary else GetManifest(spec.host, spec.port)
+            request = (
+                local_peer_setup(spec, ring).manifest_request()
+                if self._adversary
+                else GetManifest(spec.host, spec.port)
+            )
             self._request(ring.peer_id, self._learner, request, retries.timeout(pause), start)
             self._at(self.now + pause, partial(self._fetch_manifest, spec, ring, tries + 1))
 

@@ -22,7 +22,7 @@ import numpy as np
 
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.interface import LocalRound, of_study
+from p2p_labeldp.engines.interface import LocalRound, local_peer_setup
 from p2p_labeldp.events import Asked, Reported, Tallied
 from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol import roster, timetable
@@ -144,7 +144,7 @@ class Round(VirtualNetwork):
         )
         self._ids = [ring.peer_id for ring in self._cast.rings]
         self._setups = [
-            replace(of_study(spec, ring), store=MemoryStore())
+            replace(local_peer_setup(spec, ring), store=MemoryStore())
             for spec, ring in zip(self._cast.specs, self._cast.rings, strict=True)
         ]
         self._setups[0] = replace(self._setups[0], coins=Selecting(schedule.seed, selected, count))

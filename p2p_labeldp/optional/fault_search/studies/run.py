@@ -51,7 +51,7 @@ def play(scenario: StudyScenario) -> ScenarioResult:
         broken += site_invariants.differences(witness.view, twin.witness.view)
     if witness.readable:
         broken.append("whoever carries the calls can read their boxes")
-    ends = {event.peer: event for event in run.network.facts if isinstance(event, Ended)}
+    ends = {event.peer: event for event in run.network.events if isinstance(event, Ended)}
     outcomes = Counter(outcome_name(end.outcome, end.reason) for end in ends.values())
     members = sum(len(rows) for rows, _ in witness.rounds[0].rosters)
     if not scenario.faults and (outcomes[Outcome.REPORTED], len(witness.rounds)) != (members, 1):

@@ -13,10 +13,10 @@ from p2p_labeldp.engines.processes import fitting
 from p2p_labeldp.optional.updates.engines.interface import Trained, TrainedModel, UpdateStudy, specs_of
 from p2p_labeldp.optional.updates.engines.learner import HandedOver, Order
 from p2p_labeldp.runtime.processes import loopback_addresses
-from p2p_labeldp.runtime.processes.supervisor import OnFact, conduct, handed_over
+from p2p_labeldp.runtime.processes.supervisor import OnEvent, conduct, handed_over
 
 
-def play(study: UpdateStudy, *, on_fact: OnFact = lambda _event: None) -> Trained:
+def play(study: UpdateStudy, *, on_fact: OnEvent = lambda _event: None) -> Trained:
     """Runs all rounds with real processes, and calls ``on_fact`` with each event as it arrives.
 
     Raises:

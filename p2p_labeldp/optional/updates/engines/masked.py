@@ -16,7 +16,7 @@ from p2p_labeldp.optional.updates.engines.virtual import LEARNER
 from p2p_labeldp.optional.updates.mechanisms.masked_average import MaskedAverage
 from p2p_labeldp.optional.updates.mechanisms.norms import Vector
 from p2p_labeldp.optional.updates.protocol.masked_rounds import MaskedAggregator, MaskedContributor
-from p2p_labeldp.protocol.summing.lists import SumTerms, digest
+from p2p_labeldp.protocol.summing.lists import SumParameters, digest
 from p2p_labeldp.protocol.summing.member import channel_key
 from p2p_labeldp.randomness import Replay, ShareWords
 from p2p_labeldp.runtime.address import Address
@@ -55,13 +55,13 @@ class MaskedRun:
         forwarded = 0
         while (due := learner.wake_at()) is not None:
             network.run(until=due)
-            for event in network.facts[forwarded:]:
+            for event in network.events[forwarded:]:
                 on_fact(event)
-            forwarded = len(network.facts)
-        complete = sum(isinstance(event, Averaged) for event in network.facts) == self._manifest.rounds
+            forwarded = len(network.events)
+        complete = sum(isinstance(event, Averaged) for event in network.events) == self._manifest.rounds
         model = self._make_trained_model(learner.parameters, complete=complete)
-        over = max((event.at for event in network.facts), default=0.0)  # the clock runs on to timers of past rounds
-        return Trained(model=model, facts=network.facts, messages=network.messages, seconds=over)
+        over = max((event.at for event in network.events), default=0.0)  # the clock runs on to timers of past rounds
+        return Trained(model=model, facts=network.events, messages=network.messages, seconds=over)
 
     def parties(self) -> tuple[MaskedAggregator, dict[Address, MaskedContributor]]:
         """Creates the state machines of the learner and the peers."""
@@ -69,7 +69,7 @@ class MaskedRun:
         keys = transparent_keys(b"learner")
         rings = list(map(transparent_keys, secrets))
         addresses = {ring.peer_id: Address(ring.peer_id, f"peer-{i}", 1) for i, ring in enumerate(rings)}
-        terms = SumTerms(
+        terms = SumParameters(
             round_id=digest(msgspec.msgpack.encode(self._manifest)),
             roster=digest(b"".join(addresses)),
             members=tuple(addresses),

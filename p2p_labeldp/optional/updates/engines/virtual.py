@@ -55,7 +55,7 @@ def play(
 ) -> Trained:
     """Runs all rounds on a network without faults. ``on_event`` gets each event when it happens."""
     local = study
-    rng = random.Random(randomness.study_word(local.seed, Stream.FAULTS, 0))  # noqa: S311  latencies are no secret
+    rng = random.Random(randomness.draw_word(local.seed, Stream.FAULTS, 0))  # noqa: S311  latencies are no secret
     network = VirtualNetwork(rng=rng, latency=latency, on_event=on_event)
     aggregator, peers = cast(local)
     network.begin(aggregator, LEARNER)
@@ -63,8 +63,8 @@ def play(
         network.at(joins_at(local.seed, spec.ordinal), partial(join, network, aggregator.opened, spec, keys))
     manifest = aggregator.opened.manifest
     network.run(until=(manifest.rounds + 2) * (manifest.round_seconds + manifest.poll_seconds) + 10.0)
-    over = max(event.at for event in network.facts)  # the network's clock runs on to timers that no longer matter
-    return Trained(model=trained(aggregator), facts=network.facts, messages=network.messages, seconds=over)
+    over = max(event.at for event in network.events)  # the network's clock runs on to timers that no longer matter
+    return Trained(model=trained(aggregator), facts=network.events, messages=network.messages, seconds=over)
 
 
 def join(network: VirtualNetwork, opened: OpenedFederation, spec: ContributorSpec, keys: KeyRing) -> None:

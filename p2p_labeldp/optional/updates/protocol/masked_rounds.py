@@ -23,7 +23,7 @@ from p2p_labeldp.protocol.messages import AnyMessage, Confirmations, Dealers, Me
 from p2p_labeldp.protocol.summing import lists
 from p2p_labeldp.protocol.summing.adder import Adder, Step
 from p2p_labeldp.protocol.summing.group_sum import GroupSum
-from p2p_labeldp.protocol.summing.lists import SumTerms
+from p2p_labeldp.protocol.summing.lists import SumParameters
 from p2p_labeldp.protocol.summing.member import Member, channel_key, channels
 from p2p_labeldp.protocol.wire import decode_payload
 from p2p_labeldp.runtime.address import Address
@@ -46,7 +46,7 @@ class MaskedContributor(StateMachine):
 
     def __init__(
         self,
-        run: SumTerms,
+        run: SumParameters,
         *,
         rounds: int,
         keys: KeyRing,
@@ -117,7 +117,7 @@ class MaskedContributor(StateMachine):
 
 
 class _RoundAdder(Adder):
-    def __init__(self, run: SumTerms, opening: bytes, keys: KeyRing) -> None:
+    def __init__(self, run: SumParameters, opening: bytes, keys: KeyRing) -> None:
         super().__init__(replace(run, round_id=lists.digest(opening)), keys=keys, round_keys=keys)
         self._opening = opening
 
@@ -138,7 +138,7 @@ class MaskedAggregator(StateMachine):
 
     def __init__(
         self,
-        run: SumTerms,
+        run: SumParameters,
         *,
         manifest: FederationManifest,
         average: MaskedAverage,

@@ -11,7 +11,7 @@ from p2p_labeldp.mechanisms.masked_counts import Group
 from p2p_labeldp.optional.updates.protocol.manifest import RoundOpening
 from p2p_labeldp.optional.updates.protocol.masked_rounds import MaskedContributor
 from p2p_labeldp.protocol.messages import Deal, Refusal, RoundReply, Summands
-from p2p_labeldp.protocol.summing.lists import SumTerms
+from p2p_labeldp.protocol.summing.lists import SumParameters
 from p2p_labeldp.protocol.summing.member import channel_key
 
 RUN_ID = b"r" * 32
@@ -27,7 +27,7 @@ def compute_update():
 @pytest.fixture
 def peer(compute_update):
     """The first of three members."""
-    run = SumTerms(
+    run = SumParameters(
         round_id=RUN_ID,
         roster=bytes(32),
         members=tuple(keys(ordinal).peer_id for ordinal in range(3)),
