@@ -2,7 +2,7 @@
 
     python benchmarks/message_kinds.py [--seeds N] [--short] [KEY=VALUE ...]
 
-Without settings, the round is the demo. These are the other rounds that the manual quotes:
+Without settings, the round is the demo. These are some other rounds to try:
 
     exchange.adversary=malicious
     data.name=synthetic data.peers=10000 clusters.count=100

@@ -30,16 +30,22 @@ rows without a label, with a warning, and refuses labels of which none is a clas
 """
 DOCSTRINGS = """\
 Each has a docstring with all arguments and a tested example, which you can read with Python's `help` or in the site
-that `make docs` builds.
+that `make docs` builds. Import it from `p2p_labeldp`, unless the table names another module.
 """
 
 
 def page() -> str:
     parts = [INTRODUCTION, DOCSTRINGS]
     for topic, entries in TOPICS.items():
-        rows = ((f"`{entry.name}`", f"`{entry.module}`", docstrings.summary(entry.value)) for entry in entries)
-        parts += [f"## {topic}\n", docstrings.table(["name", "import from", "purpose"], rows)]
+        rows = ((_name_cell(entry), docstrings.summary(entry.value)) for entry in entries)
+        parts += [f"## {topic}\n", docstrings.table(["name", "purpose"], rows)]
     return "\n".join(parts)
+
+
+def _name_cell(entry: Entry) -> str:
+    if entry.module == "p2p_labeldp":
+        return f"`{entry.name}`"
+    return f"`{entry.name}` from `{entry.module}`"
 
 
 def in_full() -> str:

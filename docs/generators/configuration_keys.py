@@ -46,11 +46,10 @@ ones. It means rounds of labels unless it says otherwise, and in the section `[u
 "Both pipelines" means all commands that take a configuration, for rounds of labels and for private updates.
 `manifest create` and Python's `open_round` count as `learner`, and `simulate` and `sweep` as `run`.
 If you give a key that has no effect, in a file, with `--set` or from Python, a warning or an error names it and says
-what to use instead. The same holds for two settings that contradict each other. The built-in configurations serve
-several commands, so their own keys get no warning.
+what to use instead. The built-in configurations serve several commands, so their own keys get no warning.
 
 A dash in the column "default" means that the key has no fixed default. The last column says what happens if you leave
-such a key unset. Some keys show a default that holds only in the usual case, and the text then names the exceptions.
+such a key unset, and names any exceptions to a default.
 
 ## Common settings
 

@@ -12,7 +12,7 @@ pytestmark = pytest.mark.usefixtures("coarse_accountant")
 
 @pytest.mark.slow
 def test_one_guess_without_any_report_beats_the_bound_with_all_reports():
-    """These are the numbers of docs/optional/updates.md."""
+    """These are the numbers of docs/optional/updates-in-depth.md."""
     prepared = experiment.prepare(config.load("updates"), engine="population", seed=0)
     manifest, split = prepared.study.terms.manifest(run_key=bytes(32), opened=0.0), prepared.split
 
