@@ -1,7 +1,7 @@
 """Figure 1 of the clustering paper, with further curves for Algorithm 2, RRWithPrior and DP-SGD as accounted today.
 
 Paper: Esfandiari, Mirrokni, Syed, Vassilvitskii, "Label differential privacy via clustering" (arXiv 2110.02159v1).
-"Seven mechanisms on images" in simulations/README.md has the method and the measured values. This text has the
+"Seven mechanisms on images" in simulations/README.md has the measured values. This text has the method, the
 claims that the script checks, and the further details that a replication needs.
 
 Algorithm 2 is resampling. The first claims are those of the paper. "Above" and "below" mean that the interval of the
