@@ -18,8 +18,8 @@ from p2p_labeldp.cli.output import answers
 HELP = """\
 The labels come from the peers. The clusters are fitted to public features: those of a configuration's data set, or a
 TABLE without labels. A table needs --classes, and --label names the label, so that `predict` can test the model. The
-learner prints the command of a peer, and how to get the files that it needs. That command has no limit on epsilon,
-because each owner chooses their own. If people can answer the round in the dialogue of `peer`, the learner also prints
+learner prints the command of a peer, and how to get the files that it needs. That command has the limits of the
+round that the learner announces. If people can answer the round in the dialogue of `peer`, the learner also prints
 the address that they paste.
 
 The reports are encrypted with a key that exists only for this round. With --manifest FILE the learner runs the round of
