@@ -22,6 +22,8 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
 
 T = TypeVar("T")
+OWN_MODEL_RECIPE = "docs/guide/python.md#your-own-model"
+ENCODE_FIRST = f"encode texts and fill in missing values first, as {OWN_MODEL_RECIPE} shows"
 
 _KEYS = {
     **{name: key for key, name in ARGUMENTS.items() if key in KEYS},
@@ -83,9 +85,6 @@ def _refuse_estimator(model: object) -> None:
     if hasattr(model, "fit"):
         raise ConfigurationError(
             f"an estimator given; it must be one of {', '.join(get_args(ModelName))}; to train your own model,"
-            " first encode any text columns, with X = pandas.get_dummies(X).to_numpy(float); call"
-            " run = simulate(X=X, y=y, labels='as given'), and then"
-            " estimator.fit(run.noisy.features, run.classes_[run.noisy.labels]), or with three or more classes"
-            " estimator.fit(X, run.predict(X))",
+            f" use LabelDPClassifier as {OWN_MODEL_RECIPE} shows",
             field="model",
         )

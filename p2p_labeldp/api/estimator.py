@@ -22,6 +22,7 @@ from sklearn.utils.validation import check_is_fitted, validate_data
 from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER
 from p2p_labeldp.api import array_warnings, given_parameters, inner_classifier
 from p2p_labeldp.api.accountant import Accountant
+from p2p_labeldp.api.common_arguments import ENCODE_FIRST, OWN_MODEL_RECIPE
 from p2p_labeldp.api.released_labels import EPSILON, MINIMUM_SIZE, EpsilonLimit, UnusedEpsilon, release_labels
 from p2p_labeldp.api.seeds import Seed
 from p2p_labeldp.config.scopes import SUMS
@@ -36,11 +37,7 @@ _SEEDED = (
     "random_state is set, so this fit has no privacy, whatever epsilon_ says: the seed gives every flip, and a saved"
     " classifier contains it; use random_state=None for labels that need protection"
 )
-_REFUSED_TEXT = re.compile(r"could not convert string to float: .*|dtype='numeric' is not compatible with [^.]*")
-_ENCODE_TEXTS = (
-    "text columns need encoding, for example with pandas.get_dummies(X), or with OneHotEncoder(sparse_output=False)"
-    " before this classifier in a pipeline"
-)
+_TEXT_OR_GAP = re.compile(r".* (string|dtype) to float.*|dtype='numeric' is not [^.]*|Input X contains NaN|.*'NAType'")
 
 
 def _inner_has(method: str) -> Callable[[LabelDPClassifier], bool]:
@@ -62,9 +59,10 @@ def _advising_on(X: Any) -> Iterator[None]:
         yield
     except (TypeError, ValueError) as exc:
         if problem := vector_advice.about_form(X):  # scikit-learn advises toarray, also for a matrix of words
-            exc.args = (f"X: {problem}",)
-        elif refusal := _REFUSED_TEXT.match(str(exc)):
-            exc.args = (f"X: {refusal[0]}; {_ENCODE_TEXTS}",)
+            in_pipeline = f"; for a table, see {OWN_MODEL_RECIPE}" if hasattr(X, "toarray") else ""
+            exc.args = (f"X: {problem}{in_pipeline}",)
+        elif refusal := _TEXT_OR_GAP.match(str(exc)):  # it advises models that accept gaps, but clustering does not
+            exc.args = (f"X: {refusal[0]}; {ENCODE_FIRST}",)
         raise
 
 
@@ -201,7 +199,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         """Releases the labels and trains on them. No row is held out.
 
         Args:
-            X: Public features, shape (n, d), finite numbers. Encode text columns first.
+            X: Public features, shape (n, d), finite numbers. Encode texts and fill in missing values first.
             y: Private labels, shape (n,).
             groups: Public cluster of each row, shape (n,). Default: clusters of the features.
             peers: Ids of the labels' owners, shape (n,). With ids, each label is charged only for the fits that use it.

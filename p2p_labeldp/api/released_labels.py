@@ -28,7 +28,7 @@ from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warn_of
 from p2p_labeldp.api import array_warnings, class_values, own_mechanism
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
 from p2p_labeldp.api.arguments import Default, DefaultShare, is_given, own_errors, warn_of_unused
-from p2p_labeldp.api.common_arguments import one_value
+from p2p_labeldp.api.common_arguments import ENCODE_FIRST, one_value
 from p2p_labeldp.api.groups import BESIDE_GROUPS
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE, check_minimum, check_one_of
@@ -380,12 +380,12 @@ def _features(X: Any, rows: int) -> Floats:
     try:
         features = np.asarray(X, dtype=np.float64)
     except (TypeError, ValueError) as exc:
-        problem = vector_advice.about_form(X) or "not all features are numbers; encode texts first, or give groups"
+        problem = vector_advice.about_form(X) or f"not all features are numbers; {ENCODE_FIRST}"
         raise ConfigurationError(problem, field="X") from exc
     if features.ndim != 2 or len(features) != rows:
         raise ConfigurationError(f"shape {features.shape} given for {rows} labels; ({rows}, d) is needed", field="X")
     if not np.isfinite(features).all():
-        raise ConfigurationError("a feature is missing or infinite; fill in missing values first", field="X")
+        raise ConfigurationError(f"a feature is missing or infinite; {ENCODE_FIRST}", field="X")
     return features
 
 

@@ -1,53 +1,81 @@
-"""The errors about a model of one's own give advice that works on a data frame with text columns."""
+"""The errors about a model of one's own point to a recipe, which works on tables with texts and gaps."""
 
-import re
+from functools import partial
+from pathlib import Path
 
 import numpy as np
 import pandas as pd
 import pytest
-from sklearn.compose import make_column_transformer
 from sklearn.linear_model import LogisticRegression
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import OneHotEncoder
+from support.manual.markdown import parse_blocks
 
-from p2p_labeldp import ConfigurationError, LabelDPClassifier, simulate
+from p2p_labeldp import ConfigurationError, LabelDPClassifier, compare, release_labels, simulate
 
 pytestmark = [pytest.mark.medium, pytest.mark.filterwarnings("ignore::p2p_labeldp.errors.PrivacyWarning")]
 
+GUIDE = "docs/guide/python.md"
 RNG = np.random.default_rng(0)
 FRAME = pd.DataFrame({"score": RNG.normal(size=600), "job": RNG.choice(["cook", "nurse", "clerk"], 600), "site": 1})
 LABELS = {2: np.where(FRAME["job"] == "cook", "ill", "well"), 3: pd.factorize(FRAME["job"])[0] + 5}
+FRAME.loc[::40, ["score", "job"]] = None
+DUMMIES = pd.get_dummies(FRAME)
+Y = LABELS[2]
+
+ATTEMPTS = {
+    "simulate": lambda: simulate(FRAME, Y, model=LogisticRegression()),
+    "compare": lambda: compare(FRAME, Y, model=LogisticRegression()),
+    "texts": lambda: LabelDPClassifier().fit(FRAME, Y),
+    "array of texts": lambda: LabelDPClassifier().fit(FRAME.to_numpy().astype(str), Y),
+    "categories": lambda: LabelDPClassifier().fit(FRAME.astype({"job": "category", "site": bool}), Y),
+    "gaps": lambda: LabelDPClassifier().fit(DUMMIES, Y),
+    "gaps of pandas": lambda: LabelDPClassifier().fit(DUMMIES.convert_dtypes().astype(object), Y),
+    "gaps in new rows": lambda: LabelDPClassifier().fit(DUMMIES.fillna(0), Y).predict(DUMMIES),
+    "sparse encoder": lambda: make_pipeline(OneHotEncoder(), LabelDPClassifier()).fit(FRAME, Y),
+    "release with texts": lambda: release_labels(FRAME, Y),
+    "release with gaps": lambda: release_labels(DUMMIES, Y),
+}
+TABLES = {
+    "texts": FRAME,
+    "other types": FRAME.astype({"job": "category", "score": "Float64", "site": bool}),
+    "no texts": DUMMIES.astype(float),
+    "no numbers": FRAME[["job"]],
+}
 
 
-@pytest.mark.parametrize("classes", LABELS)
-def test_the_code_in_the_error_of_simulate_trains_a_model_that_reads_the_rows(classes):
-    y = LABELS[classes]
-    with pytest.raises(ConfigurationError, match="encode any text columns") as refused:
-        simulate(X=FRAME, y=y, model=LogisticRegression())
-    steps = re.search(
-        r"with (X = .*); call (.*), and then (.*), or with three or more classes (.*)", str(refused.value)
-    )
-    encode, call, for_two, for_more = steps.groups()
-    estimator = LogisticRegression()
-    names = {"X": FRAME, "y": y, "pandas": pd, "estimator": estimator}
-    names["simulate"] = lambda **arguments: simulate(**arguments, seed=0)
-    exec("\n".join([encode, call, for_two if classes == 2 else for_more]), names)
-    assert estimator.score(names["X"], y) > 0.9
+def follow_recipe(X, y):
+    """Runs the guide's example with seeds on another table, and returns its variables."""
+    section = (Path(__file__).parents[2] / GUIDE).read_text("utf-8").partition("\n### Your own model\n")[2]
+    imports, _table, steps = parse_blocks(section)[0].code.split("\n\n")
+    names = {"X": X, "y": y}
+    exec(imports, names)
+    for name in ("LabelDPClassifier", "RandomForestClassifier", "train_test_split"):
+        names[name] = partial(names[name], random_state=0)
+    exec(steps, names)
+    return names
 
 
-@pytest.mark.parametrize("rows", [FRAME, FRAME.to_numpy(str)], ids=["frame", "array"])
-def test_the_classifier_says_that_texts_need_encoding(rows):
-    with pytest.raises(ValueError, match=r"^X: .*; text columns need encoding.*get_dummies.*OneHotEncoder"):
-        LabelDPClassifier().fit(rows, LABELS[2])
+@pytest.mark.parametrize("attempt", ATTEMPTS)
+def test_each_error_is_one_line_that_points_to_the_recipe(attempt):
+    with pytest.raises((ConfigurationError, TypeError, ValueError), match=f"^(X|model): .*{GUIDE}#your-own-model.*$"):
+        ATTEMPTS[attempt]()
 
 
-@pytest.mark.parametrize("classes", LABELS)
-def test_the_classifier_takes_both_encodings_that_it_advises(classes):
-    y = LABELS[classes]
-    dummies = pd.get_dummies(FRAME)
-    model = LabelDPClassifier(LogisticRegression(), random_state=0)
-    assert model.fit(dummies, y).score(dummies, y) > 0.9
-    with pytest.raises(ValueError, match="text columns need encoding"):
-        model.predict(dummies.assign(score="high"))
-    encoder = make_column_transformer((OneHotEncoder(sparse_output=False), ["job"]), remainder="passthrough")
-    assert make_pipeline(encoder, model).fit(FRAME, y).score(FRAME, y) > 0.9
+@pytest.mark.parametrize("table", TABLES)
+def test_the_recipe_trains_a_model_that_reads_the_rows(table):
+    assert follow_recipe(TABLES[table], Y)["model"].score(TABLES[table], Y) > 0.9
+
+
+def test_new_rows_can_have_new_texts_and_gaps():
+    model = follow_recipe(FRAME, Y)["model"]
+    assert model.predict(FRAME.assign(job="pilot", site=np.nan)).shape == Y.shape
+
+
+def test_the_encoder_also_serves_released_labels_and_the_predictions_of_a_run():
+    y = LABELS[3]
+    names = follow_recipe(FRAME, y)
+    assert release_labels(names["encoder"].fit_transform(FRAME), y).y.shape == y.shape
+    run = simulate(FRAME, y, labels="as given", seed=0)
+    model = make_pipeline(names["encoder"], names["forest"]).fit(FRAME, run.predict(FRAME))
+    assert model.score(FRAME, y) > 0.9
