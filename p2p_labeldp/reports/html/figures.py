@@ -1,4 +1,7 @@
-"""Figures of the report page, each with a description for screen readers."""
+"""Figures of the report page, each with a description for screen readers.
+
+A chart of one or two numbers shows less than a sentence does, so such a figure is only a paragraph.
+"""
 
 import math
 from collections.abc import Iterable, Sequence
@@ -16,6 +19,7 @@ from p2p_labeldp.results.saved_run import Phase, SavedRun
 CONFIDENCE = 0.95
 MOST_COLUMNS = 400
 """Maximum number of bars. With more clusters, evenly spaced ones are drawn."""
+FEWEST_NUMBERS = 3
 SIZE = "members of the cluster"
 CORRECT = "share of held-out rows with a correct prediction"
 
@@ -29,30 +33,27 @@ def timeline(phases: Sequence[Phase], *, key: str, simulated: bool) -> str:
     total = phases[-1].end
     unit = "simulated seconds" if simulated else "seconds"
     clock = " A simulated clock stands still while the participants compute, so real times differ." if simulated else ""
-    return markup.figure(
-        svg_charts.rows(lines, most=total, label=f"{unit} since the round opened"),
-        key=f"{key}-timeline",
-        title="Phases of the round",
-        said="; ".join(f"{phase.name} from {phase.begin:.1f} to {phase.end:.1f} s" for phase in phases),
-        caption=f"The phases of the round, which took {total:,.1f} {unit}.{clock}",
-    )
+    description = "; ".join(f"{phase.name} from {phase.begin:.1f} to {phase.end:.1f} s" for phase in phases)
+    if len(phases) < FEWEST_NUMBERS:
+        return markup.part("paragraph", f"The round took {total:,.1f} {unit}: {description}.{clock}")
+    chart = svg_charts.rows(lines, most=total, label=f"{unit} since the round opened")
+    caption = f"The phases of the round, which took {total:,.1f} {unit}.{clock}"
+    return markup.figure(chart, key=f"{key}-timeline", title="Phases of the round", said=description, caption=caption)
 
 
 def sizes(ascending: Sequence[int], *, key: str) -> str:
     """Draws the sizes of the clusters."""
     count = len(ascending)
-    middle = ascending[len(ascending) // 2]
+    distinct = [f"{size:,}" for size in sorted(set(ascending))]
+    if len(distinct) < FEWEST_NUMBERS:
+        return markup.part("paragraph", f"Each cluster has {' or '.join(distinct)} members.")
+    middle = ascending[count // 2]
     bars = min(count, MOST_COLUMNS)
     drawn = [ascending[number * count // bars] for number in range(bars)]
-    clusters = "cluster" if count == 1 else "clusters"
-    description = f"{count:,} {clusters}. The smallest has {ascending[0]:,} members, the median one {middle:,}, and the"
+    description = f"{count:,} clusters. The smallest has {ascending[0]:,} members, the median one {middle:,}, and the"
     description += f" largest {ascending[-1]:,}."
-    return markup.figure(
-        svg_charts.columns(drawn, x_label="clusters, smallest first", y_label="members"),
-        key=f"{key}-sizes",
-        title="Sizes of the clusters",
-        said=description,
-    )
+    chart = svg_charts.columns(drawn, x_label="clusters, smallest first", y_label="members")
+    return markup.figure(chart, key=f"{key}-sizes", title="Sizes of the clusters", said=description)
 
 
 def by_size(run: SavedRun, *, key: str) -> str:
@@ -64,20 +65,20 @@ def by_size(run: SavedRun, *, key: str) -> str:
     if any(math.isfinite(value) for _, value in everyone):
         series.append(Series(name="local epsilon", style="local", points=everyone, line=False))
     curve = privacy_curves.by_size(run)
-    description = f"Epsilon of each cluster against its size. {_range('Against the learner alone it', alone)}"
-    description += f" {_range('The local epsilon', everyone)}" if len(series) > 1 else ""
+    ranges = _range("Against the learner alone, epsilon", alone)
+    ranges += f" {_range('The local epsilon', everyone)}" if len(series) > 1 else ""
+    distinct = {markup.epsilon(value) for one in series for _, value in one.points}
+    if not curve and len(distinct) < FEWEST_NUMBERS:
+        return markup.part("paragraph", ranges)
+    description = f"Epsilon of each cluster against its size. {ranges}"
     if curve:
         series.append(Series(name="same flip probability, other sizes", style="other", points=curve))
         description += (
             " The curve shows the effect of the size: epsilon against the learner alone for the flip probability of the"
             " worst cluster, if all members answer."
         )
-    return markup.figure(
-        svg_charts.curves(series, x_log=True, x_label=SIZE, y_label="epsilon"),
-        key=f"{key}-by-size",
-        title="Epsilon against cluster size",
-        said=description,
-    )
+    chart = svg_charts.curves(series, x_log=True, x_label=SIZE, y_label="epsilon")
+    return markup.figure(chart, key=f"{key}-by-size", title="Epsilon against cluster size", said=description)
 
 
 def profile(run: SavedRun, found: Profile, *, key: str) -> str:
@@ -98,12 +99,9 @@ def profile(run: SavedRun, found: Profile, *, key: str) -> str:
         description += " The curve assumes that all members answer; the stated guarantee also holds if some do not."
     if found.bound:
         description += " The curve is a proven upper bound; the true values may be lower."
-    return markup.figure(
-        svg_charts.curves(series, y_log=True, x_label="epsilon", y_label="delta"),
-        key=f"{key}-profile",
-        title="Delta against epsilon in the worst cluster",
-        said=description,
-    )
+    chart = svg_charts.curves(series, y_log=True, x_label="epsilon", y_label="delta")
+    title = "Delta against epsilon in the worst cluster"
+    return markup.figure(chart, key=f"{key}-profile", title=title, said=description)
 
 
 def measured(bands: Sequence[Band], *, key: str) -> str:
@@ -117,23 +115,21 @@ def measured(bands: Sequence[Band], *, key: str) -> str:
     bars = [(size, low, high) for size, low, _, high in estimates]
     above = [band for band in bands if band.measured > band.exact]
     description += f" {len(above)} of {len(bands)} are above." if above else " None is above."
+    if len(bands) == 1:  # a single size gives no curve
+        return markup.part("paragraph", description)
     series = [
         Series(name="exact", style="learner", points=[(band.cluster_size, band.exact) for band in bands]),
         *([Series(name="measured", style="measured", points=points, line=False, bars=bars)] if estimates else []),
         Series(name="at least", style="other", points=[(b.cluster_size, b.measured) for b in bands], line=False),
         Series(name="local epsilon", style="local", points=[(b.cluster_size, b.local) for b in bands]),
     ]
-    return markup.figure(
-        svg_charts.curves(series, x_log=True, x_label=SIZE, y_label="epsilon"),
-        key=f"{key}-measured",
-        title="Measured and exact epsilon",
-        said=description,
-    )
+    chart = svg_charts.curves(series, x_log=True, x_label=SIZE, y_label="epsilon")
+    return markup.figure(chart, key=f"{key}-measured", title="Measured and exact epsilon", said=description)
 
 
 def accuracy(lines: Sequence[Row], *, intervals: bool, key: str) -> str:
     """Draws the accuracy of a run's model and of its baselines."""
-    bars = f" Lines are {CONFIDENCE:.0%} binomial confidence intervals." if intervals else ""
+    bars = f" The ranges are {CONFIDENCE:.0%} binomial confidence intervals." if intervals else ""
     return _dots(lines, key=f"{key}-accuracy", title="Accuracy on held-out rows", caption="Accuracy: {}." + bars)
 
 
@@ -146,6 +142,8 @@ def accuracies(lines: Sequence[Row]) -> str:
 def _dots(lines: Sequence[Row], *, key: str, title: str, caption: str) -> str:
     """Draws accuracies. Their names and values replace ``{}`` in the caption."""
     description = "; ".join(f"{line.name} {line.text}" for line in lines)
+    if len(lines) < FEWEST_NUMBERS:
+        return markup.part("paragraph", caption.format(description))
     drawn = svg_charts.rows(lines, most=1.0, dots=True, label=CORRECT)
     return markup.figure(drawn, key=key, title=title, said=description, caption=caption.format(description))
 
@@ -153,20 +151,21 @@ def _dots(lines: Sequence[Row], *, key: str, title: str, caption: str) -> str:
 def calibration(risk: RiskFigures, *, key: str) -> str:
     """Plots the observed share of cases against the predicted risk, in percent."""
     points = [(100 * group.risk, 100 * group.cases / group.rows) for group in risk.groups]
+    description = "; ".join(f"predicted {x:.2g} %, observed {y:.1f} %" for x, y in points)
+    groups = f"groups of about {risk.groups[0].rows:,} rows with similar risks" if points[1:] else "all held-out rows"
+    subject = f"Calibration: the share of {risk.case!r} in {groups}"
+    if len(points) < FEWEST_NUMBERS:
+        return markup.part("paragraph", f"{subject} ({description}).")
     bars = [(100 * one.risk, *(100 * end for end in share_interval(one.cases, one.rows))) for one in risk.groups]
     most = svg_charts.ROOM * points[-1][0]
     series = [
         Series(name="held-out rows", style="learner", points=points, line=False, bars=bars),
         Series(name="observed = predicted", style="other", points=[(0, 0), (most, most)]),
     ]
-    return markup.figure(
-        svg_charts.curves(series, x_label="predicted risk, %", y_label="observed share, %"),
-        key=f"{key}-calibration",
-        title="Observed against predicted risk",
-        said="; ".join(f"predicted {x:.2g} %, observed {y:.1f} %" for x, y in points),
-        caption=f"Calibration: the share of {risk.case!r} in groups of about {risk.groups[0].rows:,} rows with similar"
-        f" risks. Lines are {CONFIDENCE:.0%} confidence intervals. Good risks are near the dotted line.",
-    )
+    chart = svg_charts.curves(series, x_label="predicted risk, %", y_label="observed share, %")
+    title = "Observed against predicted risk"
+    caption = f"{subject}. Lines are {CONFIDENCE:.0%} confidence intervals. Good risks are near the dotted line."
+    return markup.figure(chart, key=f"{key}-calibration", title=title, said=description, caption=caption)
 
 
 def dot(name: str, share: float, rows: int | None) -> Row:

@@ -62,7 +62,8 @@ def comparison(runs: Sequence[SavedRun]) -> str:
         for run in runs
         if run.result.accuracy.private is not None
     ]
-    return markup.filled("comparison.html", runs=runs, rows=rows, figure=figures.accuracies(dots) if dots else "")
+    figure = figures.accuracies(dots) if len(dots) >= figures.FEWEST_NUMBERS else ""  # the table has them too
+    return markup.filled("comparison.html", runs=runs, rows=rows, figure=figure)
 
 
 def _format_accuracy(accuracy: Accuracy) -> str:

@@ -19,10 +19,12 @@ from p2p_labeldp.reports.html.markup import STYLE
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.results import masked_rounds
 from p2p_labeldp.results.result import Accuracy, ReportedLabel
+from p2p_labeldp.results.risk_figures import RiskFigures, RiskGroup
 from p2p_labeldp.results.saved_run import add_up
 from p2p_labeldp.results.verdict import ClassHits, Usefulness, Verdict, verdict_of
 
 MASKED = MaskedCounts.calibrated(num_classes=2, epsilon=1.0, tolerated_loss=0.05, colluding_share=0.05)
+WITH_BASELINES = Accuracy(private=0.9, non_private=0.95, majority=0.6, held_out=50)
 VOID = {"meta", "link", "br", "img", "input"}
 SHAPES = {"line", "rect", "circle", "polyline", "svg", "text"}
 
@@ -98,17 +100,18 @@ def test_the_cells_that_a_narrow_screen_stacks_name_their_columns():
 
 def test_a_measured_epsilon_is_shown_with_its_interval():
     bands = [Band(cluster_size=8, measured=0.1, exact=0.3, shuffle=0.4, local=1.4, estimate=(0.27, 0.3, 0.33))]
-    text = page.render([kept()], [bands])
+    text = page.render([kept()], [bands * 2])
     assert "0.300 (0.270 to 0.330)" in text
     assert '<polyline class="measured"' in text
 
 
 def test_every_figure_has_content_a_title_and_a_description():
     bands = [Band(cluster_size=s, measured=0.1, exact=0.3, shuffle=0.4, local=1.4) for s in (8, 16)]
-    text = page.render([kept(), kept(name="two")], [bands, ()])
+    result = changed(accuracy=WITH_BASELINES, clusters=[cluster(size=size) for size in (100, 101, 102)])
+    text = page.render([kept(result)] * 3, [bands, (), ()])
     figures = re.findall(r'<svg id="([^"]+)" role="img" aria-labelledby="(\S+) (\S+)"[^>]*>(.*?)</svg>', text)
     names = ("timeline", "sizes", "by-size", "profile", "accuracy")
-    expected = {"compared", "r1-measured", *(f"{run}-{name}" for run in ("r1", "r2") for name in names)}
+    expected = {"compared", "r1-measured", *(f"{run}-{name}" for run in ("r1", "r2", "r3") for name in names)}
     assert {figure[0] for figure in figures} == expected
     ids = Page(text).values("id")
     assert len(ids) == len(set(ids))
@@ -117,6 +120,33 @@ def test_every_figure_has_content_a_title_and_a_description():
         assert f'<desc id="{description}">' in body
         assert any(f"<{shape} class=" in body for shape in ("rect", "circle", "polyline"))
         assert not re.search(r'="(nan|inf|-inf)|[" ,]nan', body)
+
+
+def test_one_or_two_numbers_get_a_sentence_and_no_chart():
+    run = kept(mechanism={"kind": "uniform_rr", "tolerated_loss": 0.05})
+    run = dataclasses.replace(run, happened=dataclasses.replace(run.happened, phases=run.happened.phases[:2]))
+    band = Band(cluster_size=8, measured=0.1, exact=0.3, shuffle=0.4, local=1.4)
+    text = page.render([run, run], [[band], ()])
+    assert re.findall(r'<svg id="([^"]+)"', text) == ["r1-profile", "r2-profile"]
+    for words in ("this model 0.900", "has 100 members", "epsilon is 0.300", "join from 0.0 to 5.0 s", "None is above"):
+        assert words in text
+
+
+@pytest.mark.parametrize("count", [1, 2, 3])
+def test_calibration_is_drawn_from_three_groups_on(count):
+    groups = [RiskGroup(rows=25, cases=5, risk=0.3)] * count
+    text = figures.calibration(RiskFigures(case="<a>", threshold=0.5, auc=None, groups=groups), key="r1")
+    assert ("<svg" in text) == (count > 2)
+    assert "predicted 30 %, observed 20.0 %" in text
+    assert "<a>" not in text
+
+
+def test_no_title_repeats_the_one_before_and_every_table_has_a_name():
+    band = Band(cluster_size=8, measured=0.1, exact=0.3, shuffle=0.4, local=1.4)
+    text = page.render([kept(), kept(name="two")], [[band], ()])
+    titles = re.findall(r"<(?:h\d|caption|summary)>([^<]+)", text)
+    assert [(one, other) for one, other in pairwise(titles) if one in other or other in one] == []
+    assert not re.search("<table>(?!<caption>)", text)
 
 
 def test_headings_never_skip_a_level():
@@ -143,7 +173,7 @@ def test_the_page_begins_with_the_verdict_both_epsilons_and_one_figure():
         advice=[],
     )
     views = [view("learner", 0.3, 1e-4), view("learner+all", 1.5), view("mates", 0.0)]
-    text = beginning(kept(changed(verdict=verdict, views=views)))
+    text = beginning(kept(changed(verdict=verdict, views=views, accuracy=WITH_BASELINES)))
     assert "The model is useful at this epsilon:</strong> better than &#39;&lt;a&gt;" in text
     assert "The protection is strong against the learner alone, if it follows the protocol" in text
     assert "(epsilon 0.300 at delta 1.00e" in text
@@ -161,10 +191,10 @@ def test_the_summary_of_a_seeded_run_says_that_it_is_not_private_before_any_epsi
     assert " is strong" not in text
 
 
-def test_without_held_out_rows_the_summary_says_so_and_draws_epsilon():
+def test_without_held_out_rows_the_summary_says_so_and_has_no_chart():
     run = kept(changed(accuracy=Accuracy(private=None, non_private=None, majority=None, held_out=0)))
     assert "no rows were held out" in beginning(run)
-    assert 'id="r1-by-size"' in beginning(run)
+    assert "<svg" not in beginning(run)
     assert rendered(run).count('id="r1-by-size"') == 1
 
 
@@ -221,9 +251,9 @@ def test_each_warning_appears_exactly_under_its_condition(code):
 
 
 @pytest.mark.parametrize("count", [1, 2, 3])
-def test_several_clusters_get_a_chart_of_sizes_and_larger_ones_are_advised_if_several_remain(count):
-    text = rendered(kept(changed(clusters=[cluster(size=SMALL - 1)] * count), happened=[]))
-    assert ("Sizes of the clusters" in text) == (count > 1)
+def test_three_sizes_get_a_chart_and_larger_clusters_are_advised_if_several_remain(count):
+    text = rendered(kept(changed(clusters=[cluster(size=SMALL - 1 - n) for n in range(count)]), happened=[]))
+    assert ("Sizes of the clusters" in text) == (count > 2)
     assert ("Use larger clusters" in text) == (count > 2)
 
 
