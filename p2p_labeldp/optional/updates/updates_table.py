@@ -44,7 +44,7 @@ def of_shared(result: SharedResult, *, verbose: bool = False, reader: Reader = s
     ]
 
 
-def of_seeded(done: FederatedResult, *, title: str, verbose: bool = False) -> list[TextSection]:
+def of_seeded(done: FederatedResult, *, title: str, verbose: bool = False, timed: bool = True) -> list[TextSection]:
     """Returns the answer for a seeded run on a built-in data set. ``title`` names the data and the engine."""
     cohort = sum(done.cohorts) / max(1, done.rounds)
     rounds = f"Simulated {title}: {done.peers:,} peers, {counted(done.rounds, 'round')} of about {cohort:.1f}"
@@ -59,7 +59,7 @@ def of_seeded(done: FederatedResult, *, title: str, verbose: bool = False) -> li
     if verbose:
         model.append(_about_model(done.model, done.dimension, done.parameters_digest))
     return [
-        TextSection("Rounds", [f"{rounds}; {done.seconds:.1f} s."]),
+        TextSection("Rounds", [f"{rounds}; {done.seconds:.1f} s." if timed else f"{rounds}."]),
         TextSection("Model", model),
         TextSection(privacy_section.TITLE, _seeded_privacy(done, verbose=verbose)),
     ]
