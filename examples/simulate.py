@@ -24,7 +24,6 @@ def main() -> None:
         seed=0,
     )
     print(run)
-    print(run.result.verdict)
 
 
 if __name__ == "__main__":

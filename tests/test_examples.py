@@ -12,6 +12,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from support.commands.printed_output import words_of
 from support.manual.markdown import parse_blocks
 
 import p2p_labeldp
@@ -79,8 +80,8 @@ def test_another_algorithm_gives_other_reports(step, mistake, monkeypatch, capsy
 @pytest.mark.processes
 def test_all_simulated_peers_report_although_messages_are_lost(tmp_path):
     process = run_example("simulate.py", tmp_path)
-    for words in ("60 of 60 peers reported", "message loss 0.1", "No privacy", "The model is useful"):
-        assert words in process.stdout
+    for words in ("60 of 60 peers reported", "message loss 0.1", "None in this run", "Useful at this epsilon"):
+        assert words in words_of(process.stdout)
     assert "Warning" not in process.stderr
     assert files_in(tmp_path) == []
 
@@ -103,8 +104,8 @@ def test_the_measured_epsilon_is_near_the_exact_one_and_replaces_an_earlier_figu
 @pytest.mark.slow
 def test_the_real_round_ends_with_a_model_and_leaves_no_key(tmp_path):
     process = run_example("real_round.py", tmp_path)
-    for words in ("'reported', at epsilon 1.0", "40 of 40 peers reported, in 2 clusters", "The accuracy on the 529"):
-        assert words in process.stdout
+    for words in ("'reported', at epsilon 1.0", "40 of 40 peers reported", "2 clusters", "The accuracy on the 529"):
+        assert words in words_of(process.stdout)
     warnings = re.findall(r"(\w+\.py):\d+: \w+Warning: ([\w ]+)", process.stderr)
     assert warnings == [("real_round.py", "anyone can join this round")]
     assert files_in(tmp_path) == []

@@ -35,7 +35,7 @@ from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms import kinds, masked_counts, resampling
 from p2p_labeldp.mechanisms.randomized_response import check_classes, check_flip_probability
-from p2p_labeldp.reports import failed_checks, measurements
+from p2p_labeldp.reports.terminal import answers, layout
 from p2p_labeldp.results import central_mechanisms
 from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.remedies import Wording
@@ -112,20 +112,8 @@ class AuditResult(Tabular):
         return [{"test": name, "p_value": p, "failed": name in self.failed} for name, p in self.conformance.items()]
 
     def __repr__(self) -> str:
-        parts = measurements.audit_lines(asdict(self)) | {"verdict": self.verdict}
-        figures: list[tuple[str, ...]] = [
-            ("rounds", "pool"),
-            ("measured", measurements.BY_FLIP_RATE, "method"),
-            ("exact", "at most", "stated", "proved"),
-        ]
-        layout = [*figures, ("verdict", "finding")]
-        if self.verdict == "fail":
-            parts["verdict"] += f": {'; '.join(failed_checks.findings(self.failed))}"
-            layout = [("verdict", "finding"), *figures]
-        elif self.caveat:
-            parts["verdict"] += f", but {self.caveat}"
-        lines = ["; ".join(f"{name} {parts[name]}" for name in names if name in parts) for names in layout]
-        return "\n".join(filter(None, lines))
+        record = asdict(self) | {"contract": self.contract or {}}
+        return layout.as_text(answers.audited(record, failed=self.failed, threshold=self.threshold), width=80)
 
 
 def _with_warnings(function: Callable[P, AuditResult]) -> Callable[P, AuditResult]:

@@ -17,16 +17,12 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.reports import losses, privacy_answer, summary
 from p2p_labeldp.reports.html.text_sections import html_of
-from p2p_labeldp.reports.terminal import result_table
+from p2p_labeldp.reports.terminal import layout, result_table
 from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.result import NoisyReports, Result, ViewResult
-from p2p_labeldp.results.rounding import digits_up, places_up
-from p2p_labeldp.results.turnout import count_stranded
 from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.remedies import for_python
-from p2p_labeldp.user_io.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.api.saved_classifier import SavedClassifier
@@ -204,44 +200,17 @@ class Simulated(Tabular, ResultWithModel):
     def _rows(self) -> list[dict[str, Any]]:
         return [msgspec.structs.asdict(cluster) for cluster in self.result.clusters]
 
-    def __repr__(self) -> str:
-        result = self.result
-        reported = result.outcomes.get("reported", 0)
-        peers = result.peers + count_stranded(result.turnout)
-        bad_network = losses.of_bad_network(result)
-        text = f"{peers} peers" if bad_network else f"{reported} of {peers} peers reported"
-        if result.views:
-            sizes = [cluster.size for cluster in result.clusters]
-            size_range = f"{min(sizes)} to {max(sizes)}" if len(sizes) > 1 else sizes[0]
-            text += (
-                f", in {counted(len(sizes), 'cluster')} of {size_range}\n"
-                f"epsilon {places_up(self.epsilon)} at delta {digits_up(self.delta)} against the learner,"
-                f" {places_up(self.local_epsilon)} with all members"
-            )
-        if result.learner is not None:
-            text += f"; trained with the method {result.learner.method}"
+    def _sections(self) -> list[layout.TextSection]:
+        """Returns the answer of the command ``run``. It has no computer time, so that a seed always gives one text."""
+        seconds = {step: time for step, time in self.result.seconds.items() if step != "total"}
+        untimed = msgspec.structs.replace(self.result, seconds=seconds)
+        return result_table.sections(untimed, reader=for_python, remark=self._remark)
 
-        lines = [*bad_network, *summary.question(result), text]
-        if self._remark:
-            lines.append(f"Note: {self._remark}.")
-        elif result.shares and result.verdict is not None:  # only a simulation with a single cluster has both
-            lines.append("Note: with a single cluster, the model cannot use the features; cluster_size= gives more.")
-        claims = privacy_answer.decided(result)
-        if claims.rule is not None:
-            lines.append(" ".join([f"{claims.rule}", *claims.caveats]))
-        if claims.about_masks:
-            lines.append(" ".join(map(for_python, claims.about_masks)))
-        if result.claim:
-            lines.append(f"Epsilon is {result.claim}.")
-        if result.seed is not None:
-            lines.append("No privacy: the random values come from a known seed.")
-        lines += summary.shares(result)
-        lines += losses.of_real_round(result)
-        lines += summary.unconverged(result)
-        return "\n".join(lines)
+    def __repr__(self) -> str:
+        return layout.as_text(self._sections(), width=80)
 
     def _repr_html_(self) -> str:
-        return html_of(result_table.sections(self.result, reader=for_python, remark=self._remark)) + self._html_table()
+        return html_of(self._sections()) + self._html_table()
 
     def _guarantee_against(self, name: str) -> ViewResult:
         for view in self.result.views:

@@ -6,6 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
+from support.commands.printed_output import words_of
 from support.network.own_clock import on_own_clock
 
 from p2p_labeldp import ConfigurationError, open_round, take_part
@@ -95,9 +96,9 @@ async def test_a_round_of_one_cluster_announces_its_margin_and_gives_the_shares(
         await asyncio.gather(*peers)
         done = await learner.result()
     assert [share.label for share in done.result.shares] == ["0", "1"]
-    assert "share of '1': " in repr(done)
-    assert "confidence), in a cluster of 8\n" in repr(done)
-    assert "private question" not in repr(done)
+    assert "share of '1': " in words_of(repr(done))
+    assert "confidence), in a cluster of 8 " in words_of(repr(done))
+    assert "private question" not in words_of(repr(done))
 
 
 @on_own_clock
@@ -107,10 +108,10 @@ async def test_the_share_in_one_of_two_clusters_is_not_given_as_that_of_the_roun
         learner.start()
         await asyncio.gather(*peers)
         done = await learner.result()
-    assert "4 of 7 peers reported" in repr(done)
-    assert "confidence), only in one cluster with 4 of the 7 peers" in repr(done)
+    assert "4 of 7 peers reported" in words_of(repr(done))
+    assert "confidence), only in one cluster with 4 of the 7 peers" in words_of(repr(done))
     assert done.result.turnout.outcomes == {"reported": 4, "abstained": 3}
-    assert "fell silent" not in repr(done)
+    assert "fell silent" not in words_of(repr(done))
 
 
 @on_own_clock

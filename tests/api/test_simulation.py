@@ -1,13 +1,16 @@
 """Labels of any type, frames by column name, and errors that name the function's own arguments."""
 
+import re
 import sys
 from html import escape
 
 import numpy as np
 import pytest
+from support.commands.printed_output import words_of
 
 import p2p_labeldp
 from p2p_labeldp import simulate
+from p2p_labeldp.cli import main
 from p2p_labeldp.errors import ConfigurationError, PrivacyWarning
 from p2p_labeldp.reports.terminal import result_table
 
@@ -72,18 +75,34 @@ def test_a_generator_is_a_seed():
 
 @pytest.mark.slow
 def test_results_are_shown_in_four_lines_and_as_a_table():
-    features, positive = rows()
     shown = [
-        simulate(X=features, y=positive, seed=0),
         p2p_labeldp.account(cluster_size=20, flip_probability=0.1, rule="all_answer"),
         p2p_labeldp.plan(cluster_size=20, epsilon=1.0, rule="all_answer"),
-        p2p_labeldp.audit(cluster_size=10, flip_probability=0.1, trials=1000, steps=0),
     ]
     for result in shown:
         assert repr(result).count("\n") < 4
         assert "<table" in result._repr_html_()
-    for result in shown[1:]:  # a simulation shows the answer of the terminal
         assert escape(repr(result)) in result._repr_html_()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("command", "arguments", "first_word"),
+    [
+        ("run iris --engine population --seed 0", {"data": "iris", "seed": 0}, "Model"),
+        ("federate --engine population --set updates.rounds=3", {"settings": {"updates.rounds": 3}}, "Model"),
+        ("audit --cluster-size 10 --trials 1000 --steps 0", {"cluster_size": 10, "trials": 1000, "steps": 0}, "rounds"),
+    ],
+)
+def test_a_printed_result_is_the_answer_of_its_command_without_the_time(command, arguments, first_word, capsys):
+    name, *options = command.split()
+    result = {"run": simulate, "federate": p2p_labeldp.federate, "audit": p2p_labeldp.audit}[name](**arguments)
+    assert main([name, *options]) == 0
+    text = words_of(repr(result))
+    assert text[text.index(first_word) :] in words_of(capsys.readouterr().out)
+    assert not re.search(r"\d s\b", text)
+    assert max(map(len, repr(result).splitlines())) <= 80
+    assert "<table" in result._repr_html_()
 
 
 @pytest.mark.slow

@@ -88,7 +88,7 @@ def test_correct_code_passes_and_half_of_the_stated_flips_fail(monkeypatch):
     correct = p2p_labeldp.audit(**TEN, trials=30_000)
     assert correct.verdict == "pass"
     assert 0.6 < correct.epsilon_lower < correct.epsilon < 1
-    assert "\nat most " in repr(correct)
+    assert "  at most  " in repr(correct)
     threshold = randomized_response.flip_threshold
     monkeypatch.setattr(randomized_response, "flip_threshold", lambda flip, classes=2: threshold(flip / 2, classes))
     faulty = p2p_labeldp.audit(**TEN, trials=30_000)

@@ -10,6 +10,7 @@ import sys
 
 import numpy as np
 import pytest
+from support.commands.printed_output import words_of
 
 from p2p_labeldp import (
     Accountant,
@@ -303,7 +304,7 @@ def test_a_mechanism_that_spends_three_times_its_claim_fails(capsys, name, verdi
 def test_an_object_is_audited_with_its_own_classes():
     found = audit(mechanism=UniformRR.calibrated(num_classes=3, epsilon=2.0), cluster_size=1, trials=400)
     assert 0.5 < found.epsilon_lower < found.epsilon
-    assert kinds.CLAIMED.format("UniformRR") in repr(found)
+    assert kinds.CLAIMED.format("UniformRR") in words_of(repr(found))
 
 
 @pytest.mark.parametrize("command", [AUDIT, MEASURE, ["compare", "--trials", "2", *SMALL]], ids=lambda words: words[0])
@@ -322,7 +323,7 @@ def test_only_a_key_counts_as_proved():
 
     for given in (Derived, UniformRR, UniformRR.calibrated(num_classes=2, epsilon=1.0)):
         done = simulate(X=X, y=Y, mechanism=given, seed=0)
-        assert UNPROVED in repr(done)
+        assert UNPROVED in words_of(repr(done))
         assert done.accountant.kind == "claimed"
     assert UNPROVED in central_mechanisms.of_views(Derived.calibrated(num_classes=2, epsilon=1), [40])[0].method
     false = kinds.Kind(key="uniform_rr", name="Mine", trusted="nobody", against="everybody", create=own("Spends"))

@@ -9,6 +9,7 @@ import numpy as np
 import pandas as pd
 import pytest
 from support import depth
+from support.commands.printed_output import words_of
 
 from p2p_labeldp import ConfigurationError, LabelDPClassifier, compare, load, release_labels, run, simulate
 from p2p_labeldp.cli import main
@@ -75,8 +76,8 @@ def test_the_answer_names_the_size_if_merging_has_left_half_of_the_given_cluster
     for without_remark in ([], ["--clusters", "2"]):  # the 15 of the bundled configuration are not the user's
         assert main([*RUN, *without_remark]) == 0
         assert "--cluster-size" not in capsys.readouterr().out
-    assert "has left 2 of 5; for clusters of equal size, use cluster_size=20" in repr(
-        simulate(data="breast-cancer", settings={"data.peers": 100}, clusters=5, seed=0)
+    assert "has left 2 of 5; for clusters of equal size, use cluster_size=20" in words_of(
+        repr(simulate(data="breast-cancer", settings={"data.peers": 100}, clusters=5, seed=0))
     )
 
 

@@ -9,6 +9,7 @@ from unittest.mock import Mock
 
 import numpy as np
 import pytest
+from support.commands.printed_output import words_of
 from support.network.free_ports import free_ports
 
 import p2p_labeldp
@@ -204,7 +205,7 @@ def test_simulate_takes_conditions_for_a_users_arrays():
     X = np.random.default_rng(0).normal(size=(40, 2))
     done = p2p_labeldp.simulate(X=X, y=X[:, 0] > 0, engine="virtual", seed=0, conditions={"delay": np.float64(0.05)})
     assert (done.result.conditions.delay, done.result.conditions.reports) == (0.05, 32)
-    assert "labels spent without a report: 0" in repr(done)
+    assert "Conditions: message loss 0, delay 0.05 s" in words_of(repr(done))
 
 
 @pytest.mark.parametrize(

@@ -100,7 +100,7 @@ def test_the_default_is_plain_by_name_and_where_risks_are_impossible():
 @pytest.mark.parametrize("how", [{"method": "plain"}, {"settings": {"learner.method": "plain"}}])
 def test_simulate_takes_the_method_as_an_argument_or_a_setting(how):
     done = p2p_labeldp.simulate(X=X, y=Y, seed=0, **how)
-    assert "trained with the method plain" in repr(done)
+    assert done.result.learner.method == "plain"
     with pytest.raises(ConfigurationError, match=r"^method: 'risk' given, but settings\['learner.method'\] is 'plain'"):
         p2p_labeldp.simulate(X=X, y=Y, method="risk", settings={"learner.method": "plain"})
 

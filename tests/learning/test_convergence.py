@@ -11,6 +11,7 @@ from sklearn.datasets import load_breast_cancer
 from sklearn.exceptions import ConvergenceWarning
 from sklearn.linear_model import LogisticRegression
 from sklearn.svm import LinearSVC
+from support.commands.printed_output import words_of
 
 import p2p_labeldp
 from p2p_labeldp import config, experiment
@@ -67,7 +68,7 @@ def test_python_gets_one_warning_at_its_own_line_and_the_result_says_it(monkeypa
     done, [warning] = warned(p2p_labeldp.simulate, X=X, y=Y, seed=0, **arguments)
     assert (str(warning.message), warning.filename) == (convergence.NOT_CONVERGED, __file__)
     assert not done.result.learner.converged
-    assert WORDS in repr(done)
+    assert WORDS in words_of(repr(done))
 
 
 @pytest.mark.slow

@@ -22,11 +22,10 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.user_tables.findings import about_several_rows
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, check_number, renaming_field, warn_caller
-from p2p_labeldp.optional.updates import experiment, given_rows, table_split
-from p2p_labeldp.optional.updates.guarantees import compared_rows
+from p2p_labeldp.optional.updates import experiment, given_rows, table_split, updates_table
 from p2p_labeldp.optional.updates.mechanisms.masked_average import GRID
 from p2p_labeldp.optional.updates.result import FederatedResult
-from p2p_labeldp.results.rounding import digits_up, places_up
+from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.user_io.remedies import for_python
 
 
@@ -53,16 +52,8 @@ class Federated(Tabular):
         return [{"view": "models", **models}, {"view": "learner", **learner}]
 
     def __repr__(self) -> str:
-        central = self.result.central
-        local = self.result.local or central
-        accuracy = self.result.accuracy
-        return (
-            f"accuracy {accuracy.private:.3f} after {self.result.rounds} rounds, {accuracy.non_private:.3f} without"
-            f" privacy\nepsilon {places_up(central.epsilon)} at delta {digits_up(central.delta)} against those who see"
-            f" the models, {places_up(local.epsilon)} against the learner\nagainst those who see the models,"
-            f" {compared_rows(central.epsilon_changed_row)}\nNo privacy: the random values come from seed"
-            f" {self.result.seed}."
-        )
+        sections = updates_table.of_seeded(self.result, title=f"on the {self.result.engine} engine", timed=False)
+        return layout.as_text(sections, width=80)
 
 
 _SEED = Default(0)

@@ -85,7 +85,7 @@ def test_code_without_privacy_fails_or_has_a_caveat_at_any_number_of_trials(mech
 def test_python_warns_of_a_mechanism_that_states_no_epsilon():
     with pytest.warns(UserWarning, match="no check failed, but there is no finite epsilon"):
         found = p2p_labeldp.audit(cluster_size=2, mechanism=Unchanged, trials=100)
-    assert f"verdict pass, but {caveats.NO_EPSILON}" in repr(found)
+    assert f"Unclear: no check failed, but {caveats.NO_EPSILON}" in words_of(repr(found))
 
 
 @pytest.mark.slow

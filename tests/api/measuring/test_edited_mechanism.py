@@ -75,7 +75,7 @@ def test_a_module_that_python_has_imported_is_read_again_and_its_class_is_refuse
     assert verdict("edited:Mine") == verdict(old) == "pass"
     write(first="share = 0.0")
     assert verdict("edited:Mine") == "fail"
-    assert "fail" in str(audit(cluster_size=4, epsilon=1.0, trials=100, mechanism="edited:Mine", seed=1))
+    assert "Failed:" in str(audit(cluster_size=4, epsilon=1.0, trials=100, mechanism="edited:Mine", seed=1))
     with pytest.raises(ConfigurationError, match=r"edited\.py has changed"):
         verdict(old)
     assert verdict(importlib.reload(sys.modules["edited"]).Mine) == "fail"

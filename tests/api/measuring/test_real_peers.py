@@ -64,7 +64,7 @@ def test_a_fault_of_the_malicious_rule_alone_is_found_by_default(fault, check):
         found = p2p_labeldp.audit(**SMALL, trials=12)
     assert (found.verdict, found.adversary) == ("fail", "malicious")
     assert check in found.failed
-    assert repr(found).startswith("verdict fail: ")
+    assert repr(found).startswith("Verdict  Failed: ")
 
 
 @pytest.mark.slow
@@ -74,7 +74,7 @@ def test_the_curious_rule_does_not_show_such_a_fault_and_correct_peers_give_the_
     malicious = p2p_labeldp.audit(**SMALL)
     assert (curious.verdict, curious.adversary, curious.engine) == ("pass", "curious", "virtual")
     assert (malicious.conformance, malicious.epsilon_measured) == (curious.conformance, curious.epsilon_measured)
-    assert "rounds real peers, malicious rule, virtual engine\nby flip rate " in repr(malicious)
+    assert "rounds real peers, malicious rule, virtual engine by flip rate " in words_of(repr(malicious))
 
 
 @pytest.mark.slow

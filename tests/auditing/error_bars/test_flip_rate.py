@@ -4,6 +4,7 @@ import contextlib
 
 import pytest
 from support.bugs import planted_faults
+from support.commands.printed_output import words_of
 
 import p2p_labeldp
 from p2p_labeldp import randomness
@@ -70,6 +71,6 @@ def test_real_peers_are_measured_from_python_and_faulty_ones_get_no_interval(mon
     assert row.epsilon_measured_low < row.epsilon < row.epsilon_measured_high
     found = p2p_labeldp.audit(cluster_size=8, **asked)
     assert (found.epsilon, found.epsilon_measured) == (row.epsilon, row.epsilon_measured)
-    assert "measures a parameter" in repr(found)
+    assert "measures a parameter" in words_of(repr(found))
     monkeypatch.setattr(randomized_response, "flip", lambda label, *rest, **more: 1 - label)
     assert p2p_labeldp.audit(cluster_size=8, **asked).no_interval == "the peers failed a conformance test"

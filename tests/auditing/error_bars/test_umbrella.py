@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 from support.bugs import planted_faults
 from support.bugs.planted_faults import Correct
+from support.commands.printed_output import words_of
 
 import p2p_labeldp
 from p2p_labeldp.accounting import cluster
@@ -76,8 +77,8 @@ def test_a_favoured_member_passes_the_conformance_tests_and_fails_the_verdict():
     found = p2p_labeldp.audit(mechanism=planted_faults.FavouredMember(), trials=2000, steps=60_000, confidence=0.999)
     assert holds(found, 1.440)
     assert (found.verdict, found.failed) == ("fail", ("epsilon",))
-    assert "the stated epsilon 0.794 does not hold" in repr(found)
-    assert "the label of member 63 changes" in repr(found)
+    assert "the stated epsilon 0.794 does not hold" in words_of(repr(found))
+    assert "the label of member 63 changes" in words_of(repr(found))
 
 
 @pytest.mark.slow

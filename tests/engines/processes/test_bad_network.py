@@ -95,7 +95,7 @@ class TestRounds:
         settings = {"data.peers": 20, "network.peers_per_process": 10}
         conditions = {"regions": 2, "region_delay": 0.1}
         done = simulate(data="iris", engine="processes", clusters=1, settings=settings, conditions=conditions)
-        assert repr(done).startswith("20 of 20 peers reported, and none left.")
+        assert repr(done).startswith("Round    20 of 20 peers reported")
         assert done.result.conditions.outside_proof
 
     @pytest.mark.filterwarnings("ignore:at size 8, the trials may show too few flips")
