@@ -39,11 +39,6 @@ def messages_per_peer(result: Result, *, unit: str = "messages per peer") -> str
     return f"{result.messages / peers:,.1f} {unit}{sender}"
 
 
-def question(result: Result) -> list[str]:
-    """Names the private question; empty if the result does not have it."""
-    return [f"private question: {result.question!r}"] if result.question else []
-
-
 def usefulness(result: Result, reader: Reader = str) -> str:
     """Says in one sentence whether the model is of use, or why that is not known."""
     if result.verdict is not None:
