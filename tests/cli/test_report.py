@@ -37,9 +37,10 @@ def test_report_is_written_to_the_run(one, capsys):
     assert (status, err) == (0, "")
     assert out.splitlines()[0] == str(one / "report.html")
     text = (one / "report.html").read_text()
-    for figure in ("timeline", "sizes", "by-size", "profile", "accuracy"):
+    for figure in ("timeline", "by-size", "profile", "accuracy"):
         assert f'id="r1-{figure}"' in text
-    assert 'id="r1-measured"' not in text
+    assert "Measured and exact epsilon" not in text
+    assert "Each cluster has" in text
     assert "114 held-out rows" in text
     assert not list(one.glob(".*"))
 
@@ -75,12 +76,12 @@ def test_bounds_measured_for_the_same_configuration_are_shown(one, capsys):
     measure = ["measure", "breast-cancer", *FEW, "--sizes", "8", "--trials", "2000", "--steps", "0", "--out", str(one)]
     assert main(measure) == 0
     asked(capsys, one)
-    assert 'id="r1-measured"' in (one / "report.html").read_text()
+    assert "Measured and exact epsilon" in (one / "report.html").read_text()
     rows = (one / "measure.jsonl").read_text()
     hashed = json.loads((one / "result.json").read_text())["config_hash"]
     (one / "measure.jsonl").write_text(rows.replace(hashed, "0" * 64))
     asked(capsys, one)
-    assert 'id="r1-measured"' not in (one / "report.html").read_text()
+    assert "Measured and exact epsilon" not in (one / "report.html").read_text()
 
 
 @pytest.mark.parametrize(
