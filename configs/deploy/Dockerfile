@@ -25,7 +25,7 @@ RUN site=/opt/p2p/lib/python$(python3 -c 'import sysconfig; print(sysconfig.get_
 
 FROM ${BASE} AS runtime
 # The official images of Python lack the compiled standard library, and a read-only container cannot keep what it
-# compiles. Every health check would then compile its imports again, and under load it would run into its timeout.
+# compiles. Every start would then compile its imports again.
 RUN python3 -m compileall -q -j 0 -x '/(tests?|idle_test|site-packages)/' \
     "$(python3 -c 'import sysconfig; print(sysconfig.get_path("stdlib"))')"
 # Whoever runs it may bring a user of their own, to read secrets that are readable by that user alone; so the one folder
@@ -46,7 +46,8 @@ ENTRYPOINT ["python", "-m", "p2p_labeldp.engines.processes.single_party"]
 
 FROM runtime AS deployed
 # The operator's listener, where there is one; `deploy` has it listen inside the container only.
-HEALTHCHECK --interval=30s --timeout=10s --start-period=120s --retries=3 \
-    CMD ["python", "-IS", "-c", "import http.client as h; c = h.HTTPConnection('127.0.0.1', 7900, 5); c.request('GET', '/healthz'); raise SystemExit(c.getresponse().status != 200)"]
+# The check takes its CPU time from the party, so it uses _socket, which is much cheaper to import than http.client.
+HEALTHCHECK --interval=30s --timeout=60s --start-period=120s --retries=3 \
+    CMD ["python", "-IS", "-c", "import _socket; s = _socket.socket(); s.settimeout(30); s.connect(('127.0.0.1', 7900)); s.sendall(b'GET /healthz HTTP/1.0\\r\\n\\r\\n'); raise SystemExit(b' 200 ' not in s.recv(1024))"]
 ENTRYPOINT ["p2p-labeldp"]
 CMD ["--help"]

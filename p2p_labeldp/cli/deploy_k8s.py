@@ -42,8 +42,11 @@ def _write_files(options: KubernetesOptions, planned: Planned) -> dict[str, str]
     of_size = {} if planned.config.clusters.size is None else {"clusters.count": "--cluster-size"}
     with progress.long_step("writing the files"), renaming_field(of_size):
         of_peers = kubernetes.peers(plan, image=options.shard_image or image, storage_class=storage_class)
-        of_learner = kubernetes.learner(plan, image=image, storage_class=storage_class, configuration=planned.settings)
-        reader = files.as_yaml([kubernetes.reader(image=image)], heading="For `kubectl cp`. Create it after the round.")
+        of_learner = kubernetes.learner(
+            plan, image=image, storage_class=storage_class, configuration=planned.settings, tagged=True
+        )
+        result_pod = kubernetes.reader(image=image, tag=plan.tag)
+        reader = files.as_yaml([result_pod], heading="For `kubectl cp`. Create it after the round.")
         secret = {
             "peers.yaml": files.as_yaml(of_peers, heading=f"{_pods(plan)}. Contains their keys and examples."),
             "learner.yaml": files.as_yaml(of_learner, heading="The learner. Contains its key."),
@@ -102,7 +105,9 @@ def _show_answer(options: KubernetesOptions, planned: Planned, table: str | None
         written=f"{out}: {_pods(plan)}, and a learner. {effort}{requests}",
         secrets=f"{Path(out, 'peers.yaml')} has",
         warnings=warnings,
-        steps=next_commands.with_kubernetes(out, table=table, longest_seconds=plan.longest_seconds, images=images),
+        steps=next_commands.with_kubernetes(
+            out, table=table, longest_seconds=plan.longest_seconds, images=images, tag=plan.tag
+        ),
         ending=next_commands.ending(out, kubernetes=True),
         verbose=options.verbose,
     )

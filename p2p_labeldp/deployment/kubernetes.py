@@ -12,17 +12,20 @@ Two pods must never run with one key, because each would release the label. Thre
 - A Job replaces its pod only when that pod is known to have ended.
 - All pods with one key mount the same claim, and a party locks its state file there. This matters if somebody creates
   a Job again while its old pod is still ending, because ReadWriteOnce admits several pods of one node.
-- A shard's pod starts only with the Secret of its own deployment; see ``_own_secret``.
+- The names of Secrets and claims end with ``Plan.tag``, so no pod gets one deployment's keys with another's claim.
 
 For the same reason, ``CLEAN_UP`` leaves the claims. If the files are created again, their pods find the record there.
+
+Jobs and the result's pod have fixed names, for scripts. ``kubectl create`` skips a name that exists, so these can still
+be those of an earlier deployment. The printed commands therefore use the label ``round`` and ``result_path``.
 """
 
 import math
 import shlex
 from typing import Any
 
-from p2p_labeldp.deployment.compose import OPERATOR, learner_arguments, shard_options
-from p2p_labeldp.deployment.containers import FIRST_PORT, LEARNER_PORT, Plan
+from p2p_labeldp.deployment.compose import RESULT, learner_arguments, shard_options
+from p2p_labeldp.deployment.containers import FIRST_PORT, LEARNER_PORT, OPERATOR_PORT, Plan
 from p2p_labeldp.deployment.platform_limits import INDEXES
 from p2p_labeldp.deployment.platform_limits import SECRET_BYTES as SECRET_BYTES
 from p2p_labeldp.deployment.shard import encoded
@@ -49,20 +52,38 @@ JOB_HAS_ENDED = "jsonpath=.status.conditions"
 _LABEL, _ROUND = "part-of", "p2p-round"  # of every object
 CLEAN_UP = ("delete", "job,pod,service,secret,configmap", "-l", f"{_LABEL}={_ROUND}")
 """Arguments of ``kubectl`` that delete a deployment, except its claims."""
-_HEALTH = (
-    "import http.client as h; c = h.HTTPConnection(*'{0}'.split(':'), timeout=5); c.request('GET', '/healthz');"
-    " raise SystemExit(c.getresponse().status != 200)"
-)
+
+# The liveness probe must tell a hung party from a slow one, and it takes its CPU time from the party. It runs in the
+# container, because the operator's listener is unsigned and only on loopback.
+_PROBE = f"""\
+import _socket  # much cheaper than socket or http.client
+state = open('/proc/1/stat').read().split()[2]
+if state in ('R', 'D'):  # it computes, or waits for a core or a disk
+    raise SystemExit(0)
+connection = _socket.socket()
+connection.settimeout(30)
+try:
+    connection.connect(('127.0.0.1', {OPERATOR_PORT}))
+except ConnectionRefusedError:  # it listens only during its round
+    raise SystemExit(0)
+connection.sendall(b'GET /healthz HTTP/1.0\\r\\n\\r\\n')
+raise SystemExit(b' 200 ' not in connection.recv(1024))
+"""
 
 
 def shard_name(index: int) -> str:
-    """Returns the name of a shard's Job, Secret and volume claim."""
+    """Returns the name of a shard's Job."""
     return f"{PEERS}-{index}"
 
 
 def shard_host(index: int) -> str:
     """Returns the host name of a pod of peers, within the headless service."""
     return f"{shard_name(index)}.{PEERS}"
+
+
+def result_path(tag: str | None) -> str:
+    """Returns the result's path in the pod of ``reader``. With a ``tag``, no other deployment's pod has that path."""
+    return RESULT if tag is None else f"/p2p-{tag}/result"
 
 
 def check(shards: int) -> None:
@@ -87,22 +108,25 @@ def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[d
     gib = math.ceil(plan.largest / _PEERS_PER_GIB)
     secrets, claims, jobs = [], [], []
     for index, text in enumerate(shard_files):
-        secret, volume = _own_secret(plan, index, text)
-        secrets.append(secret)
-        claims.append(_claim(shard_name(index), gib=gib, storage_class=storage_class))
-        jobs.append(_shard_job(plan, index, image=image, secret_volume=volume))
+        name = f"{shard_name(index)}-{plan.tag}"
+        secrets.append(_secret(name, plan.tag, f"shard-{index}.json", text))
+        claims.append(_claim(name, plan.tag, gib=gib, storage_class=storage_class))
+        jobs.append(_shard_job(plan, index, image=image, secret=name, claim=name))
     if plan.updates:  # nobody calls these peers
         return [*secrets, *claims, *jobs]
     # Peers are ready when they know other peers, so their addresses must resolve before.
     headless = {"clusterIP": "None", "publishNotReadyAddresses": True, "selector": {"app": PEERS}}
-    return [_object("Service", PEERS, spec=headless), *secrets, *claims, *jobs]
+    return [_object("Service", PEERS, plan.tag, spec=headless), *secrets, *claims, *jobs]
 
 
-def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | None = None) -> list[dict[str, Any]]:
+def learner(
+    plan: Plan, *, image: str, configuration: str, storage_class: str | None = None, tagged: bool = False
+) -> list[dict[str, Any]]:
     """Returns the learner's Kubernetes objects. The learner waits for its quorum of peers.
 
     ``configuration`` is the text of the file ``plan.learner_file``. Without ``storage_class``, the volume claim has the
-    default class of the Kubernetes cluster.
+    default class of the Kubernetes cluster. With ``tagged``, the names of the claim, Secret and ConfigMap end with
+    ``plan.tag``, which ``reader`` then needs too.
 
     Raises:
         ConfigurationError: ``configuration`` is too large for a ConfigMap.
@@ -114,11 +138,12 @@ def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | 
             raise ConfigurationError(f"the learner's unprotected rows {too_large}; {remedy}", field="data.test_share")
         remedy = "use fewer clusters, or leave out columns"
         raise ConfigurationError(f"the centres of the clusters {too_large}; {remedy}", field="clusters.count")
+    name = f"{LEARNER}-{plan.tag}" if tagged else LEARNER
     end = shlex.join(("kubectl", *END_ROUND))
     pod = _pod(
         LEARNER,
         image=image,
-        claim=LEARNER,
+        claim=name,
         arguments=[*learner_arguments(plan, host=LEARNER), "--end-command", end, "--key", "/secrets/learner.key"],
         mib=plan.learner_mib,
         port=LEARNER_PORT,
@@ -127,28 +152,31 @@ def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | 
             {"name": "round", "mountPath": f"/{plan.learner_file}", "subPath": plan.learner_file, "readOnly": True},
         ],
         volumes=[
-            {"name": "secrets", "secret": {"secretName": LEARNER, "defaultMode": 0o440}},
-            {"name": "round", "configMap": {"name": LEARNER}},
+            {"name": "secrets", "secret": {"secretName": name, "defaultMode": 0o440}},
+            {"name": "round", "configMap": {"name": name}},
         ],
     )
     ports = [{"name": "peers", "port": LEARNER_PORT, "targetPort": LEARNER_PORT}]
     routing = {"selector": {"app": LEARNER}, "publishNotReadyAddresses": True, "ports": ports}
-    service = _object("Service", LEARNER, spec=routing)
-    config_map = _object("ConfigMap", LEARNER, data={plan.learner_file: configuration})
-    claim = _claim(LEARNER, gib=_LEARNER_GIB, storage_class=storage_class)
-    job = _job(LEARNER, pod, app=LEARNER, final=_INVALID_INPUT + _NO_REPORTS)
-    return [service, _secret(LEARNER, "learner.key", plan.learner_key + "\n"), config_map, claim, job]
+    service = _object("Service", LEARNER, plan.tag, spec=routing)
+    config_map = _object("ConfigMap", name, plan.tag, data={plan.learner_file: configuration})
+    claim = _claim(name, plan.tag, gib=_LEARNER_GIB, storage_class=storage_class)
+    job = _job(LEARNER, plan.tag, pod, app=LEARNER, final=_INVALID_INPUT + _NO_REPORTS)
+    return [service, _secret(name, plan.tag, "learner.key", plan.learner_key + "\n"), config_map, claim, job]
 
 
-def reader(*, image: str) -> dict[str, Any]:
+def reader(*, image: str, tag: str | None = None) -> dict[str, Any]:
     """Returns a pod that only mounts the learner's claim, because ``kubectl cp`` refuses a pod that has ended."""
-    pod = _pod(READER, image=image, claim=LEARNER, arguments=["infinity"], mib=64, port=0, mounts=[], volumes=[])
+    claim = LEARNER if tag is None else f"{LEARNER}-{tag}"
+    folders = ["/state"] if tag is None else ["/state", f"/p2p-{tag}"]
+    pod = _pod(READER, image=image, claim=claim, arguments=["infinity"], mib=64, port=0, mounts=[], volumes=[])
     (container,) = pod["containers"]
     del container["ports"], container["livenessProbe"]
-    container |= {"command": ["sleep"], "volumeMounts": [{"name": "state", "mountPath": "/state", "readOnly": True}]}
-    state = {"name": "state", "persistentVolumeClaim": {"claimName": LEARNER, "readOnly": True}}
+    container["command"] = ["sleep"]
+    container["volumeMounts"] = [{"name": "state", "mountPath": folder, "readOnly": True} for folder in folders]
+    state = {"name": "state", "persistentVolumeClaim": {"claimName": claim, "readOnly": True}}
     pod |= {"restartPolicy": "OnFailure", "terminationGracePeriodSeconds": 1, "volumes": [state]}
-    return _object("Pod", READER, spec=pod)
+    return _object("Pod", READER, tag, spec=pod)
 
 
 def requested(plan: Plan) -> tuple[float, int]:
@@ -157,8 +185,9 @@ def requested(plan: Plan) -> tuple[float, int]:
     return (shards + 1) * _MILLICORES / 1000, shards * (plan.shard_mib // 2) + plan.learner_mib // 2
 
 
-def _object(kind: str, name: str, **fields: object) -> dict[str, Any]:
-    return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name, "labels": {_LABEL: _ROUND}}, **fields}
+def _object(kind: str, name: str, tag: str | None, **fields: object) -> dict[str, Any]:
+    labels = {_LABEL: _ROUND} if tag is None else {_LABEL: _ROUND, "round": f"p2p-{tag}"}
+    return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name, "labels": labels}, **fields}
 
 
 def _check_secret_size(shard_files: list[str]) -> None:
@@ -172,37 +201,23 @@ def _check_secret_size(shard_files: list[str]) -> None:
         )
 
 
-def _secret(name: str, key: str, text: str) -> dict[str, Any]:
-    return _object("Secret", name, type="Opaque", stringData={key: text})
+def _secret(name: str, tag: str, key: str, text: str) -> dict[str, Any]:
+    """Returns a Secret that is immutable, so that ``kubectl apply`` cannot take away the keys of a running round."""
+    return _object("Secret", name, tag, type="Opaque", stringData={key: text}, immutable=True)
 
 
-def _own_secret(plan: Plan, index: int, text: str) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Returns a shard's Secret, and the volume with which its pod mounts that Secret and no other of the same name.
-
-    If the namespace still has an earlier deployment, ``kubectl create`` skips the names that exist and creates the
-    rest. A new Job could then run the earlier keys on an empty claim. So the Secret has an empty entry that names this
-    deployment, and the volume cannot be mounted without it. The Secret is also immutable, so that ``kubectl apply``
-    cannot take away the keys of a round that has begun.
-    """
+def _shard_job(plan: Plan, index: int, *, image: str, secret: str, claim: str) -> dict[str, Any]:
     name = shard_name(index)
-    file = f"shard-{index}.json"
-    mark = f"deployment-{plan.tag}"
-    secret = _secret(name, file, text) | {"data": {mark: ""}, "immutable": True}
-    items = [{"key": file, "path": "shard.json"}, {"key": mark, "path": mark}]
-    return secret, {"name": "secrets", "secret": {"secretName": name, "defaultMode": 0o440, "items": items}}
-
-
-def _shard_job(plan: Plan, index: int, *, image: str, secret_volume: dict[str, Any]) -> dict[str, Any]:
-    name = shard_name(index)
+    items = [{"key": f"shard-{index}.json", "path": "shard.json"}]
     pod = _pod(
         PEERS,
         image=image,
-        claim=name,
+        claim=claim,
         arguments=["shard", "/secrets/shard.json", *shard_options(plan)],
         mib=plan.shard_mib,
         port=FIRST_PORT,
         mounts=[{"name": "secrets", "mountPath": "/secrets", "readOnly": True}],
-        volumes=[secret_volume],
+        volumes=[{"name": "secrets", "secret": {"secretName": secret, "defaultMode": 0o440, "items": items}}],
     )
     pod["hostname"] = name
     # The shards of a node are lost together. A strict rule could keep a pod from the only node that has its volume.
@@ -212,31 +227,32 @@ def _shard_job(plan: Plan, index: int, *, image: str, secret_volume: dict[str, A
         del pod["containers"][0]["ports"]
     else:
         pod["subdomain"] = PEERS
-    return _job(name, pod, app=PEERS, final=_INVALID_INPUT)
+    return _job(name, plan.tag, pod, app=PEERS, final=_INVALID_INPUT)
 
 
-def _claim(name: str, *, gib: int, storage_class: str | None) -> dict[str, Any]:
+def _claim(name: str, tag: str, *, gib: int, storage_class: str | None) -> dict[str, Any]:
     spec: dict[str, Any] = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": f"{gib}Gi"}}}
     if storage_class is not None:
         spec["storageClassName"] = storage_class
-    return _object("PersistentVolumeClaim", name, spec=spec)
+    return _object("PersistentVolumeClaim", name, tag, spec=spec)
 
 
-def _job(name: str, pod: dict[str, Any], *, app: str, final: list[int]) -> dict[str, Any]:
+def _job(name: str, tag: str, pod: dict[str, Any], *, app: str, final: list[int]) -> dict[str, Any]:
     """Returns a Job that replaces its pod until that succeeds, or ends with one of the exit statuses in ``final``."""
     rules = [
         {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget", "status": "True"}]},
         {"action": "FailJob", "onExitCodes": {"operator": "In", "values": final}},
     ]
+    labels = {"app": app, "round": f"p2p-{tag}"}
     return {
         "apiVersion": "batch/v1",
         "kind": "Job",
-        "metadata": {"name": name, "labels": {"app": app, _LABEL: _ROUND}},
+        "metadata": {"name": name, "labels": labels | {_LABEL: _ROUND}},
         "spec": {
             "backoffLimit": RESTARTS,
             "podReplacementPolicy": "Failed",  # never two pods with one key
             "podFailurePolicy": {"rules": rules},
-            "template": {"metadata": {"labels": {"app": app}}, "spec": pod},
+            "template": {"metadata": {"labels": labels}, "spec": pod},
         },
     }
 
@@ -284,12 +300,11 @@ def _pod(
                     "requests": {"memory": f"{mib // 2}Mi", "cpu": f"{_MILLICORES}m"},
                     "limits": {"memory": f"{mib}Mi"},
                 },
-                # A command in the container, because the operator's listener is unsigned and only on loopback.
                 "livenessProbe": {
-                    "exec": {"command": ["python", "-IS", "-c", _HEALTH.format(OPERATOR)]},
+                    "exec": {"command": ["python", "-IS", "-c", _PROBE]},
                     "initialDelaySeconds": 120,
                     "periodSeconds": 30,
-                    "timeoutSeconds": 10,
+                    "timeoutSeconds": 120,
                 },
                 "volumeMounts": [
                     {"name": "state", "mountPath": "/state"},

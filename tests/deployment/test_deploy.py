@@ -377,8 +377,8 @@ def test_the_printed_commands_name_the_written_files_and_a_new_place_for_the_res
 def test_the_commands_for_kubernetes_show_the_learners_log_and_do_not_wait_for_a_failed_job(tmp_path, capsys):
     assert main(["deploy", "k8s", *SMALL, "--out", str(tmp_path / "round")]) == 0
     said = capsys.readouterr().out
-    assert "kubectl logs -f job/p2p-learner" in said
-    assert "--for=jsonpath=.status.conditions job/p2p-learner" in said
+    assert re.search(r"kubectl logs -f -l app=p2p-learner,\S+ --tail=-1", said)
+    assert "--for=jsonpath=.status.conditions job -l app=p2p-learner," in said
 
 
 def test_two_deployments_in_folders_of_one_name_share_no_volume(deployed):

@@ -53,10 +53,10 @@ def volumes_of(job, kind):
     return [volume[kind] for volume in pod_of(job)["volumes"] if kind in volume]
 
 
-def can_mount(job, secret):
-    """Says whether the kubelet finds every entry that the Job's pod demands."""
-    (volume,) = volumes_of(job, "secret")
-    return {item["key"] for item in volume["items"]} <= {*secret["stringData"], *secret.get("data", ())}
+def own_name(objects, job):
+    """Returns the name of a Job's Secret and claim."""
+    tag = objects[0]["metadata"]["labels"]["round"].removeprefix("p2p-")
+    return f"{job}-{tag}"
 
 
 def validate(document):
@@ -97,14 +97,14 @@ def test_each_pod_names_only_its_own_secret_and_claim(objects):
     jobs = named(objects, "Job")
     assert list(jobs) == [*SHARDS, "p2p-learner"]
     for name, job in jobs.items():
-        assert [volume["secretName"] for volume in volumes_of(job, "secret")] == [name]
-        assert volumes_of(job, "persistentVolumeClaim") == [{"claimName": name}]
+        assert [volume["secretName"] for volume in volumes_of(job, "secret")] == [own_name(objects, name)]
+        assert volumes_of(job, "persistentVolumeClaim") == [{"claimName": own_name(objects, name)}]
         assert not volumes_of(job, "projected")
 
 
 def test_the_claims_need_only_the_default_storage_class(objects):
     claims = named(objects, "PersistentVolumeClaim")
-    assert list(claims) == [*SHARDS, "p2p-learner"]
+    assert list(claims) == [own_name(objects, job) for job in (*SHARDS, "p2p-learner")]
     for claim in claims.values():
         assert claim["spec"]["accessModes"] == ["ReadWriteOnce"]
         assert "storageClassName" not in claim["spec"]
@@ -121,9 +121,10 @@ def test_a_shard_has_the_host_name_of_its_file_before_it_is_ready(objects):
     assert (service["clusterIP"], service["publishNotReadyAddresses"]) == ("None", True)
     for i, name in enumerate(SHARDS):
         job = named(objects, "Job")[name]
-        shard = json.loads(named(objects, "Secret")[name]["stringData"][f"shard-{i}.json"])
+        shard = json.loads(named(objects, "Secret")[own_name(objects, name)]["stringData"][f"shard-{i}.json"])
         assert shard["host"] == f"{pod_of(job)['hostname']}.{pod_of(job)['subdomain']}" == f"{name}.p2p-peers"
-        assert job["spec"]["template"]["metadata"]["labels"] == service["selector"] == {"app": "p2p-peers"}
+        assert job["spec"]["template"]["metadata"]["labels"]["app"] == "p2p-peers"
+    assert service["selector"] == {"app": "p2p-peers"}  # so one that is left over serves the next deployment
 
 
 def test_a_pod_is_replaced_only_when_it_has_ended_and_as_often_as_needed(objects):
@@ -153,20 +154,47 @@ def test_no_pod_is_evicted_from_a_node_that_is_cut_off_or_scheduled_onto_one(obj
         ]
 
 
-def test_a_shard_cannot_start_with_the_keys_of_another_deployment(objects, tmp_path):
-    others = named(read(deployed(tmp_path) / "peers.yaml"), "Secret")
-    for name in SHARDS:
-        job = named(objects, "Job")[name]
-        own = named(objects, "Secret")[name]
-        assert can_mount(job, own)
-        assert not can_mount(job, others[name])
-        assert not can_mount(job, {"stringData": own["stringData"]})  # as version 0.8.0 wrote it
-        assert own["immutable"]
+def test_two_deployments_share_no_keys_settings_or_state(objects, tmp_path):
+    others = read(*deployed(tmp_path).glob("*.yaml"))
+    for kind in ("Secret", "ConfigMap", "PersistentVolumeClaim"):
+        assert not named(objects, kind).keys() & named(others, kind).keys()
+    (settings,) = volumes_of(named(objects, "Job")["p2p-learner"], "configMap")
+    assert settings["name"] in named(objects, "ConfigMap")
+    assert all(secret["immutable"] for secret in named(objects, "Secret").values())
+
+
+def result_paths(objects):
+    (container,) = named(objects, "Pod")["p2p-result"]["spec"]["containers"]
+    return [f"p2p-result:{mount['mountPath']}/result" for mount in container["volumeMounts"]]
+
+
+def selected_jobs(objects, command):
+    """Returns the Jobs that have the labels of a command, and whose pods have them too."""
+    wanted = {tuple(label.split("=")) for label in command[command.index("-l") + 1].split(",")}
+    return [
+        name
+        for name, job in named(objects, "Job").items()
+        if all(wanted <= part["metadata"]["labels"].items() for part in (job, job["spec"]["template"]))
+    ]
+
+
+def test_the_printed_commands_find_nothing_of_another_deployment(objects, tmp_path, capsys):
+    own = read(*deployed(tmp_path).glob("*.yaml"))
+    _, _, logs, wait, _, _, (_, _, source, _), *_ = numbered_commands(capsys.readouterr().out)
+    assert source in result_paths(own)
+    assert source not in result_paths(objects)
+    for command in (logs, wait):
+        assert selected_jobs(own, command) == ["p2p-learner"]
+        assert selected_jobs(objects, command) == []
+
+
+def test_scripts_find_the_result_at_its_released_path(objects):
+    assert "p2p-result:/state/result" in result_paths(objects)
 
 
 def test_the_pod_for_the_result_can_only_read_the_learners_claim(objects):
     (volume,) = named(objects, "Pod")["p2p-result"]["spec"]["volumes"]
-    assert volume["persistentVolumeClaim"] == {"claimName": "p2p-learner", "readOnly": True}
+    assert volume["persistentVolumeClaim"] == {"claimName": own_name(objects, "p2p-learner"), "readOnly": True}
 
 
 def exchange_seconds(objects):
@@ -231,7 +259,8 @@ def test_the_printed_clean_up_deletes_all_but_the_record_of_released_labels(tmp_
 def run_of_updates(out, *settings):
     arguments = ["breast-cancer", "--peers", "40", "--shards", "4", "--set", "updates.central_epsilon=2", *settings]
     assert main(["deploy", "k8s", *arguments, "--out", str(out)]) == 0
-    ((name, text),) = named(read(out / "learner.yaml"), "ConfigMap")["p2p-learner"]["data"].items()
+    (config_map,) = named(read(out / "learner.yaml"), "ConfigMap").values()
+    ((name, text),) = config_map["data"].items()
     (out / name).write_text(text, encoding="utf-8")
     return public_run.read(str(out / name))
 

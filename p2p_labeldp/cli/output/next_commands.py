@@ -138,20 +138,28 @@ def with_compose(directory: str, *, table: str | None, builds: bool = False) -> 
 
 
 def with_kubernetes(
-    directory: str, *, table: str | None, longest_seconds: float = 0.0, images: Mapping[str, str] | None = None
+    directory: str,
+    *,
+    table: str | None,
+    longest_seconds: float = 0.0,
+    images: Mapping[str, str] | None = None,
+    tag: str | None = None,
 ) -> list[NextCommand]:
     """Returns the commands that run the Kubernetes files in a directory, use their result, and clean up.
 
     The command that waits allows for a round of ``longest_seconds``. ``images`` maps each image that the files name
     to the one of ours that it stands for. With it, the commands begin with building and pushing them. None of the
-    commands deletes a claim, because creating the files again would then release every label again.
+    commands deletes a claim, because creating the files again would then release every label again. With the
+    deployment's ``tag``, none can show another one's result, which is in the learner's log too.
     """
-    from p2p_labeldp.deployment.compose import RESULT
-    from p2p_labeldp.deployment.kubernetes import CLEAN_UP, JOB_HAS_ENDED, LEARNER, READER
+    from p2p_labeldp.deployment.kubernetes import CLEAN_UP, JOB_HAS_ENDED, LEARNER, READER, result_path
 
     peers, learner, reader = (["-f", _file(directory, f"{name}.yaml")] for name in ("peers", "learner", "result"))
     result = _result_of(directory)
     timeout = f"--timeout={_START_MINUTES + math.ceil(longest_seconds / 60)}m"
+    selector = ["-l", f"app={LEARNER},round=p2p-{tag}"]
+    job = [f"job/{LEARNER}"] if tag is None else ["job", *selector]
+    log = job if tag is None else [*selector, "--tail=-1"]  # with a selector, the default is ten lines
     running = partial(NextCommand, "run the round")
     following = partial(NextCommand, "follow its log (again if the learner had not started)")
     waiting = partial(NextCommand, "wait for its end")
@@ -159,11 +167,11 @@ def with_kubernetes(
     return [
         *_publishing(directory, images or {}),
         running(["kubectl", "create", *peers, *learner]),
-        following(["kubectl", "logs", "-f", f"job/{LEARNER}", "--ignore-errors"]),
-        waiting(["kubectl", "wait", timeout, f"--for={JOB_HAS_ENDED}", f"job/{LEARNER}"]),
+        following(["kubectl", "logs", "-f", *log, "--ignore-errors"]),
+        waiting(["kubectl", "wait", timeout, f"--for={JOB_HAS_ENDED}", *job]),
         fetching(["kubectl", "create", *reader]),
         fetching(["kubectl", "wait", "--timeout=5m", "--for=condition=Ready", f"pod/{READER}"]),
-        fetching(["kubectl", "cp", f"{READER}:{RESULT}", result]),
+        fetching(["kubectl", "cp", f"{READER}:{result_path(tag)}", result]),
         *_with_result(result, table),
         NextCommand(_cleaning_up("claims"), ["kubectl", *CLEAN_UP]),
     ]

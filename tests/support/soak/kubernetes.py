@@ -15,6 +15,7 @@ only those of its own pods.
 from __future__ import annotations
 
 import argparse
+import json
 import os
 import random
 import re
@@ -74,6 +75,34 @@ def with_late_learner(round_: Round) -> str:
     time.sleep(LATE_SECONDS)
     round_.kubectl("create", "-f", "round/learner.yaml")
     return round_.check_result(least_share=1.0)
+
+
+def with_a_tenth_of_a_core(round_: Round) -> str:
+    """Runs a round in a namespace that limits every container. No pod may be replaced."""
+    limits = {"limits": [{"type": "Container", "default": {"cpu": "100m"}}]}
+    limit_range = {"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "slow"}, "spec": limits}
+    (round_.folder / "limits.json").write_text(json.dumps(limit_range))
+    round_.kubectl("create", "-f", "limits.json")
+    line = without_fault(round_)
+    assert len(round_.pods) == len(round_.secrets), "a slow pod was replaced"
+    return line
+
+
+def with_second_deployment(round_: Round) -> str:
+    """Lets another deployment follow. It must fetch nothing before the clean-up, and its own result after it."""
+    without_fault(round_)
+    first = (round_.result / "guarantee.json").read_text()
+    round_.write_files(f"{SMALL} --epsilon 2 --image {IMAGE}")
+    for purpose in ("start the round", "mount the result", "fetch the result"):
+        with suppress(AssertionError):
+            round_.follow(purpose)
+    assert not round_.result.exists(), "it fetched the first deployment's result"
+    round_.follow("clean up")
+    with suppress(AssertionError):  # its claims exist already
+        round_.follow("start the round")
+    second = (round_.fetch_result() / "guarantee.json").read_text()
+    assert second != first, "it fetched the first deployment's result"
+    return "each deployment fetched its own result"
 
 
 def without_peers(round_: Round) -> str:
@@ -169,6 +198,8 @@ class Case:
 CASES = {
     "failed-probe": Case(TABLE, partial(with_fault, Victims.fail_probe, one_shard)),
     "no-fault": Case(f"{SMALL} --shard-image {SHARD_IMAGE}", without_fault),
+    "slow-pods": Case(TABLE, with_a_tenth_of_a_core),
+    "second-deployment": Case(SMALL, with_second_deployment),
     "masked-counts": Case(f"{SMALL} --set mechanism.kind=masked_counts", without_fault),
     "late-learner": Case(SMALL, with_late_learner),
     "no-peers": Case(f"{SMALL} --set exchange.deadlines.join=10 --set exchange.deadlines.exchange=10", without_peers),

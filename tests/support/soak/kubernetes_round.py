@@ -34,6 +34,10 @@ STEPS = (
 """The commands that ``deploy k8s`` prints after those for the images."""
 
 
+def _job_of(secret_or_claim: dict[str, Any]) -> str:
+    return str(secret_or_claim["metadata"]["name"].rpartition("-")[0])
+
+
 class Round:
     """A round of labels. Its namespace has the name of its ``folder``."""
 
@@ -44,6 +48,7 @@ class Round:
         self.secrets: dict[str, str] = {}
         """The secret file of each Job."""
         self._printed: dict[str, list[str]] = {}
+        self._label = ""  # of this deployment's objects
         self._stored: list[Event] = []
         self._is_cleaned_up = False
 
@@ -60,14 +65,20 @@ class Round:
     def deploy(self, arguments: str) -> None:
         """Writes the files with these arguments of ``deploy k8s``, and creates the namespace."""
         (self.folder / "logs").mkdir(parents=True)
+        self.write_files(arguments)
+        self.kubectl("create", "namespace", self.name)
+        self.kubectl("label", "namespace", self.name, "pod-security.kubernetes.io/enforce=restricted")
+
+    def write_files(self, arguments: str) -> None:
+        """Writes a deployment in place of any earlier one, and remembers its commands and secrets."""
+        shutil.rmtree(self.folder / "round", ignore_errors=True)
         answer = self._ours("deploy", "k8s", *arguments.split(), "--out", "round")
         self._printed = dict(zip(STEPS, numbered_commands(answer)[-len(STEPS) :], strict=True))
         for file in ("peers.yaml", "learner.yaml"):
             for one in yaml.safe_load_all((self.folder / "round" / file).read_text()):
                 if one["kind"] == "Secret":
-                    self.secrets[one["metadata"]["name"]] = "".join(one["stringData"].values())
-        self.kubectl("create", "namespace", self.name)
-        self.kubectl("label", "namespace", self.name, "pod-security.kubernetes.io/enforce=restricted")
+                    self.secrets[_job_of(one)] = "".join(one["stringData"].values())
+                    self._label = f"round={one['metadata']['labels']['round']}"
 
     def follow(self, *purposes: str) -> None:
         """Runs the commands that ``deploy`` printed for these purposes."""
@@ -79,7 +90,7 @@ class Round:
                 self._ours(*words[-3 if "predict" in words else -2 :])
 
     def clean_up(self) -> None:
-        """Runs the printed command that must delete all but the claims, and then deletes those as the manual does."""
+        """Runs the printed command that must delete all but the claims, and then deletes those too."""
         if self._is_cleaned_up:
             return
         self._is_cleaned_up = True
@@ -210,7 +221,12 @@ class Round:
         self.wait_for_end([LEARNER])  # the printed command would wait for a day
         self.follow("follow its log", "wait for its end", "mount the result", "wait for that pod", "fetch the result")
         self.follow("check it", "use it")
-        return self.folder / "round-result"
+        return self.result
+
+    @property
+    def result(self) -> Path:
+        """The folder to which the printed command copies the result."""
+        return self.folder / self._printed["fetch the result"][-1]
 
     def _outcomes(self) -> dict[str, dict[str, str]]:
         """Returns the outcome of each peer. A new pod prints it again, and it must then be the same."""
@@ -221,8 +237,8 @@ class Round:
         return found
 
     def _read_states(self, read: Callable[[Path], list[Any]], shards: Iterable[str]) -> list[Any]:
-        claims = self.get("persistentvolumeclaims")["items"]
-        volume_of = {claim["metadata"]["name"]: claim["spec"]["volumeName"] for claim in claims}
+        claims = self.get("persistentvolumeclaims", "-l", self._label)["items"]
+        volume_of = {_job_of(claim): claim["spec"]["volumeName"] for claim in claims}
         with tempfile.TemporaryDirectory() as copy:
             for shard in shards:
                 for file in (self.cluster.directory / "volumes" / volume_of[shard]).glob("*.state*"):
