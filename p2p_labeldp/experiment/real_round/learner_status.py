@@ -8,6 +8,7 @@ days.
 from __future__ import annotations
 
 import asyncio
+import os
 from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
@@ -33,6 +34,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.network.peer_context import HostWatcher
     from p2p_labeldp.runtime.sockets.host import Host
 
+LOGS_VARIABLE = "P2P_LABELDP_SHARD_LOGS"
 _MAX_LISTED = 10  # clusters with a line of their own, and hosts in such a line
 _WAITING_LINE_SECONDS = 55.0  # below a minute, because timers fire late in a busy learner
 _LONG_WAIT_SECONDS = 3600.0
@@ -135,6 +137,7 @@ class LearnerStatus:
         state = self._describe_state(joined, progress)
         if state != self._line.said:
             self._changed_at = now
+        mention_shard_logs(self._say, stalled_seconds=now - self._changed_at)
         if not self._line.is_due(state, now, self._longest_silence(now - self._changed_at)):
             return
         if progress is not None and now < self._changed_at + waiting.SLOW_SECONDS:
@@ -212,6 +215,12 @@ class LearnerStatus:
         if pools:
             counts.append(f"{len(self._pooled):,} of {_number(pools, 'pool')} fixed")
         return f"{'exchange' if exchanging else 'report'}: {', '.join(counts)}, {_number(self._reports, 'report')}"
+
+
+def mention_shard_logs(say: Callable[[str], None], *, stalled_seconds: float) -> None:
+    """Says once how to see the errors of the shards, which Compose hides. To a learner, a dead one only looks slow."""
+    if stalled_seconds >= waiting.QUIET_SECONDS and (command := os.environ.pop(LOGS_VARIABLE, None)):
+        say(f"note: if a shard has failed, its error is shown by `{command}`")
 
 
 def _describe_members(collector: Collector, members: list[bytes]) -> str:

@@ -15,6 +15,7 @@ from p2p_labeldp import randomness
 from p2p_labeldp._version import __version__
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Averaged, Event
+from p2p_labeldp.experiment.real_round.learner_status import mention_shard_logs
 from p2p_labeldp.network.learner import LearnerSetup, open_host
 from p2p_labeldp.optional.updates import learner, saved_run, shared_result, signed_run
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms, trained
@@ -200,5 +201,7 @@ class _Status:
             until = None if self._aggregator is None else self._aggregator.waits_until
             if until is not None and until > host.now:
                 state += f"; no peer is heard, so the learner waits until {until:.0f} s"
+            if host.records < self._parameters.population:
+                mention_shard_logs(self._say, stalled_seconds=host.now)
             if line.is_due(state, host.now):
                 self._say(f"{host.now:4.0f} s  {state}")
