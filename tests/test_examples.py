@@ -115,22 +115,38 @@ DOCKER_STAND_IN = """#!/bin/sh
 # Notes its arguments. In place of copying a result out of a container, it simulates one.
 echo "docker $*" >> docker-commands
 test -f "$3" || exit 1
-if [ "$4" = cp ]; then p2p-labeldp run iris --engine population --out "$6"; fi
+if [ "$4" = ps ]; then echo "$LEARNER_STATUS"; fi
+if [ "$4" = cp ]; then p2p-labeldp run trial/held-out.csv --label label --engine population --out "$6"; fi
 """
 
 
-@pytest.mark.slow
-@pytest.mark.skipif(os.name != "posix" or shutil.which("bash") is None, reason="no Bash")
-def test_the_script_for_compose_takes_the_steps_that_deploy_prints(tmp_path):
+def run_compose_script(tmp_path, *, learner_status):
+    if os.name != "posix" or shutil.which("bash") is None:
+        pytest.skip("no Bash")
     docker = tmp_path / "docker"
     docker.write_text(DOCKER_STAND_IN)
     docker.chmod(0o755)
     search_path = os.pathsep.join([str(tmp_path), str(Path(sys.executable).parent), os.environ["PATH"]])
     environment = os.environ | {"PATH": search_path, "XDG_STATE_HOME": str(tmp_path / "state")}
+    environment["LEARNER_STATUS"] = str(learner_status)
     command = ["bash", EXAMPLES / "compose.sh"]
-    process = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
+    return subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
+
+
+@pytest.mark.slow
+def test_the_script_for_compose_fails_with_its_round(tmp_path):
+    process = run_compose_script(tmp_path, learner_status=3)
+    assert process.returncode == 1
+    assert "The round gave no model" in process.stderr
+
+
+@pytest.mark.slow
+def test_the_script_for_compose_takes_the_steps_that_deploy_prints(tmp_path):
+    process = run_compose_script(tmp_path, learner_status=0)
     assert process.returncode == 0, process.stderr
     [folder] = (tmp_path / "runs").iterdir()
     printed_steps = re.findall(r"\d\. (docker .*)", process.stdout)
-    assert (folder / "docker-commands").read_text().splitlines() == printed_steps
+    commands = (folder / "docker-commands").read_text().splitlines()
+    assert [command for command in commands if " ps " not in command] == printed_steps
+    assert "of 114 predictions are right" in process.stderr
     assert (folder / "trial-result" / "report.html").exists()

@@ -12,7 +12,7 @@ from p2p_labeldp.cli.options.shard_count import Platform
 from p2p_labeldp.cli.output import next_commands, planned_effort, planned_round, progress
 from p2p_labeldp.cli.output.table_notes import note
 from p2p_labeldp.cli.usage.deploy import ComposeOptions
-from p2p_labeldp.deployment import build_context, compose, files, needs
+from p2p_labeldp.deployment import build_context, compose, files, needs, volume_check
 from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE, Plan, check_machine
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.runtime.processes import machine_limits
@@ -22,9 +22,8 @@ def main(options: ComposeOptions) -> None:
     """Plans the round, chooses its images, writes its files and prints how to start it."""
     memory_mib = _memory_mib(options)
     planned = plan_round(options, _platform(options, memory_mib))
-    used = _choose_images(
-        options.image, options.shard_image, updates=planned.plan.updates, is_typed="image" in options.given
-    )
+    is_typed = "image" in options.given
+    used = _choose_images(options.image, options.shard_image, updates=planned.plan.updates, is_typed=is_typed)
     held_out = _write_files(options, planned, used)
     table = note_files(options.out, planned, held_out)
     steps = next_commands.with_compose(options.out, table=table, builds=bool(used.built))
@@ -66,9 +65,7 @@ class Images:
 
 def _choose_images(image: str, shard_image: str | None, *, updates: bool, is_typed: bool) -> Images:
     """Returns the images for ``--image`` and ``--shard-image``. A named image is used as it is, and never built."""
-    usual_for_shards = image
-    if image == IMAGE and shard_image is None and not updates:  # private updates need SciPy
-        usual_for_shards = SHARD_IMAGE
+    usual_for_shards = SHARD_IMAGE if image == IMAGE and not updates else image  # private updates need SciPy
     if image != IMAGE or is_typed:
         return Images(learner=image, shards=shard_image or usual_for_shards)
     context = build_context.files()
@@ -86,11 +83,13 @@ def _write_files(options: ComposeOptions, planned: Planned, used: Images) -> dic
     document = compose.document(
         plan, image=used.learner, shard_image=used.shards, built=used.built, user=f"{uid}:{gid}", subnet=options.subnet
     )
+    check = files.as_yaml([volume_check.add_to(document)], heading="Ends `up` if the volume of used keys is gone.")
     with progress.long_step("writing the files"):
         text = files.as_yaml([document], heading=f"{_containers(plan)}. Written by `p2p-labeldp deploy compose`.")
         held_out = held_out_file(options, planned)
-        public = {"compose.yaml": text, **used.files}
-        secret = compose.secrets(plan) | held_out
+        public = {"compose.yaml": text, volume_check.FILE: check, **used.files}
+        markers = {volume_check.MARKER.format(name): "" for name in document["services"]}
+        secret = compose.secrets(plan) | markers | held_out
         (secret if plan.updates else public)[compose.learner_path(plan)] = planned.settings
         files.write(options.out, public=public, secret=secret)
     return held_out

@@ -17,6 +17,7 @@ from p2p_labeldp.config.changes import Change
 from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
 from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.config.uses import Use
+from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
 from p2p_labeldp.deployment import files
 from p2p_labeldp.deployment import plan as planning
 from p2p_labeldp.deployment.plan import Plan
@@ -125,21 +126,22 @@ def _read_examples(directory: str | None, peers: int) -> list[ShardContent] | No
 
 
 def held_out_file(options: DeployOptions, planned: Planned) -> dict[str, str]:
-    """Returns the file with the held-out rows of a table by its name, or nothing if the learner can do without."""
+    """Returns the file with the held-out rows by its name, or nothing if the round has none for ``predict``."""
     data = planned.config.data
-    if planned.plan.updates or data.csv is None or not data.test_share or options.examples is not None:
+    if planned.plan.updates or data.name in IMAGE_SETS or not data.test_share or options.examples is not None:
         return {}
     return {files.HELD_OUT: files.held_out_csv(planned.config)}
 
 
 def note_files(out: str, planned: Planned, held_out: dict[str, str]) -> str | None:
     """Says what the written files hold besides the round. Returns the table to suggest for ``predict``."""
-    plan = planned.plan
     config = planned.config
     new_file.warn_about_secrets(out)
     if not held_out:
         return config.data.csv
     file = str(Path(out, *held_out))
+    if config.data.csv is None:  # the labels of bundled data are public
+        return file
     share = f"{config.data.test_share:.0%}"
     purpose = f"in {file} with their true labels, which are not protected, so that `predict` can test the model"
     if config.data.peers is None:
@@ -147,7 +149,7 @@ def note_files(out: str, planned: Planned, held_out: dict[str, str]) -> str | No
     else:
         table = experiment.own_table(config)
         assert table is not None
-        note(f"{plan.peers:,} of {len(table.labels):,} labelled rows get a peer. Another {share} are {purpose}")
+        note(f"{planned.plan.peers:,} of {len(table.labels):,} labelled rows get a peer. Another {share} are {purpose}")
     return file
 
 

@@ -12,7 +12,7 @@
 - ``example_file``: reads the file with one peer's example
 - ``image_names``: checks the name of an image
 - ``build_context``: the folder from which Docker builds the images
-- ``compose``: the Docker Compose file, for one computer
+- ``compose``: the Docker Compose file, for one computer; ``volume_check`` adds the guard against lost volumes
 - ``kubernetes``: the Kubernetes files
 - ``files``: writes all files, among them the rows that get no peer, with secrets readable by their owner only
 """

@@ -16,6 +16,7 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.data import row_order, user_tables
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.experiment import preparation
+from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.results.spreadsheet_text import as_texts
 from p2p_labeldp.user_io import durable_files
 
@@ -47,7 +48,7 @@ def write(out: str, *, public: Mapping[str, str], secret: Mapping[str, str]) -> 
             if file.parent != directory:
                 # The subdirectory (0o700) protects this secret, and the file itself must be readable. Docker mounts it
                 # with its owner and mode, and under rootless Docker the container's user is never that owner.
-                file.chmod(0o644)
+                file.chmod(0o666 if file.suffix == ".used" else 0o644)  # the container writes to its marker
         for name, text in public.items():
             file = directory / name
             file.parent.mkdir(parents=True, exist_ok=True)
@@ -69,11 +70,12 @@ class _DumperWithoutAnchors(getattr(yaml, "CSafeDumper", yaml.SafeDumper)):  # t
 
 
 def held_out_csv(config: Config) -> str:
-    """Returns the held-out rows of the configuration's table with their true labels, in the order of the table.
+    """Returns the held-out rows of the configuration's data with their true labels. A table keeps its order.
 
-    These rows get no peer. A deployed learner has no labels, so only their owner can test the model, with ``predict``.
+    These rows get no peer. So their owner can test the model on them, with ``predict``.
     """
-    assert config.data.csv is not None
+    if config.data.csv is None:
+        return _held_out_bundled_rows(config)
     source = user_tables.look(config.data.csv, label=config.data.label, choices=preparation.choices_of(config.data))
     table = source.table
     rows = source.rows
@@ -98,3 +100,12 @@ def held_out_csv(config: Config) -> str:
         writer.writerow(as_texts(cells.values()))
     text = file.getvalue()
     return text if text.isascii() else f"\ufeff{text}"  # without the mark, Excel reads a legacy encoding
+
+
+def _held_out_bundled_rows(config: Config) -> str:
+    split = preparation.split_of(config, seed=None)
+    reading = public_round.numbers(split.test_features.shape[1], split.label_space)
+    rows = [[*(column.name for column in reading.columns), reading.label]]
+    for features, label in zip(split.test_features.tolist(), split.test_labels, strict=True):
+        rows.append([*map(str, features), reading.classes[label]])
+    return "".join(",".join(row) + "\n" for row in rows)

@@ -9,9 +9,11 @@ roster. Otherwise it releases its label a second time.
 """
 
 import json
+import logging
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import cache
 from pathlib import Path
 
 from p2p_labeldp.errors import ConfigurationError
@@ -21,6 +23,12 @@ from p2p_labeldp.user_io.remedies import with_options
 
 STATE_SUFFIX = ".state"
 USED_SUFFIX = ".used"
+MARKER_VARIABLE = "P2P_LABELDP_MARKER"
+STAMP = "started"
+LOST_VOLUME = (
+    "but the keys were used before. Another round could release the labels a second time, which adds its epsilon to"
+    " that of the first. If you accept that, run `p2p-labeldp deploy` again, into a new folder."
+)
 _SECOND_RELEASE = ", and the label can then be released a second time"
 _LOST_STATE_REMEDY = with_options("if it is lost, {} creates a new one", "--new-state") + _SECOND_RELEASE
 
@@ -60,6 +68,8 @@ def open_beside(
     key = _resolve_key_path(key)
     path = Path(f"{key}{STATE_SUFFIX}" if state is None else state)
     mark = Path(f"{key}{USED_SUFFIX}" if used is None else used)
+    if marker := os.environ.get(MARKER_VARIABLE):
+        _guard_volume(path.parent, Path(marker))
     known = _read_state_id(mark, peer_id)
     if known is not None and not path.exists() and not new_state:
         raise ConfigurationError(
@@ -78,6 +88,27 @@ def open_beside(
         store.close()
         raise
     return store
+
+
+@cache  # once for all peers of a shard
+def _guard_volume(volume: Path, marker: Path) -> None:
+    """Refuses a container's new volume if its keys were used before. ``KEY.used`` is lost together with the old one.
+
+    The ``marker`` is a file outside the volume, which is empty until the first start. The volume gets its stamp before
+    the marker is written, so that a crash in between does not look like a loss.
+    """
+    is_used = marker.is_file() and marker.stat().st_size > 0
+    if is_used and not (volume / STAMP).exists():
+        raise ConfigurationError(f"the volume of this container is gone, {LOST_VOLUME}", field="--state")
+    if not is_used:
+        durable_files.replace(volume / STAMP, b"")
+        try:
+            with marker.open("r+b", buffering=0) as file:  # in place, because a mounted file cannot be replaced
+                file.write(b"The keys of this container were used, so it starts only with its volume.\n")
+                durable_files.flush(file.fileno())
+        except OSError as exc:
+            risk = "if you delete the volumes, `up` can release the labels again"
+            logging.getLogger(__name__).warning("warning: secrets/*.used can't be written (%s); %s", exc.strerror, risk)
 
 
 def _resolve_key_path(key: Path) -> Path:

@@ -126,7 +126,7 @@ FACTS_OF_RUN = {
     "epsilon against the learner": ("short", "learner alone, if it follows the protocol 1.000 2.50e-3 strong"),
     "local epsilon": ("short", "learner and one or more malicious members 3.154 0 weak"),
     "public features": ("short", FEATURES),
-    "next commands": ("short", "deploy compose breast-cancer --peers 60 --shards 1 --out round"),
+    "next commands": ("short", "deploy compose breast-cancer --peers 60 --out round"),
     "data and engine": ("verbose", "breast-cancer on the virtual engine: 60 peers, 60 reported;"),
     "messages": ("short", "messages per peer"),
     "periods of gossip": ("verbose", "60 of 60 peers knew their whole cluster after"),

@@ -34,6 +34,7 @@ EXCEPTIONS = {
         ("data.user_tables.files.csv_reader.parse", "sep=", ANYONE),
         ("data.user_tables.disclosure.revealing_columns._CHOICE", "choice=", ANYONE),
         ("deployment.compose.SHARD_OPTIONS", "--state", ANYONE),
+        ("deployment.compose._learner", "--tail", "deploy"),
         ("learning.erm.reporting_limit", "status=", ANYONE),
         ("network.monitoring.CONTENT_TYPE", "charset= version=", ANYONE),
         ("network.store.Store", "application_id= fullfsync= journal_mode= locking_mode=", ANYONE),

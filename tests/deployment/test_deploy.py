@@ -15,6 +15,8 @@ from support.soak.kubernetes import write_table
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.keygen import keys_of
+from p2p_labeldp.cli.options.round_source import CommandSource, RoundOptions
+from p2p_labeldp.config import load
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.deployment.plan import id_of
 from p2p_labeldp.deployment.shard import read
@@ -103,6 +105,15 @@ def test_peers_of_masked_counts_insist_on_the_number_that_their_learner_signs(de
     assert f"mechanism.colluders={colluders or 0}" in " ".join(learner_of(out)[0])
 
 
+def test_only_the_learner_that_deploy_wrote_for_bundled_data_has_no_owners_to_instruct(deployed):
+    words = documents(deployed("compose") / "compose.yaml")[0]["services"]["learner"]["command"]
+    settings = [setting for option, setting in pairwise(words) if option == "--set"]
+    config = load("breast-cancer", settings)
+    assert not CommandSource(words[1], settings, RoundOptions(), print).has_owners(config)
+    assert CommandSource("round.toml", settings, RoundOptions(), print).has_owners(config)
+    assert CommandSource(words[1], [], RoundOptions(), print).has_owners(config)
+
+
 def test_contacts_have_the_addresses_at_which_peers_listen(deployed):
     shards = [read(str(file)) for file in (deployed("compose") / "secrets").glob("shard-*.json")]
     addresses = {(shard.host, peer.port) for shard in shards for peer in shard.peers}
@@ -114,7 +125,7 @@ def test_contacts_have_the_addresses_at_which_peers_listen(deployed):
 
 def test_only_the_owner_can_read_secrets_and_no_other_file_has_them(deployed):
     out = deployed("compose")
-    secrets = [*(out / "secrets").iterdir()]
+    secrets = [file for file in (out / "secrets").iterdir() if file.suffix != ".used"]  # markers hold no secret
     assert {has_mode(file, 0o644) for file in secrets} == {True}  # for any user of a container
     assert has_mode(out / "secrets", 0o700)
     keys = [peer["key"] for file in secrets if file.suffix == ".json" for peer in json.loads(file.read_text())["peers"]]
@@ -229,8 +240,10 @@ def learner_of(out):
     if out.name == "compose":
         (compose,) = documents(out / "compose.yaml")
         learner = compose["services"]["learner"]
-        assert (learner["secrets"], list(learner["environment"])) == (["learner-key"], ["COLUMNS"])
-        mounted = [volume.split(":") for volume in learner["volumes"][1:]]
+        assert learner["secrets"] == ["learner-key"]
+        assert list(learner["environment"]) == ["COLUMNS", "P2P_LABELDP_SHARD_LOGS", "P2P_LABELDP_MARKER"]
+        assert learner["volumes"][-1] == "./secrets/learner.used:/used"
+        mounted = [volume.split(":") for volume in learner["volumes"][1:-1]]
         return learner["command"], {inside: (out / outside).read_text() for outside, inside, _ in mounted}
     _, secret, config_map, _, job = documents(out / "learner.yaml")
     (container,) = job["spec"]["template"]["spec"]["containers"]
@@ -362,7 +375,7 @@ def test_the_printed_commands_name_the_written_files_and_a_new_place_for_the_res
         *build, folder = run.pop(0)
         assert (build, Path(folder, "Dockerfile").is_file()) == (["docker", "build", "-t", "p2p-labeldp"], True)
     named = {word for command in (*run, clean) for word in command if word.endswith(".yaml")}
-    assert named == {str(file) for file in Path("my round").glob("*.yaml")}
+    assert named == {str(file) for file in Path("my round").glob("*.yaml") if file.name != "check.yaml"}  # included
     assert {command[0] for command in (*run, fetch, clean)} == {program}
     assert [fetch[-1], verify[-2:], predict[-3:]] == [
         "my round-result-2",

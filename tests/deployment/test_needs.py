@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 import yaml
+from sklearn.datasets import load_breast_cancer
 from support.features import has_mode
 from support.soak.kubernetes import write_table
 
@@ -191,3 +192,12 @@ def test_the_image_keeps_the_ledger_of_the_dialogue_on_its_volume():
     dockerfile = (Path(__file__).parents[2] / "configs/deploy/Dockerfile").read_text()
     assert " XDG_STATE_HOME=/state " in dockerfile
     assert "VOLUME /state\n" in dockerfile
+
+
+def test_bundled_data_have_held_out_rows_too(deploy):
+    deploy("compose", "by-hand", "--peers", "3")
+    names, *rows = csv.reader(Path("round/held-out.csv").read_text().splitlines())
+    data = load_breast_cancer()
+    labels = dict(zip(map(tuple, data.data), data.target_names[data.target], strict=True))
+    assert (names, len(rows)) == ([*(f"x{i}" for i in range(30)), "label"], 114)
+    assert all(labels[tuple(map(float, features))] == label for *features, label in rows)

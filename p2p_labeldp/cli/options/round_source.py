@@ -181,9 +181,10 @@ class CommandSource:
 
     def has_owners(self, plan: Plan) -> bool:
         """Whether people can join with peers of their own. They cannot if ``deploy`` has planned a closed round."""
-        if isinstance(plan, Config) or not self.name.endswith((_PUBLIC, UPDATES_SUFFIX)):
-            return True
-        return plan.config.policy.enrolment_key is None
+        if isinstance(plan, Config):  # for bundled data, `deploy` mounts this file and names its key with --set
+            changed_keys = [parsed(override).key for override in self.overrides or ()]
+            return self.name != "/round.toml" or "policy.enrolment_key" not in changed_keys
+        return not self.name.endswith((_PUBLIC, UPDATES_SUFFIX)) or plan.config.policy.enrolment_key is None
 
     def hurries_owners(self, prepared: PreparedRun) -> bool:
         """Whether joining is too short to start peers by hand, although the user has not chosen its length."""

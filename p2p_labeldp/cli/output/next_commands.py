@@ -14,7 +14,6 @@ from p2p_labeldp.cli.options import size_sweep
 from p2p_labeldp.reports.terminal import layout
 
 _PROGRAM = "p2p-labeldp"
-_SHARD_PEERS = 100  # in one suggested container; few containers fit the memory of a laptop
 _MOST_PEERS = 2000  # of a suggested deployment, which runs on one computer
 _START_MINUTES = 30  # for Kubernetes to pull the image and start all pods
 
@@ -113,7 +112,7 @@ def with_configuration(
         measure = ["measure", *measured, *flip, "--sizes", "8,32,128", "--out", first_free_name("measured")]
     commands = [NextCommand("measure the privacy", measure)]
     if peers <= _MOST_PEERS:
-        sizes = ["--peers", str(peers), "--shards", str(-(-peers // _SHARD_PEERS))] if has_chosen_peers else []
+        sizes = ["--peers", str(peers)] if has_chosen_peers else []  # `deploy` knows how many shards they need
         deploy = ["deploy", "compose", *chosen(Use("deploy"), settings), *sizes, "--out", first_free_name("round")]
         commands.append(NextCommand("deploy in containers", deploy))
     return commands
@@ -122,7 +121,7 @@ def with_configuration(
 def with_compose(directory: str, *, table: str | None, builds: bool = False) -> list[NextCommand]:
     """Returns the commands that run a Compose file, which perhaps ``builds`` its images, use its result, and clean up.
 
-    None of them deletes a volume, because the next ``up`` would then release every label again.
+    None of them deletes a volume, because the volumes have the result and the record of released labels.
     """
     from p2p_labeldp.deployment.compose import LEARNER, RESULT
 

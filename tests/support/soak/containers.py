@@ -51,7 +51,7 @@ PHASES = {"join": 50, "exchange": 20, "closing": 30, "report": 15}  # seconds; t
 GRACE = 90.0  # beyond the last deadline
 PATIENCE_SECONDS = 600  # for any one step
 KINDS = ("kill", "pause", "cut")
-CASES = ("seeded", "no-fault", "faults", "restart-learner", "restart-all", "stop-and-up", "end-and-up")
+CASES = ("seeded", "no-fault", "faults", "restart-learner", "restart-all", "stop-and-up", "end-and-up", "lost-volume")
 
 
 def docker(*arguments: str, check: bool = True) -> str:
@@ -416,6 +416,8 @@ def _lines_of(case: str, given: argparse.Namespace) -> Iterator[str]:
             what = "".join(f"{n} {kind}; " for kind, n in Counter(fault.kind for fault in faults).items())
             yield what + ", ".join(f"{n} {name}" for name, n in ended.most_common())
             assert number or ended == {"reported": given.peers}, "without faults every peer reports"
+    elif case == "lost-volume":
+        yield restarts.is_refused(case, given.table, given.label)
     else:
         yield (restarts.survives if case in restarts.ACCIDENTS else restarts.is_ended)(case, given.table, given.label)
 

@@ -15,6 +15,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import pytest
+
 from p2p_labeldp.deployment.compose import LEARNER
 from support.soak.containers import Deployment, check, docker, releases, selections, wait_until
 from support.soak.kubernetes import write_table
@@ -111,3 +113,20 @@ def is_ended(case: str, table: Path | None, label: str) -> str:
         running = "inspect", "--format", "{{.State.Running}}", *shards
         wait_until(lambda: "true" not in docker(*running), "the shards ended")
         return f"all {len(final_outcomes(deployment))} peers have an outcome, {time.time() - began:.0f} s after `up`"
+
+
+def is_refused(case: str, table: Path | None, label: str) -> str:
+    """Deletes the volume of one shard, and then all volumes. Each time, ``up`` must fail without starting a party."""
+    with in_the_exchange(case, table, label) as (deployment, _):
+        shard = deployment.container(deployment.services[0])
+        volume = docker("inspect", "--format", "{{range .Mounts}}{{.Name}}{{end}}", shard)
+        deployment.compose("down")
+        docker("volume", "rm", volume)
+        for lost in ("the volume of peers-0 is gone", "volumes are gone"):
+            with pytest.raises(RuntimeError, match="check"):
+                deployment.compose("up", "--detach")
+            assert lost in deployment.log("check")
+            parties = map(deployment.container, (LEARNER, *deployment.services))
+            assert set(docker("inspect", "--format", "{{.State.Status}}", *parties).split()) == {"created"}
+            deployment.compose("down", "--volumes")
+        return "no party started, neither without one volume nor without all"
