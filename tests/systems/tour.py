@@ -151,6 +151,7 @@ def test_measuring(run, monkeypatch):
     run("plan --cluster-size 16 --epsilon 1")
     run("audit --cluster-size 8 --flip 0.1 --trials 200 --steps 20000")
     run(f"compare {SMALL} --trials 2 --epsilon 1")
+    run(f"sweep {SMALL} --vary loss=0,0.1 --trials 2 --out swept")
     run("measure breast-cancer --sizes 64 --trials 200 --steps 20000 --out measured")
     assert b"\r" not in Path("measured", saved_rows.NAME).read_bytes()
 
