@@ -27,7 +27,7 @@ import math
 import os
 import sys
 import warnings
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from numbers import Integral
@@ -259,6 +259,12 @@ def cause(error: Exception) -> str:
     """Returns the text of an error for the local log. It says why an authentication failed, so it must not be sent
     to a party whose own signature has not been verified."""
     return getattr(error, "detail", "") or str(error)
+
+
+def check_choice(value: str, field: str, choices: Collection[str]) -> None:
+    """Refuses a name that is not among the ``choices``."""
+    if value not in choices:
+        raise ConfigurationError(f"{value!r} given; it must be one of {', '.join(choices)}", field=field)
 
 
 def check_number(

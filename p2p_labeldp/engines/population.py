@@ -20,7 +20,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp import randomness
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_choice
 from p2p_labeldp.events import Accepted, Answered, Asked, Ended, Event, Outcome
 from p2p_labeldp.mechanisms import randomized_response, resampling
 from p2p_labeldp.randomness import FLIP_WORD, MATE_WORD
@@ -85,7 +85,7 @@ def play(
     Raises:
         ConfigurationError: The arrays do not fit each other, or a label, id or flip probability is out of range.
     """
-    _check_exchange(exchange)
+    check_choice(exchange, "exchange.kind", EXCHANGES)
     _check_randomness(seed, round_number)
     true_labels = _check_labels(labels, num_classes)
     cluster_ids = np.asarray(clusters)
@@ -147,7 +147,7 @@ def count_ones(
     Raises:
         ConfigurationError: As ``play``, before the first block is computed.
     """
-    _check_exchange(exchange)
+    check_choice(exchange, "exchange.kind", EXCHANGES)
     for name, value, least in (("clusters", clusters, 1), ("first_cluster", first_cluster, 0)):
         if value < least:
             raise ConfigurationError(f"{value} given; at least {least} is needed", field=name)
@@ -223,11 +223,6 @@ def _first_members(peers: int, size: int) -> npt.NDArray[np.int32]:
 
 def _words_of(words: _Words, part: slice) -> tuple[_Words, _Words]:
     return words[part, FLIP_WORD], words[part, MATE_WORD]
-
-
-def _check_exchange(exchange: str) -> None:
-    if exchange not in EXCHANGES:
-        raise ConfigurationError(f"{exchange!r} given; it must be one of {', '.join(EXCHANGES)}", field="exchange.kind")
 
 
 def _check_randomness(seed: int | None, round_number: int) -> None:

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_choice
 from p2p_labeldp.user_io.remedies import with_options
 
 
@@ -34,8 +34,7 @@ MAX_PROCESSES = 1500
 
 def named(engine: str) -> EngineKind:
     """Returns the description of an engine. Raises ``ConfigurationError`` if there is none of this name."""
-    if engine not in ENGINES:
-        raise ConfigurationError(f"{engine!r} given; it must be one of {', '.join(ENGINES)}", field="engine")
+    check_choice(engine, "engine", ENGINES)
     return _TABLE[engine]
 
 

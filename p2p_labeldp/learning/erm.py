@@ -17,7 +17,7 @@ import numpy.typing as npt
 
 from p2p_labeldp import randomness
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import check_choice
 from p2p_labeldp.learning import cluster_means, convergence, penalty
 from p2p_labeldp.learning.dp_sgd import Labels, check_examples
 from p2p_labeldp.learning.penalty import LOGISTIC_C as LOGISTIC_C
@@ -84,8 +84,7 @@ def fit_means(
 def _make_classifier(
     model_name: str, features: npt.NDArray[np.float64], labels: Labels, label_space: LabelSpace, seed: int, noise: float
 ) -> Any:
-    if model_name not in MODELS:
-        raise ConfigurationError(f"{model_name!r} given; it must be one of {', '.join(MODELS)}", field="learner.model")
+    check_choice(model_name, "learner.model", MODELS)
     check_examples(features, labels, len(label_space))
     from sklearn.dummy import DummyClassifier
 

@@ -8,7 +8,7 @@ import typer
 
 from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.output import answers
-from p2p_labeldp.errors import ConfigurationError, check_integer, renaming_field
+from p2p_labeldp.errors import ConfigurationError, check_choice, check_integer, renaming_field
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.user_io.wording import counted
 
@@ -119,8 +119,7 @@ def command(
 
     if not 0 <= seed <= MAX_SEED + 1 - scenarios:
         raise ConfigurationError(f"{seed} given; it must be from 0 to 2^64 - 1", field="--seed")
-    if faults not in PRESETS:
-        raise ConfigurationError(f"{faults!r} given; it must be one of {', '.join(PRESETS)}", field="--faults")
+    check_choice(faults, "--faults", PRESETS)
     if scenarios > 1 and only is not None:
         raise ConfigurationError(
             "given with --scenarios, but faults can be chosen only for a single scenario", field="--only"

@@ -9,7 +9,7 @@ have never been tried.
 from dataclasses import dataclass
 
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import check_choice
 
 UNTRIED = "downloads are tested with a local server; these addresses have never been tried"
 
@@ -55,8 +55,7 @@ class ImageSet:
 
 def find(name: str) -> ImageSet:
     """Returns the image data set with this name, or raises ``ConfigurationError``."""
-    if name not in IMAGE_SETS:
-        raise ConfigurationError(f"{name!r} given; it must be one of {', '.join(IMAGE_SETS)}", field="data.name")
+    check_choice(name, "data.name", IMAGE_SETS)
     return IMAGE_SETS[name]
 
 

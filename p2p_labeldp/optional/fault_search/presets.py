@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 import msgspec
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_choice
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.optional.fault_search import misbehaviour, splitting
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -212,8 +212,7 @@ def draw(
     Raises:
         ConfigurationError: There is no preset of this name, or it does not fit the adversary.
     """
-    if preset not in NAMES:
-        raise ConfigurationError(f"{preset!r} given; it must be one of {', '.join(NAMES)}", field="--faults")
+    check_choice(preset, "--faults", NAMES)
     if preset == SPLIT and adversary == "curious":
         raise ConfigurationError(
             "'curious' given, but the learners of --faults split break the protocol; use malicious or released",

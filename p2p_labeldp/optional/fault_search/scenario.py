@@ -11,7 +11,7 @@ from p2p_labeldp import randomness
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines.interface import LocalRound
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import check_choice
 from p2p_labeldp.events import Adversary, Outcome, Reason
 from p2p_labeldp.optional.fault_search import (
     gossip_check,
@@ -101,10 +101,7 @@ def draw(seed: int, preset: str, *, early_endings: bool = False, adversary: str 
     if adversary is None:
         needs_pools = preset in (presets.SPLIT, pauses.PRESET, letter_faults.PRESET, turnout_faults.PRESET)
         adversary = "malicious" if needs_pools else generator(seed, RULE).choice(("curious", "malicious"))
-    if adversary not in ADVERSARIES:
-        raise ConfigurationError(
-            f"{adversary!r} given; it must be one of {', '.join(ADVERSARIES)}", field="--adversary"
-        )
+    check_choice(adversary, "--adversary", ADVERSARIES)
     peers = rng.randint(*PEERS)
     clusters = rng.choice((1, 2))
     sizes = [peers] if clusters == 1 or peers < 2 * MINIMUM_SIZE else [peers // 2, peers - peers // 2]

@@ -6,7 +6,7 @@ from typing import Any
 
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE, ConformanceVerdict
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_choice
 from p2p_labeldp.optional.updates.accounting.reconstruction import ReconstructionBound
 from p2p_labeldp.optional.updates.mechanisms.privunit import PrivUnit2
 from p2p_labeldp.optional.updates.mechanisms.privunit_gaussian import PrivUnitG
@@ -27,8 +27,7 @@ def simulate_attack(
     ``log_sphere_prior``), or ``size``, ``members`` and ``wrong`` for a set of words (see ``log_dictionary_prior``).
     """
     kinds: dict[str, Any] = {"privunit2": PrivUnit2, "privunit-g": PrivUnitG, "privunit-inf": PrivUnitInfinity}
-    if name not in kinds:
-        raise ConfigurationError(f"{name!r} given; it must be one of {', '.join(kinds)}", field="attack")
+    check_choice(name, "attack", kinds)
     if not prior:
         raise ConfigurationError(
             f"{name} given with --log-prior; the attack needs --dimension and --alpha, or --size, --members and"

@@ -17,7 +17,7 @@ from typing import Any, Protocol, runtime_checkable
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError, check_integer
+from p2p_labeldp.errors import check_choice, check_integer
 from p2p_labeldp.optional.updates.mechanisms.norms import Vector
 
 Features = npt.NDArray[np.float64]
@@ -125,7 +125,6 @@ MODELS: dict[str, Callable[[int, int], Model]] = {"logistic_regression": _make_l
 
 def build(name: str, *, features: int, classes: int) -> Model:
     """Returns the model with the given name, which must be one of ``MODELS``."""
-    if name not in MODELS:
-        raise ConfigurationError(f"{name!r} given; it must be one of {', '.join(MODELS)}", field="model")
+    check_choice(name, "model", MODELS)
     check_integer(classes, "classes", least=2)
     return MODELS[name](features, classes)
