@@ -9,7 +9,6 @@ in a configuration is resolved when its file is read, so that a saved configurat
 """
 
 import os
-from collections.abc import Callable
 from pathlib import PurePath
 
 from p2p_labeldp.errors import ConfigurationError, warn_caller
@@ -35,7 +34,7 @@ def _warn(sentence: str) -> None:
     warn_caller([sentence], UserWarning)
 
 
-def resolved(path: str | os.PathLike[str], *, field: str, warn: Callable[[str], None] = _warn) -> str:
+def resolved(path: str | os.PathLike[str], *, field: str) -> str:
     """Returns a path with the home directory in place of a leading ``~`` or ``~USER``. Other paths keep their meaning.
 
     Versions up to 0.4.0 made a folder named ``~`` in the working directory. A file in there can be a key whose label is
@@ -58,7 +57,7 @@ def resolved(path: str | os.PathLike[str], *, field: str, warn: Callable[[str], 
         problem = f"{text!r} given, but {parts[0]} is not a home directory on this computer"
         if parts[0] == "~":
             raise ConfigurationError(f"{problem}; give the full path", field=field)
-        warn(f"{field}: {problem}, so {here!r} is used; from another directory it would not be found")
+        _warn(f"{field}: {problem}, so {here!r} is used; from another directory it would not be found")
         return here
     at_home = os.path.expanduser(text)
     if not os.path.lexists(here) or os.path.realpath(here) == os.path.realpath(at_home):
@@ -68,7 +67,7 @@ def resolved(path: str | os.PathLike[str], *, field: str, warn: Callable[[str], 
         raise ConfigurationError(
             f"{text!r} can mean {at_home!r} or {here!r}, because {folder}; give one of these full paths", field=field
         )
-    warn(
+    _warn(
         f"{field}: {here!r} is used for {text!r}, because {folder}; from another directory it would not be found, so"
         f" move everything in {os.path.abspath(parts[0])!r} to {home!r}"
     )
@@ -81,7 +80,7 @@ def format_named(path: str) -> str | None:
     return next((name for name, endings in _FORMATS.items() if ending in endings.split()), None)
 
 
-def check_directory_name(path: str, *, field: str, warn: Callable[[str], None] = _warn) -> None:
+def check_directory_name(path: str, *, field: str) -> None:
     """Warns if a new directory for results is named like a file."""
     if (named := format_named(path)) is not None and not os.path.lexists(path):
-        warn(f"{field}: {path!r} is named like {named}, but it will be a directory with several files")
+        _warn(f"{field}: {path!r} is named like {named}, but it will be a directory with several files")

@@ -4,7 +4,6 @@ import functools
 import re
 from typing import Any
 
-from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.user_io import user_paths
 
 PLACEHOLDERS = frozenset(("FILE", "DIR", "PATH", "TABLE", "PAGE", "CSV", "RUN", "EXAMPLE", "STUDY", "INVITATION"))
@@ -37,11 +36,7 @@ def _resolve_paths(value: Any, parameter: Any) -> Any:
     if not isinstance(value, str):
         return value
     field = parameter.opts[0] if parameter.opts[0].startswith("-") else parameter.metavar.strip("[].")
-    path = user_paths.resolved(value, field=field, warn=_warn)
+    path = user_paths.resolved(value, field=field)
     if (field, parameter.metavar) == ("--out", "DIR"):
-        user_paths.check_directory_name(path, field=field, warn=_warn)
+        user_paths.check_directory_name(path, field=field)
     return path
-
-
-def _warn(sentence: str) -> None:
-    warn_caller([sentence], UserWarning)

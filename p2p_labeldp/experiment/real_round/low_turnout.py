@@ -22,13 +22,13 @@ _MERGE_SIZE_FACTOR = 3  # times the minimum size; clusters below that size can t
 _MAX_LOST_FRACTION = 0.01  # fraction of the peers that come
 
 
-def lost_fraction(sizes: Sequence[int], minimum_size: int, turnout: float = TURNOUT) -> float:
+def lost_fraction(sizes: Sequence[int], minimum_size: int) -> float:
     """Returns the expected fraction of the peers that come whose cluster is then smaller than ``minimum_size``."""
     from scipy.special import bdtr
 
     rows = np.array([size for size in sizes if size])
     # A peer that comes is lost if at most minimum_size - 2 of the others in its cluster come.
-    return float(np.average(bdtr(np.minimum(minimum_size - 2, rows - 1), rows - 1, turnout), weights=rows))
+    return float(np.average(bdtr(np.minimum(minimum_size - 2, rows - 1), rows - 1, TURNOUT), weights=rows))
 
 
 def note(
