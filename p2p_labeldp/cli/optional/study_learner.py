@@ -31,6 +31,8 @@ from p2p_labeldp.runtime.sockets import event_loop
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.user_io.wording import counted
 
+_Listener = tuple[str, int, ssl.SSLContext | None]
+
 
 def start(
     file: str,
@@ -55,9 +57,7 @@ def start(
         return lines.end(ending)
 
 
-def run(
-    invited: Invitation, *, keys: Keys, store: Store, at: tuple[str, int, ssl.SSLContext | None], out: str, lines: Lines
-) -> Ending:
+def run(invited: Invitation, *, keys: Keys, store: Store, at: _Listener, out: str, lines: Lines) -> Ending:
     """Runs the study and saves its result in ``out``. ``at`` has host, port and TLS settings."""
     progress = progress_of(invited, store)
     evidence = evidence_checks.read(Path(out)) if progress.now.decision else None
@@ -71,14 +71,6 @@ def run(
     learner = Learner(invited, keys, store, lines.say)
     for sentence in guarantee.sentences(invited) if invited.adversary is None else ():
         lines.say(sentence)
-
-    async def serve(stopping: Stopping) -> AnyRound | None:
-        host, port, tls = at
-        await learner.server.start(host, port, tls=tls)
-        try:
-            return await first_of(learner.run(), stopping.event().wait())
-        finally:
-            await learner.server.close()
 
     def save(last: AnyRound, directory: RunDirectory) -> Ending:
         collected, events = last.close()
@@ -102,7 +94,7 @@ def run(
         run_directory.claimed(out, resumed_round=stored_round(store), needs_lock=True) as directory,
     ):
         try:
-            last = event_loop.run(serve(stopping))
+            last = event_loop.run(_serve(learner, at, stopping))
             if last is not None:
                 return save(last, directory)
         except OSError as exc:
@@ -115,19 +107,19 @@ def run(
     return Ending(Exit.FREE, "no result: too few sites were present until the last day. No label is spent")
 
 
-def _after_the_end(ended: EndedStudy, at: tuple[str, int, ssl.SSLContext | None], *, out: str, lines: Lines) -> Ending:
+def _after_the_end(ended: EndedStudy, at: _Listener, *, out: str, lines: Lines) -> Ending:
     """Answers the sites that have missed the end of the study, if there are any."""
-
-    async def serve(stopping: Stopping) -> None:
-        host, port, tls = at
-        await ended.server.start(host, port, tls=tls)
-        try:
-            await first_of(ended.run(), stopping.event().wait())
-        finally:
-            await ended.server.close()
-
     if ended.missing:
         lines.say(f"the study has ended; the learner waits to tell {ended.missing}, or until you stop it")
         with Stopping() as stopping:
-            event_loop.run(serve(stopping))
+            event_loop.run(_serve(ended, at, stopping))
     return Ending(Exit.REPORTED, f"this study has ended; its result is in {out}")
+
+
+async def _serve(learner: Learner | EndedStudy, at: _Listener, stopping: Stopping) -> AnyRound | None:
+    host, port, tls = at
+    await learner.server.start(host, port, tls=tls)
+    try:
+        return await first_of(learner.run(), stopping.event().wait())
+    finally:
+        await learner.server.close()
