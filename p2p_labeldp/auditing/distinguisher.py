@@ -157,7 +157,7 @@ def best_tail(
         expected = log_ratios(trials * p, trials * q, trials=trials, delta=delta, alpha=alpha)
         # If all expected bounds are 0, choose the event with the largest expected excess.
         t = int(np.argmax(expected) if expected.max() > 0 else np.argmax(p - q))
-        events.append(_event(ones, side, t, p, q, expected))
+        events.append(event_at(ones, side, t, p, q, expected))
     return max(events, key=lambda event: event.expected_epsilon_lower)
 
 
@@ -177,7 +177,7 @@ def expected_attack(*, cluster_size: int, flip_probability: float, delta: float)
         p, q = _tails(distributions[k], distributions[k + 1], side)
         with np.errstate(all="ignore"):
             losses = np.where(p > delta, np.log((p - delta) / q), -np.inf)
-        events.append(_event(k, side, int(losses.argmax()), p, q, losses))
+        events.append(event_at(k, side, int(losses.argmax()), p, q, losses))
     return max(events, key=lambda event: event.expected_epsilon_lower)
 
 
@@ -187,7 +187,8 @@ def _tails(fewer: Reals, more: Reals, direction: Direction) -> tuple[Reals, Real
     return tail_probabilities(favoured, direction), tail_probabilities(other, direction)
 
 
-def _event(ones: int, direction: Direction, t: int, p: Reals, q: Reals, epsilons: Reals) -> TailEvent:
+def event_at(ones: int, direction: Direction, t: int, p: Reals, q: Reals, epsilons: Reals) -> TailEvent:
+    """Returns the event with the threshold ``t``. Each array has a value for every threshold."""
     return TailEvent(
         ones=ones,
         direction=direction,

@@ -30,6 +30,7 @@ from p2p_labeldp.auditing.distinguisher import (
     TailEvent,
     best_tail,
     binomial_distribution,
+    event_at,
     flipped_distribution,
     log_choose,
     tail_probabilities,
@@ -113,14 +114,7 @@ def _best_attack(
         [np.bincount(scores, distribution.ravel(), pool + 1) for distribution in joint], dtype=np.float64
     )
     more, less = (tail_probabilities(distributions[int(side)], direction) for side in (upper, not upper))
-    event = TailEvent(
-        ones=ones,
-        direction=direction,
-        threshold=common,
-        probability=float(more[common]),
-        probability_neighbour=float(less[common]),
-        expected_epsilon_lower=max(0.0, float(_losses(more, less, delta)[common])),
-    )
+    event = event_at(ones, direction, common, more, less, _losses(more, less, delta))
     return PoolAttack(event=event, shifts=shifts, distributions=distributions)
 
 
