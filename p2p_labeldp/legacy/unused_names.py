@@ -20,11 +20,6 @@ ROUND_OPTIONS = "classes epsilon clusters leave_out keep read sheet separator de
 NOT_ON_WINDOWS = "'processes' does not run on Windows; use --engine virtual, which gives the same result, or WSL"
 OPEN_FILES = 1 << 20  # maximum open files of a process, unless fs.nr_open was raised
 MechanismKind: Any = Literal[tuple(kinds.table())]
-ENDINGS = (
-    *(".csv", ".tsv", ".tab", ".txt", ".gz", ".zip", ".xlsx", ".xlsm", ".xls", ".xlsb", ".ods"),
-    *(".parquet", ".feather", ".sav", ".zsav", ".dta", ".sas7bdat", ".xpt"),
-)
-"""File name suffixes of tables."""
 AS_IN_RUN = {
     "configuration": "csv label classes leave_out keep separator decimal encoding clusters epsilon",
     "quiet": "read sheet",
