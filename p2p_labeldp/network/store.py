@@ -296,8 +296,8 @@ class Store:
             case LeftRound():
                 self._erase("WHERE kind != 'LeftRound'")
             case Closed():
-                self._erase("WHERE kind IN ('OpenedWith', 'Heard', 'Introduced', 'Recorded', 'Replied', 'StepEnded')")
-                self._erase("WHERE kind IN ('Visited', 'Posted', 'Waited')")
+                names = ", ".join(repr(kind.__name__) for kind in stored_events.UNTIL_CLOSED)
+                self._erase(f"WHERE kind IN ({names})")
         self._log(event)
 
     def _log(self, event: Event) -> None:

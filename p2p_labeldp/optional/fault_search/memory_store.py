@@ -3,23 +3,7 @@
 from p2p_labeldp.events import Event, Flipped
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
-from p2p_labeldp.protocol.stored_events import (
-    Abandoned,
-    Closed,
-    EndedIn,
-    Heard,
-    Introduced,
-    JoinedAs,
-    LeftRound,
-    OpenedWith,
-    Posted,
-    Recorded,
-    Replied,
-    StepEnded,
-    Summed,
-    Visited,
-    Waited,
-)
+from p2p_labeldp.protocol.stored_events import Abandoned, Closed, EndedIn, JoinedAs, LeftRound, OpenedWith, Summed
 
 
 class MemoryStore:
@@ -63,14 +47,7 @@ class MemoryStore:
             case LeftRound():
                 self._log = [event for event in self._log if isinstance(event, LeftRound)]
             case Closed():
-                self._log = [
-                    event
-                    for event in self._log
-                    if not isinstance(
-                        event,
-                        OpenedWith | Heard | Introduced | Recorded | Replied | StepEnded | Visited | Posted | Waited,
-                    )
-                ]
+                self._log = [event for event in self._log if not isinstance(event, stored_events.UNTIL_CLOSED)]
         self._log.append(fact)
 
     def _last_joined_round_id(self) -> bytes | None:
