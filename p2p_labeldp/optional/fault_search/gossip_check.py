@@ -20,7 +20,6 @@ from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.events import Event
 from p2p_labeldp.protocol.learner import gossip_survey
 from p2p_labeldp.protocol.peer.peer import Peer
-from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import Recorded, Rostered
 from p2p_labeldp.runtime.machine import StateMachine
 from p2p_labeldp.runtime.virtual.faults import AnyFault, Crash, Lie, Partition, Restart
@@ -44,7 +43,6 @@ class GossipCheck:
     """Watches one scenario. ``violations`` gets a line for each living member that lacks the record of another.
 
     Args:
-        neighbours: Bootstrap peers of each peer.
         ids: Id of each party, by its index.
         machines: State machine of each party since its last start.
     """
@@ -53,17 +51,16 @@ class GossipCheck:
         self,
         network: VirtualNetwork,
         *,
-        parameters: RoundParameters,
+        local: LocalRound,
         faults: Sequence[AnyFault],
-        neighbours: Sequence[Sequence[int]],
         ids: Mapping[int, bytes],
         machines: Mapping[int, StateMachine],
     ) -> None:
         self.violations: list[str] = []
         self._network = network
-        self._parameters = parameters
+        self._parameters = local.terms
         self._faults = faults
-        self._neighbours = neighbours
+        self._neighbours = local.neighbours
         self._ids = ids
         self._machines = machines
         self._disturbed_at = 0.0

@@ -11,8 +11,7 @@ from p2p_labeldp.engines.virtual import cast, joins_at
 from p2p_labeldp.errors import LabelDPError, ProtocolError
 from p2p_labeldp.events import Ended, Event, Flipped, Name, Outcome, Reason
 from p2p_labeldp.network.peer_setup import PeerSetup
-from p2p_labeldp.optional.fault_search import made_up_members, misbehaviour, splitting, storms
-from p2p_labeldp.optional.fault_search.accidents import Accidents
+from p2p_labeldp.optional.fault_search import accidents, made_up_members, misbehaviour, splitting, storms
 from p2p_labeldp.optional.fault_search.checks import invariants
 from p2p_labeldp.optional.fault_search.checks.witnessed import Given, RosterSeen, Rules, Witnessed
 from p2p_labeldp.optional.fault_search.gossip_check import GossipCheck
@@ -42,18 +41,7 @@ from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.effects import Effect, Persist
 from p2p_labeldp.runtime.machine import StateMachine
-from p2p_labeldp.runtime.virtual.faults import (
-    LEARNER,
-    STRANGER,
-    Accident,
-    Crash,
-    Lie,
-    Partition,
-    Skew,
-    Sleep,
-    SlowDisk,
-    Stop,
-)
+from p2p_labeldp.runtime.virtual.faults import LEARNER, STRANGER, Crash, Lie, Partition, Skew, Sleep, SlowDisk, Stop
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 AFTERWARDS = 60.0  # seconds after the round, for parties that restart late
@@ -106,12 +94,7 @@ class ScenarioRun:
         storms.watch(self.network, parties=len(self._disks))
         self._witness = PoolWitness(self.cast, self._name)
         self._gossip = GossipCheck(
-            self.network,
-            parameters=local.terms,
-            faults=scenario.faults,
-            neighbours=local.neighbours,
-            ids=self._ids,
-            machines=self._machines,
+            self.network, local=local, faults=scenario.faults, ids=self._ids, machines=self._machines
         )
 
     @property
@@ -133,7 +116,7 @@ class ScenarioRun:
                 elif isinstance(fault, Stop):
                     self.network.at(fault.start, self.network.stop, self._ids[fault.party], fault.seconds)
             if self.study.terms.patience:
-                self._arrange_accidents()
+                accidents.arrange(self.network, self._scenario.faults, self._ids, self._machines, self._interrupt)
             splitting.arrange(self, self._splitting, self._scenario.seed)
             made_up_members.arrange(self, self._inventing, self._scenario.seed)
             if self.study.terms.adversary is not None:
@@ -176,12 +159,6 @@ class ScenarioRun:
             self._erased[peer] = self._flipped_in.get(peer, self._starts[peer])
             self._events = [event for event in self._events if event.peer != peer or not isinstance(event, Ended)]
         self._interrupt(peer, away, moved=False)
-
-    def _arrange_accidents(self) -> None:
-        accidents = Accidents(self.network, ids=self._ids, machines=self._machines, restart=self._interrupt)
-        for fault in self._scenario.faults:
-            if isinstance(fault, Accident):
-                accidents.schedule(fault)
 
     def _interrupt(self, party: int, away: float, moved: bool) -> None:
         if self.network.alive(self._ids[party]):
