@@ -11,8 +11,9 @@ import pandas as pd
 import pytest
 
 from p2p_labeldp import ConfigurationError, sweep
-from p2p_labeldp.api.sweeping import one_run, plan
+from p2p_labeldp.api.sweeping import plan
 from p2p_labeldp.api.sweeping.result import Sweep
+from p2p_labeldp.api.sweeping.runs import run_one
 from p2p_labeldp.cli import main
 from p2p_labeldp.reports import plots
 
@@ -39,8 +40,10 @@ def _table(tmp_path, monkeypatch):
 def started(monkeypatch):
     """The point and the seed of each run that starts. No figure is drawn, because that takes most of the time."""
     tasks = []
-    run = one_run.run
-    monkeypatch.setattr(one_run, "run", lambda planned, task: tasks.append((*task[0], task[2])) or run(planned, task))
+    monkeypatch.setattr(
+        "p2p_labeldp.api.sweeping.runs.run_one",
+        lambda planned, task: tasks.append((*task[0], task[2])) or run_one(planned, task),
+    )
     monkeypatch.setattr(Sweep, "figure", lambda done: None)
     monkeypatch.setattr(plots, "save", lambda *arguments, **named: None)
     return tasks
