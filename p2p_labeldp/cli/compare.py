@@ -13,7 +13,7 @@ import numpy as np
 from p2p_labeldp import experiment
 from p2p_labeldp.api import comparing
 from p2p_labeldp.api.comparing import curves_result
-from p2p_labeldp.api.comparing.curves import check_epsilons
+from p2p_labeldp.api.comparing.trials import check_epsilons
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.output import answers, next_commands, progress, run_command, table_notes
 from p2p_labeldp.cli.usage.compare import CompareOptions

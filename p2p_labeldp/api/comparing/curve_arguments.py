@@ -4,7 +4,8 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, ParamSpec, Protocol, cast, overload
 
 from p2p_labeldp.api.arguments import dotted_settings, is_given
-from p2p_labeldp.api.comparing import Comparison, Curves, curves
+from p2p_labeldp.api.comparing import Comparison, Curves
+from p2p_labeldp.api.comparing.trials import check_epsilons
 from p2p_labeldp.common_settings import EPSILON
 from p2p_labeldp.config import epsilon_list
 from p2p_labeldp.errors import ConfigurationError
@@ -32,5 +33,5 @@ def checked(epsilons: object, epsilon: float, settings: Mapping[str, Any] | None
         other = "epsilon" if is_given(epsilon) else f"settings[{EPSILON.key!r}]"
         raise ConfigurationError(f"given together with {other}; give all values in epsilons", field="epsilons")
     distinct = epsilon_list.checked(epsilons)
-    curves.check_epsilons(distinct)
+    check_epsilons(distinct)
     return distinct

@@ -149,7 +149,6 @@ class _Stops:
         self.stop("experiment.run_round:play", self.local_round)
         self.stop("optional.updates.experiment:play", self.local_updates)
         self.stop("api.comparing.trials:run_trials", self.comparison)
-        self.stop("api.comparing.curves:run_trials", self.comparison)
         self.stop("api.measuring.sweep:measure", self.measurement)
         self.stop("api.measuring.cluster_audit:ClusterAudit.of_resampling", self.audit)
         self.stop("api.measuring.cluster_audit:ClusterAudit.of_stated", self.audit_of_mechanism)
