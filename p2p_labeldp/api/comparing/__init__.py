@@ -1,6 +1,6 @@
 """Compares mechanisms on one table at the same epsilon, and says which party each one trusts.
 
-- ``function``: ``compare`` as users call it; ``curve_arguments`` reads its ``epsilons``
+- ``function``: ``compare`` as users call it
 - ``methods``: the rows of a comparison, and DP-SGD
 - ``trials``, ``one_trial``: run the mechanisms; ``flip_likelihood`` has a strong fit for randomized response
 - ``summary``, ``row``: the results at one epsilon

@@ -2,27 +2,57 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, ParamSpec, Protocol, cast, overload
 
 import numpy.typing as npt
 
 from p2p_labeldp.api import array_warnings, comparing, own_mechanism, python_defaults
-from p2p_labeldp.api.arguments import check_keys, own_errors, warn
+from p2p_labeldp.api.arguments import check_keys, dotted_settings, is_given, own_errors, warn
 from p2p_labeldp.api.chosen_data import Frame, data_arguments
 from p2p_labeldp.api.common_arguments import changes_of, one_value
-from p2p_labeldp.api.comparing import Comparison, Curves, curve_arguments
+from p2p_labeldp.api.comparing import Comparison, Curves
+from p2p_labeldp.api.comparing.trials import check_epsilons
 from p2p_labeldp.api.seeds import Seed, seed_of
+from p2p_labeldp.common_settings import EPSILON
+from p2p_labeldp.config import epsilon_list
 from p2p_labeldp.config.epsilon_list import with_epsilon
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import default_count, own_table
 from p2p_labeldp.learning import convergence
 
+P = ParamSpec("P")
 
-@curve_arguments.typed_by_epsilons
+
+class _Compare(Protocol[P]):
+    @overload
+    def __call__(self, *args: Any, epsilons: Iterable[float], **kwargs: Any) -> Curves: ...  # type: ignore[overload-overlap]  # the first one wins
+    @overload
+    def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Comparison: ...
+
+
+def _typed_by_epsilons(function: Callable[P, Comparison | Curves]) -> _Compare[P]:
+    """Tells type checkers which result a call has, so that a caller needs no cast. It changes nothing at run time."""
+    return cast("_Compare[P]", function)
+
+
+def _checked_epsilons(epsilons: object, epsilon: float, settings: Mapping[str, Any] | None) -> list[float]:
+    """Returns the distinct ``epsilons`` in increasing order; none if that argument was not given."""
+    if epsilons is None:
+        return []
+    if is_given(epsilon) or dotted_settings(settings).get(EPSILON.key) is not None:
+        other = "epsilon" if is_given(epsilon) else f"settings[{EPSILON.key!r}]"
+        raise ConfigurationError(f"given together with {other}; give all values in epsilons", field="epsilons")
+    distinct = epsilon_list.checked(epsilons)
+    check_epsilons(distinct)
+    return distinct
+
+
+@_typed_by_epsilons
 @own_errors
 def compare(
     X: Any = None,
@@ -92,7 +122,7 @@ def compare(
         >>> comparison.rows[0].key
         'resampling'
     """
-    targets = curve_arguments.checked(epsilons, epsilon, settings)
+    targets = _checked_epsilons(epsilons, epsilon, settings)
     run_seed = seed_of(one_value(seed=seed, random_state=random_state))
     source = data_arguments(X, y, data, label)
     changes = changes_of(
