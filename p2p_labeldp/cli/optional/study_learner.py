@@ -18,10 +18,9 @@ from p2p_labeldp.network.learner import stored_round
 from p2p_labeldp.network.options import keys_in
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.sites import guarantee
-from p2p_labeldp.optional.sites.ended_study import EndedStudy
 from p2p_labeldp.optional.sites.endings import Ending, first_of
 from p2p_labeldp.optional.sites.invitation import Invitation, read
-from p2p_labeldp.optional.sites.learner import AnyRound, Learner, progress_of, run_of
+from p2p_labeldp.optional.sites.learner import AnyRound, EndedStudy, Learner, progress_of, run_of
 from p2p_labeldp.optional.sites.learner_round import HostedRound
 from p2p_labeldp.reports import summary
 from p2p_labeldp.results import run_directory

@@ -24,6 +24,5 @@ The parties:
 - ``site``: leads a site from the lobby (``site_lobby``) through its rounds (``site_host``); ``table`` reads its rows,
   and ``site_state`` has its directory
 - ``learner``: leads the study; ``lobby`` decides when a round starts, and ``learner_round`` runs it
-- ``ended_study``: answers the sites that have missed the end
 - ``saved``: the progress of a site or the learner, in one file; ``endings``: their exit status and last line
 """

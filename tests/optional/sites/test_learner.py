@@ -22,8 +22,7 @@ from support.rounds.five_sites import (
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.sites import messages
-from p2p_labeldp.optional.sites.ended_study import EndedStudy
-from p2p_labeldp.optional.sites.learner import Learner, progress_of
+from p2p_labeldp.optional.sites.learner import EndedStudy, Learner, progress_of
 from p2p_labeldp.optional.sites.messages import Apply, Data, Find, Found, Hello, InRound, Leave, Listed, No
 from p2p_labeldp.optional.sites.protocol import votes
 from p2p_labeldp.protocol import pool, wire

@@ -30,9 +30,8 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.sites import codes, guarantee, services, site_host
-from p2p_labeldp.optional.sites.ended_study import EndedStudy
 from p2p_labeldp.optional.sites.endings import Ending
-from p2p_labeldp.optional.sites.learner import Learner, progress_of
+from p2p_labeldp.optional.sites.learner import EndedStudy, Learner, progress_of
 from p2p_labeldp.optional.sites.messages import Status
 from p2p_labeldp.optional.sites.site_host import SiteHost
 from p2p_labeldp.protocol.messages import Place
