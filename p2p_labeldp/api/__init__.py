@@ -1,16 +1,16 @@
 """The Python interface (``simulate``, ``Accountant``, the classifier), and comparisons and measurements.
 
 - ``simulation``: the function ``simulate``, with ``groups`` for a user's own clusters; ``simulated``: its result
-- ``arguments``: checks of arguments, and errors that name them; ``chosen_data`` reads those that give the data,
+- ``arguments``: checks of arguments, and errors that name them; ``chosen_data`` reads and names the data,
   ``common_arguments`` those that stand for keys, and ``python_defaults`` has the defaults that replace a file
 - ``seeds`` reads ``seed`` and ``random_state``
 - ``array_warnings``: warns of features, groups and orders of rows that reveal labels; ``explained_groups`` decides
   whether groups reveal more than the public features do
-- ``frames``: converts from and to pandas; ``data_name``: what an answer or a figure calls its data
+- ``frames``: converts from and to pandas
 - ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``; ``inner_classifier`` finds
   mistakes in the user's classifier before a label is released, and ``given_parameters`` which parameters were given
 - ``saved_classifier``: ``load_model``; ``fitted_classifier`` and ``class_values`` adapt models to scikit-learn's tools
-- ``new_rows`` and ``encoded_arrays``: how every model reads the rows that it is to score
+- ``new_rows``: how every model reads the rows that it is to score
 - ``planning``: ``plan``; ``cluster_account``: ``account``; ``audits``: ``audit``; ``accountant``: ``Accountant``
 - ``measuring/``, ``comparing/`` and ``sweeping/``: ``measure``, ``compare`` and ``sweep``, each in its ``function.py``
 - ``row_file``: how ``measure`` and ``sweep`` save their rows; ``notebook``: a documented path that only exports names

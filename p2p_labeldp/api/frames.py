@@ -74,11 +74,11 @@ def feature_matrix(X: Any, reading: TableReading | None) -> npt.NDArray[np.float
 
 
 def _read(X: Any, reading: TableReading) -> npt.NDArray[np.float64]:
-    from p2p_labeldp.api import encoded_arrays, new_rows
+    from p2p_labeldp.api import new_rows
 
-    array = encoded_arrays.candidate(X, reading)
+    array = new_rows.maybe_encoded(X, reading)
     if array is not None:
-        is_encoded = new_rows.columns_of_array(array, reading) is None or encoded_arrays.is_encoded(array, reading)
+        is_encoded = new_rows.columns_of_array(array, reading) is None or new_rows.is_encoded(array, reading)
         if is_encoded is None:
             warn_caller([_UNCLEAR_ARRAY], UserWarning)
         if is_encoded is not False:

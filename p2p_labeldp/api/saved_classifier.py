@@ -15,7 +15,7 @@ import numpy as np
 import numpy.typing as npt
 from sklearn.base import BaseEstimator, ClassifierMixin
 
-from p2p_labeldp.api import class_values, encoded_arrays, new_rows
+from p2p_labeldp.api import class_values, new_rows
 from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.fitted_classifier import FittedClassifier
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats
@@ -106,8 +106,8 @@ class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type
     def _scores(self, X: Any) -> Floats:
         """Returns the scores in the saved order of the classes."""
         reading = self.saved.reading
-        array = encoded_arrays.candidate(X, reading)
-        if array is not None and array.shape[1] != self.n_features_in_ and encoded_arrays.is_encoded(array, reading):
+        array = new_rows.maybe_encoded(X, reading)
+        if array is not None and array.shape[1] != self.n_features_in_ and new_rows.is_encoded(array, reading):
             return self.saved.scores(array)
         converted = new_rows.converted(X, reading, others=self.saved.knows_others)
         new_rows.warn_of(converted, (*new_rows.MISSING_VALUES, *new_rows.UNUSUAL_VALUES))

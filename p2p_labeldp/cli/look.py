@@ -15,8 +15,7 @@ from p2p_labeldp.config import Clusters, Data
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Finding, Look, UnsettledTable, UserTable, ready_command
 from p2p_labeldp.data.user_tables.choices import column_choices
-from p2p_labeldp.data.user_tables.findings import quoted, saved_notes, short
-from p2p_labeldp.data.user_tables.merged_notes import merged
+from p2p_labeldp.data.user_tables.findings import merged, quoted, saved_notes, short
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.reports.terminal import layout
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import typer
 
 from p2p_labeldp.api import measuring
-from p2p_labeldp.api.data_name import data_name
+from p2p_labeldp.api.chosen_data import data_name
 from p2p_labeldp.api.measuring import (
     MeasureSettings,
     captions,

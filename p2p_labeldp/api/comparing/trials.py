@@ -14,12 +14,12 @@ from typing import Any
 
 from p2p_labeldp import experiment, randomness
 from p2p_labeldp.accounting.ranges import check_count
+from p2p_labeldp.api.chosen_data import data_name
 from p2p_labeldp.api.comparing import methods, one_trial, summary
 from p2p_labeldp.api.comparing.confidence_interval import interval
 from p2p_labeldp.api.comparing.curves_result import CurvePoint, Curves
 from p2p_labeldp.api.comparing.one_trial import Trial, TrialData
 from p2p_labeldp.api.comparing.row import Comparison
-from p2p_labeldp.api.data_name import data_name
 from p2p_labeldp.common_settings import EPSILON
 from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.uses import Use

@@ -11,9 +11,8 @@ import numpy.typing as npt
 
 from p2p_labeldp.api import array_warnings, measuring, own_mechanism
 from p2p_labeldp.api.arguments import Default, DefaultText, check_keys, own_errors, warn_of_unused
-from p2p_labeldp.api.chosen_data import Frame, data_arguments
+from p2p_labeldp.api.chosen_data import Frame, data_arguments, data_name
 from p2p_labeldp.api.common_arguments import changes_of, one_value
-from p2p_labeldp.api.data_name import data_name
 from p2p_labeldp.api.measuring import MeasureSettings, peer_plan, printed_tables, result_files, saved_rows
 from p2p_labeldp.api.measuring.result import MeasureResult
 from p2p_labeldp.api.seeds import Seed, seed_of

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from p2p_labeldp.api.data_name import data_name
+from p2p_labeldp.api.chosen_data import data_name
 from p2p_labeldp.api.measuring import captions, printed_tables
 from p2p_labeldp.api.measuring.row import Row, plain
 from p2p_labeldp.api.measuring.settings import MeasureSettings

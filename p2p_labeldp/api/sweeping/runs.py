@@ -15,7 +15,7 @@ import msgspec
 
 from p2p_labeldp import experiment
 from p2p_labeldp.api import row_file
-from p2p_labeldp.api.data_name import data_name
+from p2p_labeldp.api.chosen_data import data_name
 from p2p_labeldp.api.sweeping.plan import Plan
 from p2p_labeldp.api.sweeping.result import Sweep
 from p2p_labeldp.config.grid import Point

@@ -6,8 +6,7 @@ from that address is quoted, and the limits are the program's own. The peer's st
     conversation      the order of the steps, with enrolling and leaving; start here
     terminal          prompts that a paste cannot answer, and hidden input
     quoting           shows the organiser's text so that it cannot pose as the program's
-    organiser         reads the pasted address
-    preview           fetches the round with a key that is thrown away
+    preview           reads the pasted address, and fetches the round with a key that is thrown away
     limits            which rounds a person can join, and how they loosen a limit
     own_folder        the person's key, ledger, enrolments and receipts
     earlier_answers   the person's names for their questions, and the choice of a label id

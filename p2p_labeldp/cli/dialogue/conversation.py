@@ -19,7 +19,7 @@ from p2p_labeldp.cli.dialogue import (
     private_answer,
     public_answers,
 )
-from p2p_labeldp.cli.dialogue.organiser import Organiser, ask_organiser, parse_organiser
+from p2p_labeldp.cli.dialogue.preview import Organiser, ask_organiser, parse_organiser
 from p2p_labeldp.cli.dialogue.quoting import quote
 from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
 from p2p_labeldp.cli.usage.peer import PeerOptions

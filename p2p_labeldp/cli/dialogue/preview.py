@@ -1,15 +1,19 @@
-"""Fetches a round before the person decides about it, with a key that is used for nothing else.
+"""Reads the organiser's address, which a person has copied from a message, and fetches the round before they decide.
 
-With the person's own key, the organiser would see who has looked at the classes and then declined. That can reveal an
-answer, for example if one class is missing. The organiser still sees the network address of the request.
+The request has a key that is used for nothing else. With the person's own key, the organiser would see who has looked
+at the classes and then declined. That can reveal an answer, for example if one class is missing. The organiser still
+sees the network address of the request.
 """
 
+import re
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.errors import MalformedMessage, ProtocolError
+from p2p_labeldp.errors import ConfigurationError, MalformedMessage, ProtocolError
 from p2p_labeldp.network.manifest_request import fetch_manifest, fetch_reading
+from p2p_labeldp.network.options import load_peer_tls, parse_learner_address
 from p2p_labeldp.protocol.manifest import OpenedManifest, open_manifest
 from p2p_labeldp.randomness import secure
 from p2p_labeldp.runtime.address import NOWHERE, Address
@@ -18,6 +22,40 @@ from p2p_labeldp.runtime.sockets.http.proxy import proxy_for
 from p2p_labeldp.runtime.sockets.tls import Tls
 
 TIMEOUT_SECONDS = 60.0  # enough for a learner to restart, and not too long for a person who has a wrong address
+_ADDRESS_IN_PUNCTUATION = re.compile(r"\W*(?P<address>\w+@(https://)?(\[[\w:.]+\]|[\w.-]*\w)(:\d+)?)\W*")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Organiser:
+    """How to reach the learner. ``text`` is its address as it was typed."""
+
+    text: str
+    learner: Address
+    tls: Tls | None
+
+
+def ask_organiser(terminal: Terminal, tls_authority: str | None) -> Organiser:
+    """Asks until the person gives an address. Quotes, brackets and punctuation around it are dropped."""
+    while True:
+        text = terminal.ask("The organiser's address: ")
+        if match := _ADDRESS_IN_PUNCTUATION.fullmatch(text):
+            text = match["address"]
+        try:
+            parse_learner_address(text, "address")
+        except ConfigurationError:
+            terminal.say(
+                "An address is ID@HOST:PORT or ID@https://HOST, with an ID of 64 letters and digits. Paste only the"
+                " address, on one line and without spaces."
+            )
+        else:
+            return parse_organiser(text, tls_authority)
+
+
+def parse_organiser(text: str, tls_authority: str | None) -> Organiser:
+    """Returns the organiser with this address, or raises ``ConfigurationError``."""
+    learner, is_secure = parse_learner_address(text, "--learner")
+    tls = load_peer_tls(None, None, tls_authority, has_port=False, is_secure=is_secure)
+    return Organiser(text=text, learner=learner, tls=tls)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

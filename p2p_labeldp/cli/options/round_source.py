@@ -229,7 +229,7 @@ def _of_labels(
 
 def _of_configuration(asked: data_source.Subject, say: _Say) -> Config:
     """Says how the labelled table of a configuration is read, if it has one, and chooses the number of clusters."""
-    from p2p_labeldp.data.user_tables.merged_notes import merged
+    from p2p_labeldp.data.user_tables.findings import merged
     from p2p_labeldp.experiment import default_count, preparation
     from p2p_labeldp.experiment.real_round import public_round
 

@@ -3,7 +3,7 @@
 The file is read as text, a conversion is chosen for each column, and the columns are converted to numbers:
 
 - ``files/`` reads a file into ``rows``, the table as text, whose columns are stored as ``cells``
-- ``choices``: the user's options for reading; ``findings``: notes and questions, which ``merged_notes`` shortens
+- ``choices``: the user's options for reading; ``findings``: notes and questions
 - ``columns/`` decides how each column is read; ``table_reading`` records that, to be saved and applied to new rows
 - ``column_description`` and ``own_row``: that record as a learner sends it, and one person's values converted by it;
   ``own_separators`` decides what that person means by 45.000

@@ -4,7 +4,7 @@ import dataclasses
 import re
 import shlex
 import sys
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 
 from p2p_labeldp.errors import ConfigurationError
@@ -16,6 +16,13 @@ LOST_BY_PANDAS = "pandas reads a class such as 'None' or 'NA' as missing, unless
 SEVERAL_ROWS = "the guarantee is for one row, and weaker for a person with several; keep one row for each person"
 """End of the warning about several rows of one person. Saved results are searched for it, so it must not change."""
 MOST_WORDS = 8  # categories that a summary names
+ROUTINE = (
+    *("category", "codes", "dates", "decimal sign", "fractions", "gaps", "left out", "limit"),
+    *("missing code", "mostly empty", "short forms", "spelling", "unit", "value labels", "words"),
+)
+"""Kinds of notes that only say how a column is read."""
+_FEW_NOTES = 2
+_MOST_NAMES = 3
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -192,3 +199,32 @@ def _quote_for_posix_shell(argument: str) -> str:
 def _escape(character: str) -> str:
     code = ord(character)
     return f"\\u{code:04x}" if code <= 0xFFFF else f"\\U{code:08x}"
+
+
+def merged(findings: Sequence[Finding], kinds: Collection[str] = ROUTINE) -> list[Finding]:
+    """Replaces the notes of these kinds by one, unless they are few, so that questions and warnings stand out.
+
+    Questions and notes on labels stay whole.
+    """
+
+    def is_routine(finding: Finding) -> bool:
+        return finding.kind in kinds and not finding.open and not finding.reads_labels
+
+    routine = [finding for finding in findings if is_routine(finding)]
+    if len(routine) <= _FEW_NOTES:
+        return list(findings)
+    gaps = sum(finding.kind == "gaps" for finding in routine)
+    left_out = [finding.column for finding in routine if finding.kind == "left out" and finding.column is not None]
+    others = len(routine) - gaps - len(left_out)
+    clauses = []
+    if gaps:
+        clauses.append(f"medians fill the gaps of {counted(gaps, 'column')}")
+    if left_out:
+        names = ", ".join(repr(short(name, 30)) for name in left_out[:_MOST_NAMES])
+        more = f" and {len(left_out) - _MOST_NAMES:,} more" if len(left_out) > _MOST_NAMES else ""
+        clauses.append(f"left out {names}{more}")
+    if others:
+        clauses.append(f"{counted(others, 'more note' if clauses else 'note')} on how columns are read")
+    # To repeat a run for its notes would release the labels again, whereas `look` releases nothing.
+    summary = Finding(text=f"{'; '.join(clauses)}; `look --verbose` lists them", kind="merged")
+    return [summary, *(finding for finding in findings if not is_routine(finding))]

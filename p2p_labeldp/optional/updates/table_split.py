@@ -31,8 +31,7 @@ from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats
 from p2p_labeldp.data.user_tables.columns.label_column import CLASSES_OPTION
 from p2p_labeldp.data.user_tables.divided_rows import Words
-from p2p_labeldp.data.user_tables.findings import LOST_BY_PANDAS, Finding, left_out_warnings
-from p2p_labeldp.data.user_tables.merged_notes import merged
+from p2p_labeldp.data.user_tables.findings import LOST_BY_PANDAS, Finding, left_out_warnings, merged
 from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError

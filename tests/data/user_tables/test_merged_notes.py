@@ -1,7 +1,7 @@
 """Many routine notes share one line, and questions and warnings stay whole."""
 
 from p2p_labeldp.data.user_tables import Finding
-from p2p_labeldp.data.user_tables.merged_notes import merged
+from p2p_labeldp.data.user_tables.findings import merged
 
 GAPS = [Finding(text=f"gaps in {name}", column=name, kind="gaps") for name in "abc"]
 

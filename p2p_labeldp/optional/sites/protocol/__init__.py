@@ -21,5 +21,4 @@ reachable set (*reach*) and the pool are sets of sites.
     calls.py        the calls between sites
     site.py         the state machine of a site
     collector.py    the state machine of the learner
-    pool_choice.py  how the learner chooses the pool
 """

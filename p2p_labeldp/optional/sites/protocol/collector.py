@@ -17,11 +17,12 @@ not even have fetched the round's announcement. So its own absence costs the sit
 these times.
 """
 
-from typing import Any
+from collections import defaultdict
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Event, Settled
-from p2p_labeldp.optional.sites.protocol.pool_choice import best_pool
 from p2p_labeldp.optional.sites.protocol.rosters import SiteRosters
 from p2p_labeldp.optional.sites.protocol.votes import Votes
 from p2p_labeldp.protocol import pool
@@ -213,3 +214,50 @@ class SiteCollector(Collector):
     def _mark_closed(self, at: float) -> None:
         super()._mark_closed(at)
         self.whole |= bool(self.decision)  # its caller has waited for late sites as long as the study allows
+
+
+class SiteChoice(NamedTuple):
+    """A pool, whether it keeps enough rows of every cluster, and its expected number of reports.
+
+    ``able`` has the sites of the pool that reach all of it.
+    """
+
+    whole: bool
+    reports: float
+    sites: int
+    able: int
+
+
+def best_pool(rosters: SiteRosters, reaches: Mapping[int, int], *, present: int) -> SiteChoice | None:
+    """Returns the best pool that the search finds, or None if a majority would vote for none.
+
+    The search is that of ``protocol.learner.pool_choice``, with sites weighted by their rows. It starts with all sites.
+    Each site divides as many votes as it has rows among the sites of the pool that it has not reached. The site with
+    the most votes is removed, and so on. The pool with the most expected reports on the way wins, among those for which
+    more than half of the sites would vote.
+
+    The guarantee does not depend on this choice, because it holds for every pool.
+
+    ``reaches`` has each site's claimed reachable set, by its index. Only those in ``present`` are expected to vote.
+    """
+    size = len(rosters.sites)
+    choices = []
+    sites = pool.everyone(size)
+    while sites.bit_count() >= pool.majority(size):
+        gaps = {place: sites & ~reach for place, reach in reaches.items() if sites >> place & 1}
+        able = sum(1 << place for place, gap in gaps.items() if not gap)
+        kept = rosters.kept(sites)
+        if (able & present & rosters.sites_in(kept)).bit_count() >= pool.majority(size):
+            shares = {
+                cluster: rosters.count(cluster, sites) / len(rosters.rosters[cluster].members) for cluster in kept
+            }
+            reports = sum(share * rosters.count(cluster, able) for cluster, share in shares.items())
+            choices.append(SiteChoice(len(kept) == len(rosters.rosters), reports, sites, able))
+        votes: dict[int, float] = defaultdict(float)
+        for place, gap in gaps.items():
+            for missed in (other for other in range(size) if gap >> other & 1):
+                votes[missed] += len(rosters.rows[place]) / gap.bit_count()
+        if not votes:
+            break
+        sites &= ~(1 << max(votes, key=lambda place: (votes[place], -len(rosters.rows[place]))))
+    return max(choices, default=None)

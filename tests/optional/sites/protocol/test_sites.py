@@ -10,7 +10,7 @@ from p2p_labeldp.optional.fault_search.studies import run
 from p2p_labeldp.optional.fault_search.studies.rounds import SimulatedRound, id_of, keys_of
 from p2p_labeldp.optional.fault_search.studies.scenario import PHASE_SECONDS, StudyScenario
 from p2p_labeldp.optional.sites.protocol import votes
-from p2p_labeldp.optional.sites.protocol.pool_choice import best_pool
+from p2p_labeldp.optional.sites.protocol.collector import best_pool
 from p2p_labeldp.optional.sites.protocol.votes import Votes
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.messages import GetPool, Refusal, SiteCall, SiteReports
