@@ -1,14 +1,14 @@
-"""Released functions of the commands and pipelines that the main code no longer calls.
+"""Released definitions of the commands, pipelines and reports that the main code no longer uses.
 
 ``old_names.DEFINITIONS`` says in which module a program finds each of them. They are not in ``unused_names``, because
-importing them loads most of the package.
+importing them loads most of the package, and libraries without which a peer can be installed.
 """
 
 import asyncio
 import dataclasses
 import json
 import reprlib
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
@@ -48,6 +48,7 @@ from p2p_labeldp.experiment.real_round.learner_start import with_signed_defaults
 from p2p_labeldp.experiment.real_round.public_round import PublicRound
 from p2p_labeldp.experiment.suggested_clusters import Suggestion
 from p2p_labeldp.learning.dp_sgd import DPSGD
+from p2p_labeldp.legacy.stored_sentences import method_code
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.network.learner import LearnerSetup, signed_manifest
@@ -56,7 +57,11 @@ from p2p_labeldp.optional.updates.engines.interface import FederationTerms, Trai
 from p2p_labeldp.optional.updates.engines.learner import Order, _as_ordered
 from p2p_labeldp.optional.updates.learner import served
 from p2p_labeldp.randomness import RoundRandomness, Secret
+from p2p_labeldp.reports import explanations, losses, privacy_answer
+from p2p_labeldp.reports.html import markup
+from p2p_labeldp.results.adversaries import NAMES
 from p2p_labeldp.results.central_mechanisms import of_labels
+from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.rounding import digits_up
 from p2p_labeldp.results.statement.content import Statement, _canonical, _plain
 from p2p_labeldp.runtime.address import Address
@@ -64,9 +69,38 @@ from p2p_labeldp.runtime.sockets import event_loop
 from p2p_labeldp.runtime.sockets.host import Host, Sink
 from p2p_labeldp.runtime.sockets.shared_clock import SharedClock
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
+from p2p_labeldp.user_io.remedies import Reader
 
 ORDER = tuple(sorted((*kinds.table().values(), DP_SGD, MAJORITY), key=lambda kind: kind.order))
 """Rows of a comparison: the table of mechanisms, and two that release no labels."""
+WHO = {view: (NAMES[view], sees) for view, sees in explanations.SEES.items()}
+"""Name of each adversary of resampling, and what it sees, by the name of its view."""
+
+
+def who(view: str, mechanism: str) -> tuple[str, str]:
+    """Returns the name of an adversary as the beginning of a sentence, and what it sees."""
+    name, sees = explanations.adversary(view, mechanism)
+    return f"The {name}", sees
+
+
+def plain_method(stored: str) -> str:
+    """Returns the short name that is printed for a stored accounting method."""
+    return privacy_answer.METHODS.get(method_code(stored), privacy_answer.METHODS["bound"])
+
+
+def table(heads: Sequence[str], rows: Iterable[Sequence[str]], *, caption: str) -> str:
+    """Returns an HTML table. Its first column has the names of the rows."""
+    return markup.part("table", caption, heads, rows)
+
+
+def document(title: str, parts: Iterable[str], *, style: str) -> str:
+    """Returns a complete HTML page. Its content security policy forbids scripts and loading other files."""
+    return markup.filled("document.html", title=title, body="\n".join(parts), style=style)
+
+
+def loss_lines(result: Result, reader: Reader = str) -> list[str]:
+    """Returns what the simulated conditions did, or what a real learner knows; empty for any other round."""
+    return losses.of_real_round(result, reader) or losses.of_bad_network(result, reader)
 
 
 def prepared_for(config: Config | PublicRound, setup: LearnerSetup, say: Callable[[str], None]) -> PreparedRun:
