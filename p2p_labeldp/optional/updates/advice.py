@@ -22,10 +22,9 @@ from scipy.stats import binom
 from p2p_labeldp.config import Updates
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.learning.terms import Floats
-from p2p_labeldp.optional.updates import table_settings
-from p2p_labeldp.optional.updates.accounting.epsilon import PeerLedger, Rounds, safe_projection
+from p2p_labeldp.optional.updates import guarantees, table_settings
+from p2p_labeldp.optional.updates.accounting.epsilon import PeerLedger, safe_projection
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms, standardised
-from p2p_labeldp.optional.updates.mechanisms.separated import Separated
 from p2p_labeldp.optional.updates.public_rows import PublicRows
 from p2p_labeldp.results.risk_figures import auc
 from p2p_labeldp.results.verdict import SMALL_SKILL, USEFUL_AUC
@@ -197,15 +196,7 @@ class _Trial:
         """Returns for each round the factor of the gradient in its average, and the noise on one coordinate."""
         parameters = self._parameters
         rate = settings.sampling_rate
-        mechanism = Separated.calibrated(
-            dimension=self._dimension,
-            epsilon_direction=settings.epsilon_direction,
-            epsilon_magnitude=settings.epsilon_magnitude,
-            max_radius=settings.max_radius,
-            magnitude=settings.magnitude,
-        )
-        projection = settings.projection or safe_projection(mechanism)
-        planned = Rounds(population=peers, sampling_rate=rate, rounds=settings.rounds, projection=projection)
+        mechanism, planned = guarantees.mechanism_and_rounds(settings, dimension=self._dimension, peers=peers)
         if settings.sigma is not None:  # with more peers, the same epsilon needs less noise
             sigma = settings.sigma * parameters.population / peers
         elif all(getattr(settings, key) == getattr(self._chosen, key) for key in _DECIDE_THE_NOISE):
@@ -220,7 +211,7 @@ class _Trial:
             if affordable_reports is None
             else binom.cdf(min(affordable_reports, len(earlier_rounds)) - 1, earlier_rounds, rate)
         )
-        shrinkage = min(1.0, projection / safe_projection(mechanism))
+        shrinkage = min(1.0, planned.projection / safe_projection(mechanism))
         variance = shrinkage**2 * mechanism.second_moment(settings.max_radius) / self._dimension / (rate * peers)
         return [
             (shrinkage * share, math.sqrt(sigma**2 + share * variance))

@@ -290,19 +290,7 @@ def _make_plan(
         )
     if chosen.masked:
         chosen = masking.checked(chosen, engine=engine, peers=peers, dimension=model.dimension)
-    mechanism = Separated.calibrated(
-        dimension=model.dimension,
-        epsilon_direction=chosen.epsilon_direction,
-        epsilon_magnitude=chosen.epsilon_magnitude,
-        max_radius=chosen.max_radius,
-        magnitude=chosen.magnitude,
-    )
-    planned = Rounds(
-        population=peers,
-        sampling_rate=chosen.sampling_rate,
-        rounds=chosen.rounds,
-        projection=safe_projection(mechanism) if chosen.projection is None else chosen.projection,
-    )
+    mechanism, planned = guarantees.mechanism_and_rounds(chosen, dimension=model.dimension, peers=peers)
     noise = _calibrate_noise(planned, chosen)
     for name, value in (("projection", planned.projection), ("sigma", noise.sigma)):
         if value > LARGEST_PARAMETER:  # a manifest does not accept it

@@ -3,11 +3,25 @@
 import math
 
 from p2p_labeldp.config import Updates
-from p2p_labeldp.optional.updates.accounting.epsilon import PeerLedger, Rounds, SideBySide
+from p2p_labeldp.optional.updates.accounting.epsilon import PeerLedger, Rounds, SideBySide, safe_projection
 from p2p_labeldp.optional.updates.accounting.reconstruction import log_sphere_prior
 from p2p_labeldp.optional.updates.engines.interface import TrainedModel
 from p2p_labeldp.optional.updates.mechanisms.separated import Separated
 from p2p_labeldp.optional.updates.result import Central, Local, Reconstruction
+
+
+def mechanism_and_rounds(chosen: Updates, *, dimension: int, peers: int) -> tuple[Separated, Rounds]:
+    """Returns the mechanism of each peer under these settings, and the inputs of the central guarantee."""
+    mechanism = Separated.calibrated(
+        dimension=dimension,
+        epsilon_direction=chosen.epsilon_direction,
+        epsilon_magnitude=chosen.epsilon_magnitude,
+        max_radius=chosen.max_radius,
+        magnitude=chosen.magnitude,
+    )
+    projection = safe_projection(mechanism) if chosen.projection is None else chosen.projection
+    planned = Rounds(population=peers, sampling_rate=chosen.sampling_rate, rounds=chosen.rounds, projection=projection)
+    return mechanism, planned
 
 
 def central(planned: Rounds, noise: SideBySide, *, chosen: Updates) -> Central:
