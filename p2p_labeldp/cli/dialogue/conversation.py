@@ -195,13 +195,8 @@ class _Interview:
         label_id = unfinished.joined.label_id
         question = earlier_answers.read_questions(self.folder).get(label_id)
         earlier = self.organiser if question is None else parse_organiser(question.address, None)
-        setup = participation.build_setup(
-            self.folder,
-            Example(features=(), label=participation.UNUSED_LABEL, label_id=label_id),
-            label_space=self.shown.opened.label_space if question is None else LabelSpace(classes=question.classes),
-            learner=earlier.learner,
-            round_id=unfinished.joined.round_id,
-        )
+        label_space = self.shown.opened.label_space if question is None else LabelSpace(classes=question.classes)
+        setup = _setup_to_leave(self.folder, unfinished, label_space, earlier)
         may_still_wait = earlier.learner.peer_id != self.organiser.learner.peer_id and not setup.is_over_at(time.time())
         for event in setup.leave_events():
             self.folder.store(event)
@@ -293,13 +288,7 @@ def _withdraw(terminal: Terminal, *, address: str | None, tls_authority: str | N
         organiser = parse_organiser(address or question.address, tls_authority)
         if not has_ended:
             terminal.require("leave", "to leave that round for good, or press Enter to stop")
-        setup = participation.build_setup(
-            folder,
-            Example(features=(), label=participation.UNUSED_LABEL, label_id=label_id),
-            label_space=LabelSpace(classes=question.classes),
-            learner=organiser.learner,
-            round_id=past.joined.round_id,
-        )
+        setup = _setup_to_leave(folder, past, LabelSpace(classes=question.classes), organiser)
         is_told = False
         try:
             is_told = participation.leave(setup, organiser.tls)
@@ -311,3 +300,9 @@ def _withdraw(terminal: Terminal, *, address: str | None, tls_authority: str | N
             terminal.say("The organiser has been told.")
         else:
             terminal.say(f"{participation.NOT_TOLD} To try again, run `p2p-labeldp peer --leave`.")
+
+
+def _setup_to_leave(folder: own_folder.OwnFolder, past: Past, classes: LabelSpace, organiser: Organiser) -> PeerSetup:
+    example = Example(features=(), label=participation.UNUSED_LABEL, label_id=past.joined.label_id)
+    round_id = past.joined.round_id
+    return participation.build_setup(folder, example, label_space=classes, learner=organiser.learner, round_id=round_id)
