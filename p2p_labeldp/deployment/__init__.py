@@ -3,7 +3,6 @@
 - ``plan``: creates the keys and assigns the peers to containers
 - ``containers``: the resulting ``Plan``, and the ports and images
 - ``timing``: the deadlines of the round; ``duration`` estimates how long it takes if nothing fails
-- ``first_contacts``: the seed peers that each peer knows at the start
 - ``peer_limits``: the limits that the peers get, and the guarantee that follows from them
 - ``platform_limits``: refuses more containers than a platform can run
 - ``needs``: the memory and the open files of each container

@@ -21,7 +21,8 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.datasets.bundled import SOURCES
-from p2p_labeldp.deployment import first_contacts, peer_limits, timing
+from p2p_labeldp.data.topology import through_seeds
+from p2p_labeldp.deployment import peer_limits, timing
 from p2p_labeldp.deployment.containers import FIRST_PORT, LEARNER_PORT
 from p2p_labeldp.deployment.containers import IMAGE as IMAGE
 from p2p_labeldp.deployment.containers import SHARD_IMAGE as SHARD_IMAGE
@@ -213,7 +214,7 @@ def _deal_to_shards(
     neighbours = prepared.local_round.neighbours
     topology = prepared.config.topology
     if topology.kind == "seeds":
-        neighbours = first_contacts.through_seeds(peers_by_shard, degree=topology.degree, rng=random.SystemRandom())
+        neighbours = through_seeds(peers_by_shard, degree=topology.degree, rng=random.SystemRandom())
 
     def member(i: int) -> Member:
         contacts = [str(addresses[j]) for j in neighbours[i]]

@@ -5,7 +5,7 @@ from collections import Counter
 
 import pytest
 
-from p2p_labeldp.deployment.first_contacts import through_seeds
+from p2p_labeldp.data.topology import through_seeds
 
 
 @pytest.mark.parametrize("shards", [1, 3, 8, 40])
