@@ -15,8 +15,8 @@ import numpy.typing as npt
 from p2p_labeldp.api import explained_groups
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.columns.feature_columns import named_as_index
 from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, may_be_identifier
-from p2p_labeldp.data.user_tables.columns.index_columns import named_as_index
 from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings
 from p2p_labeldp.data.user_tables.disclosure.revealing_columns import revealed_by_groups
 from p2p_labeldp.data.user_tables.findings import about_several_rows, left_out_warnings, unlabelled_warnings

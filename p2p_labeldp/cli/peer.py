@@ -19,9 +19,8 @@ from p2p_labeldp.cli.options.own_example import example_and_row
 from p2p_labeldp.cli.options.policy import label_space_of, warn, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
 from p2p_labeldp.cli.output import peer_ending
-from p2p_labeldp.cli.output.peer_events import Objections, say_event, tell_outcome
+from p2p_labeldp.cli.output.peer_events import Objections, Returns, say_event, tell_outcome
 from p2p_labeldp.cli.output.peer_guarantee import Announcer
-from p2p_labeldp.cli.output.visits import Returns
 from p2p_labeldp.cli.running_peers import take_part
 from p2p_labeldp.cli.usage.peer import PeerOptions
 from p2p_labeldp.errors import check_number, renaming_field

@@ -53,9 +53,9 @@ def command(
         bool, typer.Option("--json", help="Print the page's path and the warnings as one JSON object.")
     ] = False,
 ) -> None:
-    from p2p_labeldp.results import pipelines
+    from p2p_labeldp.results.statement.content import is_of_updates
 
-    of_updates = [pipelines.is_of_updates(directory) and Path(directory).is_dir() for directory in directories]
+    of_updates = [is_of_updates(directory) and Path(directory).is_dir() for directory in directories]
     if any(of_updates) and not all(of_updates):
         raise ConfigurationError(
             f"{directories[of_updates.index(True)]!r} is a run of private updates and"

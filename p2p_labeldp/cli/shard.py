@@ -22,9 +22,8 @@ from p2p_labeldp.cli.options.garbage_collection import rare_collections
 from p2p_labeldp.cli.options.own_example import example_of
 from p2p_labeldp.cli.options.policy import warn, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
-from p2p_labeldp.cli.output.peer_events import tell_outcome
+from p2p_labeldp.cli.output.peer_events import Returns, tell_outcome
 from p2p_labeldp.cli.output.peer_guarantee import Announcer
-from p2p_labeldp.cli.output.visits import Returns
 from p2p_labeldp.cli.running_peers import take_part
 from p2p_labeldp.cli.usage.shard import ShardOptions
 from p2p_labeldp.crypto.keys import Keys

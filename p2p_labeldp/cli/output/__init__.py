@@ -8,6 +8,5 @@
 - ``next_commands``: the commands to try after a round; ``run_command``: ``run`` with the data of another command
 - ``owner_instructions``, ``owner_limits``: tell owners how to start their peers, and which limits a round meets
 - ``peer_events``, ``peer_guarantee``, ``peer_ending``: a peer's steps, its protection, and its last line and status
-- ``visits``: says whether an outbound-only peer must come back, and by when
 - ``planned_round``: the answer of ``deploy``, with the calls, memory and time of ``planned_effort``
 """

@@ -1,7 +1,7 @@
 """Decides how each column of texts is converted to numbers, or asks the user.
 
 - ``feature_columns`` and ``label_column``: make these decisions; ``decisions``: their input and result
-- ``index_columns`` and ``identifier_columns``: find the columns that only number the rows
+- ``identifier_columns``: finds the columns that only number the rows
 - ``number_columns`` finds the numbers that mean "missing", such as 999; ``number_formats`` parses numbers, and
   ``decimal_signs`` tells 1.5 from 1,5
 - ``category_columns`` reads categories, and ``spellings`` finds those that mean the same

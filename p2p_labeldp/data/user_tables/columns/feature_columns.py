@@ -7,6 +7,8 @@ many texts. A question is asked where only the owner of the table can know the a
 mostly empty columns.
 """
 
+import re
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 import numpy as np
@@ -22,11 +24,11 @@ from p2p_labeldp.data.user_tables.columns.category_columns import (
 from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, Floats
 from p2p_labeldp.data.user_tables.columns.decimal_signs import decimal_signs
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
-from p2p_labeldp.data.user_tables.columns.index_columns import index_columns
 from p2p_labeldp.data.user_tables.columns.number_columns import number_column
 from p2p_labeldp.data.user_tables.disclosure.personal_columns import identifies_people
 from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
 from p2p_labeldp.data.user_tables.files.records import check_features
+from p2p_labeldp.data.user_tables.files.table_layout import ROW_NAMES
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable, quoted, table_error
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS
@@ -35,6 +37,8 @@ from p2p_labeldp.user_io.remedies import Wording, joined, remedy
 MAX_MISSING = 0.3
 _MOST_NAMED = 20  # columns that one question names
 _MOST_REASONS = 5  # columns for which an error says why they were left out
+_ANYWHERE = re.compile(rf"_*index_level_\d+_*|__null_dask_index__|Unnamed: 0(\D.*)?|{ROW_NAMES}|row\.?names")
+"""Names that only an index gets: in Parquet and Feather files, from Dask, from ``read_csv`` of pandas, and from R."""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -199,3 +203,36 @@ def _merge_questions_on_empty_columns(findings: list[Finding], empty_shares: dic
     first = findings.index(empty[0])
     question = Finding(text=text, column=None if names[1:] else names[0], answer=answer, open=True, kind="mostly empty")
     return [*findings[:first], question, *(item for item in findings[first:] if item.kind != "mostly empty")]
+
+
+def named_as_index(names: Sequence[str], *, unnamed: int = 0) -> list[str]:
+    """Returns those of a table's column names that belong to an index.
+
+    A text file or workbook has the index in its first ``unnamed`` columns, without a name. A program that reads such a
+    file invents names for them, and so does ``reset_index``. Such a name counts only if all columns before it count.
+    """
+    index_names: list[str] = []
+    for place, name in enumerate(names):
+        invented = name in ("", f"Unnamed: {place}", f"level_{place}", f"...{place + 1}")
+        if place < unnamed or _ANYWHERE.fullmatch(name) or (invented and len(index_names) == place):
+            index_names.append(name)
+    return index_names
+
+
+def index_columns(rows: Rows) -> set[str]:
+    """Returns the names of the columns that hold an unnamed index.
+
+    A row keeps its index when the frame is filtered or shuffled. So the index shows the row's place in an earlier
+    table, and if that table had its cases first, it shows the label. The owner rarely knows of this column, because
+    pandas and R add it when they write a file. Its values need not look like identifiers: they can have gaps, repeat,
+    or be the keys with which the frames of the classes were joined. So it is recognised by its name and place.
+
+    Some invented names are also usual for measurements: X and V1 for the first column in R, and level_1 behind a named
+    level in pandas. Such a column counts only if it has a different whole number in every row.
+    """
+    index_names = set(named_as_index(rows.names, unnamed=rows.unnamed_columns))
+    for place, (name, cells) in enumerate(zip(rows.names, rows.columns, strict=True)):
+        doubtful = name == f"level_{place}" or (place == 0 and name in ("X", "V1"))
+        if doubtful and cells.counts().max(initial=0) == 1 and all(map(str.isdecimal, cells.texts)):
+            index_names.add(name)
+    return index_names
