@@ -4,8 +4,7 @@
 - ``arguments``: checks of arguments, and errors that name them; ``chosen_data`` reads and names the data,
   ``common_arguments`` those that stand for keys, and ``python_defaults`` has the defaults that replace a file
 - ``seeds`` reads ``seed`` and ``random_state``
-- ``array_warnings``: warns of features, groups and orders of rows that reveal labels; ``explained_groups`` decides
-  whether groups reveal more than the public features do
+- ``array_warnings``: warns of features, groups and orders of rows that reveal labels
 - ``frames``: converts from and to pandas
 - ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``; ``inner_classifier`` finds
   mistakes in the user's classifier before a label is released, and ``given_parameters`` which parameters were given
