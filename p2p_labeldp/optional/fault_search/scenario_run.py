@@ -51,7 +51,10 @@ BUGS = LabelDPError, ArithmeticError, AssertionError, AttributeError, LookupErro
 
 
 class ScenarioRun:
-    """Simulates a scenario. It is also the network's ``FaultWatcher``, and records data for the invariant checks."""
+    """Simulates a scenario. It is also the network's ``FaultWatcher``, and records data for the invariant checks.
+
+    A Byzantine party can see and use its public attributes, ``set_clock`` and ``restart``.
+    """
 
     def __init__(self, scenario: Scenario) -> None:
         self._splitting = [fault.how for fault in scenario.faults if splitting.is_splitting(fault)]
