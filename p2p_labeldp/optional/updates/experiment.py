@@ -8,7 +8,7 @@ against its own adversary.
 import hashlib
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import msgspec
 import numpy as np
@@ -299,30 +299,28 @@ def _make_plan(
                 field=f"updates.{name}",
             )
     round_seconds, poll_seconds = times_of(chosen, peers=peers, engine=engine)
-    parameters = FederationTerms(
-        model=chosen.model,
+    parameters = from_settings(
+        chosen,
         classes=classes,
         shift=shift,
         scale=scale,
         population=peers,
-        sampling_rate=chosen.sampling_rate,
-        rounds=chosen.rounds,
-        max_radius=chosen.max_radius,
-        epsilon_direction=chosen.epsilon_direction,
-        epsilon_magnitude=chosen.epsilon_magnitude,
-        magnitude=chosen.magnitude,
         projection=planned.projection,
         sigma=noise.sigma,
-        learning_rate=chosen.learning_rate,
-        local_steps=chosen.local_steps,
-        local_rate=chosen.local_rate,
         round_seconds=round_seconds,
         poll_seconds=poll_seconds,
         study=True,
+        budget=None,  # only a deployed learner signs one
     )
     with renaming_field({"sigma": "updates.sigma"}):
         parameters.manifest(run_key=bytes(32), opened=0.0).average.check_reports(peers)
     return _Plan(parameters, model, mechanism, planned, noise)
+
+
+def from_settings(chosen: Updates, **others: object) -> FederationTerms:
+    """Takes each public parameter from the setting of the same name, unless ``others`` has it."""
+    values: dict[str, Any] = msgspec.structs.asdict(chosen) | others
+    return FederationTerms(**{name: values[name] for name in FederationTerms.__struct_fields__ if name in values})
 
 
 def times_of(chosen: Updates, *, peers: int, engine: str) -> tuple[float, float]:

@@ -75,7 +75,6 @@ def _assemble_terms(
     )
     key = config.policy.enrolment_key if deployed else None
     values: dict[str, Any] = {
-        **msgspec.structs.asdict(config.updates),
         "sigma": stated.sigma,
         "projection": stated.projection,
         "classes": model.reading.classes,
@@ -90,7 +89,7 @@ def _assemble_terms(
     }
     if deployed and config.exchange.patience is not None:
         values["patience"] = config.exchange.patience
-    return FederationTerms(**{name: values[name] for name in FederationTerms.__struct_fields__ if name in values})
+    return experiment.from_settings(config.updates, **values)
 
 
 def is_signed_by(directory: str | Path, learner: bytes) -> bool:
