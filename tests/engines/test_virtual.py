@@ -120,7 +120,7 @@ def test_only_in_memory_networks_create_transparent_keys():
             if watched & set(names):
                 uses.add(path.relative_to(PACKAGE).as_posix())
     assert uses == {
-        "optional/fault_search/false_pools.py",
+        "optional/fault_search/splitting.py",
         "optional/fault_search/made_up_members.py",
         "engines/virtual.py",
         "optional/fault_search/studies/rounds.py",

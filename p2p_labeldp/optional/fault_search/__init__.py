@@ -9,7 +9,6 @@ accidents.py       crashes and restarts parties in a long round
 pauses.py          suspends parties or cuts them off for minutes to hours, in a round with a grace period
 misbehaviour.py    what Byzantine peers and learners do
 splitting.py       what a learner does to make the reports of a cluster draw from different members
-false_pools.py     the pools and quorum certificates that such a learner sends
 made_up_members.py a Sybil attack by the learner, and the enrolments that stop it
 checks/            the invariants
 scenario.py        draws a round and its faults from a seed
