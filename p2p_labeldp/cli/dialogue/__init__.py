@@ -11,8 +11,7 @@ from that address is quoted, and the limits are the program's own. The peer's st
     own_folder        the person's key, ledger, enrolments and receipts
     earlier_answers   the person's names for their questions, and the choice of a label id
     typed_choices     finds the choice that a hurried person means
-    class_keys        the number or letter that selects each class
     public_answers    asks for the features
-    private_answer    asks for consent, and then for the label
+    private_answer    asks for consent, and then for the label, by the number or letter of its class
     participation     runs the peer in the round that was shown, and says how it has ended
 """
