@@ -19,6 +19,5 @@ Real rounds:
 Every command:
 
 - ``flattening``: gives Typer one parameter for each field of a dataclass of options
-- ``paths``: resolves the paths among the arguments
 - ``misplaced``: what to type in place of an unknown option; ``repeated``: warns of an option that is given twice
 """
