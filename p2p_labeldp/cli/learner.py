@@ -23,7 +23,7 @@ from p2p_labeldp.cli.options import dashboard as dashboards
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options import round_source
 from p2p_labeldp.cli.options.manifest_file import proposal_in
-from p2p_labeldp.cli.output import answers, next_commands, owner_instructions
+from p2p_labeldp.cli.output import answers, last_screen, owner_instructions
 from p2p_labeldp.cli.typed_lines import typed_lines
 from p2p_labeldp.cli.usage.learner import LearnerOptions
 from p2p_labeldp.config import Config
@@ -39,7 +39,7 @@ from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.updates.public_run import PublicRun
 from p2p_labeldp.randomness import secure
 from p2p_labeldp.reports import summary
-from p2p_labeldp.reports.terminal import layout, result_table
+from p2p_labeldp.reports.terminal import result_table
 from p2p_labeldp.results import result
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.runtime.address import Address, parse_place
@@ -236,14 +236,13 @@ def _signal_notice(options: LearnerOptions, what: str) -> str:
 
 
 def _show_result(options: LearnerOptions, found: result.Result) -> None:
-    """Prints the result with all details, because no second run could show them."""
     if options.as_json:
         for text in summary.unconverged(found):
             typer.echo(text, err=True)
         typer.echo(result.to_json(found))
     else:
-        sections = result_table.sections(found, verbose=True, title=options.configuration)
-        layout.show(sections if options.out is None else [*sections, next_commands.of_saved_run(options.out)])
+        verbose_answer = result_table.sections(found, verbose=True, title=options.configuration)
+        last_screen.show(result_table.sections(found), verbose_answer, options.out)
 
 
 def _answer_missing_peers(options: LearnerOptions, learner: _Learner[_LabelPlan], farewell: Farewell | None) -> None:

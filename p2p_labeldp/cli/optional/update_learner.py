@@ -8,7 +8,7 @@ from pathlib import Path
 import typer
 
 from p2p_labeldp.cli.options import exit_status as statuses
-from p2p_labeldp.cli.output import next_commands, owner_instructions, owner_limits
+from p2p_labeldp.cli.output import last_screen, owner_instructions, owner_limits
 from p2p_labeldp.cli.usage.learner import LearnerOptions
 from p2p_labeldp.data import datasets
 from p2p_labeldp.network.exits import Exit
@@ -17,7 +17,6 @@ from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.updates import deployed_learner, learner, saved_run, shared_result, statement, updates_table
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms
 from p2p_labeldp.optional.updates.public_run import PublicRun
-from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets import event_loop
@@ -56,8 +55,8 @@ def lead(
     if options.as_json:
         typer.echo(shared_result.to_json(done.result))
     else:
-        sections = updates_table.of_shared(done.result, verbose=True)  # a real run cannot be repeated for its details
-        layout.show(sections if out is None else [*sections, next_commands.of_saved_run(str(out.path))])
+        verbose_answer = updates_table.of_shared(done.result, verbose=True)
+        last_screen.show(updates_table.of_shared(done.result), verbose_answer, options.out)
     if setup.store is not None:
         setup.store.forget()
     if options.exit_status and not peers:

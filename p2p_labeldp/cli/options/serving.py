@@ -11,7 +11,6 @@ from p2p_labeldp.cli.output.logs import JsonLines, LogJson, OperatorPlace
 from p2p_labeldp.network.options import bind_of as bind_of
 from p2p_labeldp.network.options import load_peer_tls
 from p2p_labeldp.network.options import tls_of as tls_of
-from p2p_labeldp.user_io.wording import printable
 
 if TYPE_CHECKING:
     from p2p_labeldp.runtime.sockets.tls import Tls
@@ -74,10 +73,12 @@ class Serving:
 
     def say(self, line: str) -> None:
         """Writes a line of progress, or a warning, to stderr."""
+        from p2p_labeldp.reports.terminal import layout  # only now, because --help starts without it
+
         if self.log_json:
             JsonLines().say(line)
         elif not self.quiet or line.startswith("warning: "):
-            typer.echo(printable(line), err=True)
+            layout.say(line)
 
     @property
     def shows_progress(self) -> bool:

@@ -1,6 +1,6 @@
 """Printing and writing shared by several commands.
 
-- ``answers``: prints the results of ``account``, ``plan`` and ``audit``
+- ``answers``: prints the results of ``account``, ``plan`` and ``audit``; ``last_screen``: that of ``learner``
 - ``progress``: shows long steps on stderr; ``logs``: the JSON lines of a real party
 - ``streams``: keeps a command working if its output can no longer be written
 - ``new_file``: writes a file whose name the user has chosen

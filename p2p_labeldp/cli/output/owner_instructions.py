@@ -10,9 +10,6 @@ somebody forgot to change it.
 import json
 import re
 import shlex
-import shutil
-import sys
-import textwrap
 from collections.abc import Iterator
 from dataclasses import dataclass
 
@@ -27,10 +24,9 @@ from p2p_labeldp.experiment import PreparedRun
 from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.network import own_features
 from p2p_labeldp.protocol.round_parameters import RoundParameters
-from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.reports.terminal.layout import TO_COPY
 from p2p_labeldp.runtime.address import Address, format_place, is_loopback
 
-_TO_COPY = " " * 4  # begins a line that is pasted, and so is never wrapped
 _USUAL_PORT = 7801
 _MAX_DESCRIBED_NUMBERS = 4  # more columns of plain numbers share one line, so that the text fits on a screen
 _SPECIAL_IN_DOUBLE_QUOTES = re.compile(r'[$`!"“”„]|%\w|%.*%|\\(?!,)')
@@ -90,13 +86,8 @@ def for_labels(prepared: PreparedRun, learner: Address, *, has_tls: bool, least_
 
 
 def lines(joining: Joining) -> list[str]:
-    """Returns the lines to print. In a terminal, the sentences are wrapped between words."""
-    steps = _for_a_table(joining) if joining.data_set is None else _for_bundled_data(joining)
-    if not layout.is_terminal(sys.stderr):
-        return list(steps)
-    width = shutil.get_terminal_size().columns
-    wrapper = textwrap.TextWrapper(width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False)
-    return [line for step in steps for line in ([step] if step.startswith(_TO_COPY) else wrapper.wrap(step))]
+    """Returns the lines to print."""
+    return list(_for_a_table(joining) if joining.data_set is None else _for_bundled_data(joining))
 
 
 def _for_bundled_data(joining: Joining) -> Iterator[str]:
@@ -130,12 +121,12 @@ def _example(reading: TableReading) -> Iterator[str]:
         example = {"features": dict.fromkeys((column.name for column in reading.columns), BLANK), "label": BLANK}
         written = json.dumps(example, ensure_ascii=False)
         yield f"  Save this line as my.json, and replace each {BLANK} with your own value. Write null without quotes."
-        yield _TO_COPY + (written if written.isprintable() else json.dumps(example))
+        yield TO_COPY + (written if written.isprintable() else json.dumps(example))
         yield from _allowed_values(reading)
     else:
         count = len(reading.features)
         yield f"  The table is too wide to describe. Save this as my.json, with your {count:,} features as numbers:"
-        yield _TO_COPY + json.dumps({"features": [BLANK], "label": BLANK})
+        yield TO_COPY + json.dumps({"features": [BLANK], "label": BLANK})
     yield f"  The label, your answer for {quote(reading.label)}, is one of {quote_list(reading.classes)}."
 
 
@@ -188,7 +179,7 @@ def _key_and_command(joining: Joining, *, example: str, name: str) -> Iterator[s
 
 def _command(joining: Joining, arguments: str) -> str:
     """Returns a line to paste. For peers on this computer, it names the program in the way that works here."""
-    return f"{_TO_COPY}{next_commands.command_line([]) if joining.is_local else 'p2p-labeldp'} {arguments}"
+    return f"{TO_COPY}{next_commands.command_line([]) if joining.is_local else 'p2p-labeldp'} {arguments}"
 
 
 def _quote_for_any_shell(argument: str) -> str:

@@ -6,8 +6,8 @@ dashboard and the notebook show the same sections as HTML. These rules hold for 
 - A terminal gets lines of its own width, broken between words and with a hanging indent. A pipe gets the same content,
   with each paragraph on one line and without escape codes, so that ``grep`` finds a whole sentence.
 - People copy commands, options, addresses and ids, so these are never broken, even if they are wider than the terminal.
-- A cell of a table is never broken. A table that is too wide moves to the left. If that is not enough, long names get
-  lines of their own, or further columns continue in a second table.
+- A cell of a table is never broken. A table that is too wide moves to the left. If that is not enough, long names are
+  shortened or get lines of their own, or further columns continue in a second table.
 - Colour marks only a verdict, a warning or an error, and ``NO_COLOR`` turns it off.
 - All text is plain text. A class named ``[red]`` is no markup, and a control character becomes a question mark.
 
@@ -20,7 +20,7 @@ import os
 import re
 import sys
 import threading
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum
@@ -42,6 +42,8 @@ _BAR_WIDTH = 16
 _USUAL_WIDTH = 80
 _PLAUSIBLE_WIDTHS = range(20, 10_000)
 _HEIGHT = 25  # nothing depends on it, but Rich would otherwise read LINES
+_SCREEN_ROWS = 21  # of a terminal with 24; the prompt and the last lines of Compose need the others
+TO_COPY = " " * 4  # begins a line of progress that is pasted, and so is never wrapped
 _OPTION = r"""--[a-z][\w-]*(?: (?:'[^']*'|"[^"]*"|[^\s-]\S*))?"""
 _UNBROKEN = re.compile(rf"`[^`]{{1,120}}`|(?:p2p-labeldp(?: \w+){{1,2}} )?{_OPTION}(?: {_OPTION})*|\d (?:%|s\b)")
 """Words that stay on one line: code in backticks, a row of options with their values, and a number with its unit."""
@@ -83,12 +85,14 @@ class TextTable:
         headings: The names of the columns, if they have any.
         sides: ``<`` or ``>`` for the side to which each column is aligned. Further columns are aligned to the right.
         ends_in_text: Whether the last column has sentences, which may be broken between words.
+        short_names: Replace the names in the first column if the table is too wide.
     """
 
     rows: Sequence[Sequence[str]]
     headings: Sequence[str] = ()
     sides: str = "<"
     ends_in_text: bool = False
+    short_names: Mapping[str, str] | None = None
 
     def is_left(self, column: int) -> bool:
         """Returns whether a column is aligned to the left."""
@@ -161,6 +165,12 @@ def show(sections: Iterable[TextSection], file: IO[str] | None = None) -> None:
         print(text, file=file, flush=True)
 
 
+def fits_on_screen(sections: Iterable[TextSection]) -> bool:
+    """Returns whether a small terminal shows all that ``show`` prints of these sections. A pipe has room for any."""
+    width = _terminal_width(sys.stdout) if is_terminal(sys.stdout) else _width_of_container()
+    return width is None or len(as_text(sections, width=width).splitlines()) <= _SCREEN_ROWS
+
+
 def _width_of_container() -> int | None:
     """Returns ``COLUMNS`` in our images. Compose shows their output in a terminal that they cannot see."""
     columns = os.environ.get("COLUMNS", "") if os.environ.get("P2P_LABELDP_CONTAINER") else ""
@@ -175,16 +185,19 @@ def as_text(sections: Iterable[TextSection], *, width: int | None = None) -> str
 
 
 def say(message: str) -> None:
-    """Prints a note, a warning or an error to stderr. It begins with ``note:``, ``warning:`` or the program's name."""
-    if not is_terminal(sys.stderr):
-        if sys.stderr is not None:
-            sys.stderr.write(f"{_clean(message)}\n")  # one write, because threads share stderr
-            sys.stderr.flush()
-        return
+    """Prints progress to stderr, or a notice that begins with ``note:``, ``warning:`` or the program's name."""
     lead, _, rest = message.partition(" ")
     paragraph = Marked(_NOTICES[lead], lead, rest) if lead in _NOTICES else message
-    console = _console(sys.stderr)
-    _print(console, _paragraph_lines(paragraph, "", _SMALL_INDENT, console.width))
+    may_wrap = not message.startswith(TO_COPY)
+    if may_wrap and is_terminal(sys.stderr):
+        console = _console(sys.stderr)
+        _print(console, _paragraph_lines(paragraph, "", _SMALL_INDENT, console.width))
+    elif sys.stderr is not None:
+        text = _clean(message)
+        if may_wrap and (width := _width_of_container()) and _has_rich():
+            text = "\n".join(line.plain for line in _paragraph_lines(text, "", _SMALL_INDENT, width))
+        sys.stderr.write(f"{text}\n")  # one write, because threads share stderr
+        sys.stderr.flush()
 
 
 def draw_bar(text: str, share: float | None, seconds: float) -> None:
@@ -348,6 +361,9 @@ def _table_lines(table: TextTable, indent: int, width: int | None) -> Iterator[T
     rows = [list(map(_clean, row)) for row in (table.headings, *table.rows) if row]
     widths = [max(map(cell_len, column)) for column in zip(*rows, strict=True)]
     columns = range(len(widths))
+    if table.short_names and width is not None and _width_of(columns, widths) > width:
+        rows = [[table.short_names.get(name, name), *cells] for name, *cells in rows]
+        widths[0] = max(cell_len(row[0]) for row in rows)
 
     def aligned(row: Sequence[str], shown: Iterable[int], margin: int) -> str:
         cells = []

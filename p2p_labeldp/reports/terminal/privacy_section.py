@@ -13,7 +13,7 @@ from p2p_labeldp.reports import chances, privacy_answer
 from p2p_labeldp.reports.privacy_answer import Claims, Protection
 from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, TextTable, Tone, warning
 from p2p_labeldp.results import epsilon_scale
-from p2p_labeldp.results.adversaries import LEARNER, NAMES, name_of
+from p2p_labeldp.results.adversaries import LEARNER, NAMES, RULES, name_of
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.rounding import digits_up, places_up
@@ -30,6 +30,13 @@ PER_ROW = "per row"
 _IMPLIED = "* Rated by a later row, whose guarantee also holds against this party."
 _EVERYONE = "learner+all"
 _HEADINGS = ("a label is protected against the", "epsilon", "delta", "")
+_SHORT_NAMES = {  # of at most 38 letters, so that a row fits behind the prefix of `docker compose up`
+    RULES["malicious"].learner: "learner alone, even if malicious",
+    RULES["curious"].learner: "learner alone, if honest but curious",
+    NAMES[_EVERYONE]: "learner and any malicious members",
+    "learner and any number of malicious members": "learner and any malicious members",
+    "features and label are protected against": "a row is protected against",
+}
 
 
 def seeded(seed: int) -> Marked:
@@ -52,7 +59,7 @@ def rated_table(rows: Sequence[Sequence[str]], notes: Iterable[str] = (), headin
     if limit := privacy_answer.several_rows(notes):
         rows = [(*cells, re.sub("strong|moderate", PER_ROW, rating)) for *cells, rating in rows]
         remarks.append(Marked(Tone.WARNING, f"{limit.claim}:", f"{limit.reason}."))
-    return [TextTable(rows, (heading, *_HEADINGS[1:]), sides="<>><"), *remarks]
+    return [TextTable(rows, (heading, *_HEADINGS[1:]), sides="<>><", short_names=_SHORT_NAMES), *remarks]
 
 
 def _implied_rating(own: str, later_rows: Sequence[Sequence[str]]) -> str:

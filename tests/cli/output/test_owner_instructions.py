@@ -10,6 +10,7 @@ from support.rounds.round_setup import LEARNER_ADDRESS
 
 from p2p_labeldp import config, experiment
 from p2p_labeldp.cli import main
+from p2p_labeldp.cli.options.serving import Serving
 from p2p_labeldp.cli.output import owner_instructions, owner_limits, peer_ending
 from p2p_labeldp.cli.output.owner_instructions import Joining
 from p2p_labeldp.data.user_tables import TableReading
@@ -156,11 +157,16 @@ def test_a_table_that_cannot_be_described_gets_a_command_too(monkeypatch):
     assert peer_command(instructions())
 
 
-def test_a_terminal_gets_wrapped_sentences_and_a_whole_command(monkeypatch):
+@pytest.mark.parametrize("is_terminal", [True, False])
+def test_a_terminal_or_a_container_gets_wrapped_sentences_and_a_whole_command(monkeypatch, capsys, is_terminal):
     whole = peer_command(instructions())
-    monkeypatch.setattr(owner_instructions.layout, "is_terminal", lambda _: True)
+    monkeypatch.setattr("p2p_labeldp.reports.terminal.layout.is_terminal", lambda _: is_terminal)
+    monkeypatch.setenv("P2P_LABELDP_CONTAINER", "" if is_terminal else "1")
     monkeypatch.setenv("COLUMNS", "60")
-    lines = instructions()
+    for line in instructions():
+        Serving().say(line)
+    lines = capsys.readouterr().err.splitlines()
+    assert " ".join(lines).split() == " ".join(instructions()).split()
     assert peer_command(lines) == whole
     assert max(len(line) for line in lines if not line.startswith("    ")) <= 60
 
