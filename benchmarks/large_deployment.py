@@ -1,6 +1,7 @@
 """Duration and CPU time of a table's deployed round, beside the time of a bare signed request.
 
     python benchmarks/large_deployment.py TABLE --label COLUMN [--loopback [--against PYTHON]] [OPTIONS OF DEPLOY...]
+    python benchmarks/large_deployment.py --small [--against PYTHON] [--repeats 5]
 
 It needs Docker with Compose, the images that ``configs/deploy/build-image`` builds, and idle cores. It runs the
 commands of the guide: ``deploy compose``, ``up``, ``cp``, ``verify`` and ``predict``. The CPU time is that of all
@@ -12,6 +13,10 @@ With --loopback it needs only Linux, because the commands of the containers then
 of the options of ``deploy``, and the last line compares the CPU times.
 
 The exit status is 1 unless 99 % of the peers report, and 99 % knew their cluster by gossip.
+
+--small instead times 60 peers in four shards on loopback, from the start of the processes until the result is saved.
+The CPU time counts until all have exited. With --against the versions take turns, and the exit status is 1 if the
+median round needs more than 0.8 of the other's time or 1.05 of its CPU time. These are the targets against 0.10.0.
 """
 
 import argparse
@@ -25,6 +30,7 @@ import time
 from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
+from statistics import median
 from typing import NamedTuple
 
 import yaml
@@ -33,6 +39,10 @@ from lost_shard import LEARNER, Deployment, compose_program, cpu_seconds, deploy
 from p2p_labeldp.engines.phase_lengths import calls_among
 
 LEAST_SHARE = 0.99
+SMALL_PEERS = 60
+SMALL_ROUND = "breast-cancer", "--peers", str(SMALL_PEERS), "--shards", "4", "--cluster-size", "30"
+MOST_TIME_RATIO = 0.8
+MOST_CPU_RATIO = 1.05
 
 
 class Round(NamedTuple):
@@ -155,18 +165,62 @@ def measure(python: str, for_deploy: Sequence[str], *, loopback: bool) -> tuple[
     return cpu, min(reported, knew_cluster) >= LEAST_SHARE * peers
 
 
+def time_small_round(python: str) -> Round:
+    """Runs the small round. Its duration ends when ``result.json`` is written."""
+    with tempfile.TemporaryDirectory(prefix="p2p-small-deployment-") as scratch:
+        folder = Path(scratch, "round")
+        result = Path(scratch, "result", "result.json")
+        deploy(folder, SMALL_ROUND, python=python)
+        began = time.time()
+        whole = run_on_loopback(python, folder, result.parent)
+        seconds = result.stat().st_mtime - began
+        outcomes = json.loads(result.read_bytes())["outcomes"]
+    if outcomes.get("reported") != SMALL_PEERS:
+        sys.exit(f"{python}: not all peers reported: {outcomes}")
+    times = f"saved after {seconds:.1f} s, ended after {whole.seconds:.1f} s, {whole.cpu_seconds:.1f} s of CPU time"
+    print(f"{python}: {times}", flush=True)
+    return whole._replace(seconds=seconds)
+
+
+def compare_small_rounds(other_python: str | None, repeats: int) -> bool:
+    """Times the small round of this version and of the other, if there is one. Returns whether the targets are met."""
+    ours: list[Round] = []
+    theirs: list[Round] = []
+    versions = [(sys.executable, ours)]
+    if other_python:
+        versions.append((other_python, theirs))
+    for python, _ in versions:  # as an installation does; otherwise each process could compile the package again
+        output_of(python, "-P", "-c", "import compileall, p2p_labeldp; compileall.compile_dir(p2p_labeldp.__path__[0])")
+    for _ in range(repeats):
+        for python, rounds in versions:
+            rounds.append(time_small_round(python))
+    if not theirs:
+        return True
+    time_ratio = median(one.seconds for one in ours) / median(one.seconds for one in theirs)
+    cpu_ratio = median(one.cpu_seconds for one in ours) / median(one.cpu_seconds for one in theirs)
+    print(f"{time_ratio:.2f} of the other version's time until the saved result, and {cpu_ratio:.2f} of its CPU time")
+    return time_ratio <= MOST_TIME_RATIO and cpu_ratio <= MOST_CPU_RATIO
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("table")
-    parser.add_argument("--label", required=True, help="column of the labels")
+    parser.add_argument("table", nargs="?")
+    parser.add_argument("--label", help="column of the labels")
     parser.add_argument("--loopback", action="store_true", help="run processes instead of containers")
     parser.add_argument("--against", metavar="PYTHON", help="Python of the version to compare with")
+    parser.add_argument("--small", action="store_true", help="time a round of 60 peers instead of a table's")
+    parser.add_argument("--repeats", type=int, default=5, help="number of small rounds of each version")
     given, for_deploy = parser.parse_known_args()
+    other_python = str(Path(given.against).absolute()) if given.against else None
+    if given.small:
+        return int(not compare_small_rounds(other_python, given.repeats))
+    if not (given.table and given.label):
+        parser.error("give a TABLE and --label, or --small")
     if given.against and not given.loopback:
         parser.error("--against needs --loopback")
     table = [given.table, "--label", given.label]
-    if given.against:
-        other_cpu, _ = measure(str(Path(given.against).absolute()), table, loopback=True)
+    if other_python:
+        other_cpu, _ = measure(other_python, table, loopback=True)
     cpu, passed = measure(sys.executable, [*table, *for_deploy], loopback=given.loopback)
     if given.against:
         print(f"{cpu / other_cpu:.2f} of the CPU time of the other version's default round")

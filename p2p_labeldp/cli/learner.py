@@ -182,7 +182,6 @@ def _lead_round(
         statuses.end_stopped(options.serving.say)
     if learner.dashboard is not None:
         learner.dashboard.finished(done.result)
-    _show_result(options, done.result)
     if setup.store is not None:
         setup.store.forget()  # erases the stored round, but keeps the file
     return done, farewells[0] if farewells else None
@@ -190,6 +189,12 @@ def _lead_round(
 
 def _collect_and_train(options: LearnerOptions, learner: _Learner[_LabelPlan], prepared: PreparedRun) -> Run | None:
     """Runs the round, beside a console that lists who has joined. Returns None if a signal has interrupted it."""
+    shown: list[Run] = []  # gets at most one; a later signal only ends the wait for peers that lack their receipt
+
+    def show(done: Run) -> None:
+        _show_result(options, done.result)
+        shown.append(done)
+
     joined = Organiser(learner.dashboard)  # keeps track of who has joined
     setup = replace(learner.setup, watcher=joined)
     # Only a round with relaying can be started early, by typing "start".
@@ -208,11 +213,13 @@ def _collect_and_train(options: LearnerOptions, learner: _Learner[_LabelPlan], p
                 out=learner.directory,
                 how_to_end=options.how_to_end,
                 joined_text=console.joined_text,
+                on_result=show,
             )
 
         lead_with_console = partial(console.beside, lead)
         until_signal = learner.stopping.around(lead_with_console, cancel=options.is_interruptible)
-        return event_loop.run(until_signal)
+        event_loop.run(until_signal)
+    return shown[0] if shown else None
 
 
 def _announce_round(

@@ -31,7 +31,7 @@ from p2p_labeldp.runtime.sockets.http.client import Refused, reports_transit
 from p2p_labeldp.runtime.waiting import GONE_SECONDS, QUIET_SECONDS, idle_backoff
 
 RETRY_SECONDS = 0.5, 4.0  # initial and maximum retry interval; hundreds of peers can wait for a round
-RETRY_GROWTH = 2.0
+RETRY_GROWTH = 1.1  # small, so that a peer that has started just before its learner joins without a long pause
 FIRST_ANSWER_SECONDS = retries.silence(1)
 SILENT_SECONDS = 3.0  # time without a manifest after which the user is told the reason
 _NO_ROUND = "it has no round open"
@@ -100,13 +100,14 @@ async def fetch_manifest(
     state: bytes = b"",
     insist: bool = False,
     limits: FlipLimits | None = None,
+    starting_seconds: float = 0.0,
 ) -> ManifestReply:
     """Requests the manifest of the round, and retries with backoff until the learner sends it.
 
     ``host`` and ``port`` are where the peer with ``key`` can be reached. ``waiting`` is called once with the reason,
-    if there is no manifest after ``SILENT_SECONDS``. ``state``, ``insist`` and ``limits`` are those of ``GetManifest``.
-    A learner of version 0.5.0 cannot read the last, and one of 0.2.0 none of them, so it is asked again without. A peer
-    that is ``resuming`` its round backs off sooner.
+    if there is no manifest after the learner's ``starting_seconds`` and ``SILENT_SECONDS``. ``state``, ``insist`` and
+    ``limits`` are those of ``GetManifest``. A learner of version 0.5.0 cannot read the last, and one of 0.2.0 none of
+    them, so it is asked again without. A peer that is ``resuming`` its round backs off sooner.
 
     Raises:
         ClockSkew: The clocks of peer and learner differ too much.
@@ -124,7 +125,7 @@ async def fetch_manifest(
 
     def tell(why: str) -> None:
         nonlocal waiting
-        if waiting is not None and loop.time() - began >= SILENT_SECONDS:
+        if waiting is not None and loop.time() - began >= starting_seconds + SILENT_SECONDS:
             waiting(why)
             waiting = None
 

@@ -17,6 +17,7 @@ from p2p_labeldp.runtime.sockets.lossy_sender import LossySender
 from p2p_labeldp.runtime.sockets.shared_clock import NEVER_SECONDS
 
 CLOCK_RETRY_SECONDS = 10.0  # retry interval while the learner rejects requests because of clock skew
+STARTING_SECONDS = 12.0  # that a learner may need to start beside its peers, which is no reason for a warning
 
 
 async def wait_for_round(context: PeerContext, setup: PeerSetup, key: SigningKey) -> ManifestReply:
@@ -64,13 +65,14 @@ async def wait_for_update_run(context: PeerContext, setup: PollingPeer) -> Manif
 async def _fetch_manifest(
     context: PeerContext, setup: PeerSetup | PollingPeer, key: SigningKey, timeout_seconds: float, message: GetManifest
 ) -> ManifestReply:
+    request = structs.asdict(message)
     on_wait = setup.on_no_manifest if isinstance(setup, PeerSetup) else None
     if on_wait is None and setup.store is not None:  # peers of a local run do not log this
         on_wait = context.scout.waits
+        request["starting_seconds"] = STARTING_SECONDS
     until = time.monotonic() + timeout_seconds
     async with context.scout:
         seconds_left = max(until - time.monotonic(), min(timeout_seconds, FIRST_ANSWER_SECONDS))
-        request = structs.asdict(message)
         request["resuming"] = isinstance(setup, PeerSetup) and setup.is_in_a_round
         return await fetch_manifest(
             context.client, key, setup.learner, patience=seconds_left, waiting=on_wait, **request

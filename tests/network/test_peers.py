@@ -26,7 +26,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Answered, Asked, Ended, Flipped, Outcome, Reason, Rejected
 from p2p_labeldp.legacy.unused_learner_functions import serve
 from p2p_labeldp.network import learner as learner_process
-from p2p_labeldp.network import manifest_request, manifest_wait, peers
+from p2p_labeldp.network import manifest_wait, peers
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests
@@ -152,12 +152,13 @@ async def test_a_manifest_with_another_signer_is_refused_even_if_the_learner_sen
 
 
 @pytest.mark.parametrize("deployed", [True, False])
+@pytest.mark.parametrize(("seconds", "is_starting"), [(10.0, True), (30.0, False)])
 @on_own_clock
-async def test_peers_log_once_that_the_learner_is_not_reachable(tmp_path, monkeypatch, caplog, deployed):
-    """Peers of a local run do not log this."""
-    monkeypatch.setattr(manifest_request, "SILENT_SECONDS", 0.0)
-    monkeypatch.setattr(manifest_request, "RETRY_SECONDS", (0.01, 0.01))
-    monkeypatch.setattr(peers, "PATIENCE_SECONDS", 0.1)
+async def test_peers_log_once_that_the_learner_is_not_reachable(
+    tmp_path, monkeypatch, caplog, deployed, seconds, is_starting
+):
+    """Peers of a local run do not log this, and nobody does while the learner may still be starting."""
+    monkeypatch.setattr(peers, "PATIENCE_SECONDS", seconds)
     nobody, *ports = free_ports(4)
     ends = []
     with ExitStack() as keep:
@@ -165,7 +166,7 @@ async def test_peers_log_once_that_the_learner_is_not_reachable(tmp_path, monkey
         await run_peers(three, lambda event: ends.append(event) if isinstance(event, Ended) else None)
     assert [end.outcome for end in ends] == [Outcome.UNREACHABLE] * 3
     said = [record.getMessage() for record in caplog.records if record.levelname == "WARNING"]
-    assert len(said) == deployed
+    assert len(said) == (deployed and not is_starting)
     assert all(f"127.0.0.1:{nobody} can't be reached" in one for one in said)
 
 

@@ -3,6 +3,7 @@
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.reports.terminal.layout import Bullets, TextSection
+from p2p_labeldp.reports.terminal.result_table import ADVICE
 
 
 def show(answer: list[TextSection], verbose_answer: list[TextSection], out: str | None) -> None:
@@ -18,5 +19,9 @@ def show(answer: list[TextSection], verbose_answer: list[TextSection], out: str 
     elif layout.fits_on_screen(answer):
         ending = [*next_steps, *answer]
     else:  # without titles, it needs no margin and no empty rows
+        if ADVICE in parts:
+            place = parts.index(ADVICE)
+            details += parts[place : place + 2]  # the heading and its list
+            del parts[place : place + 2]
         ending = [*next_steps, TextSection("", parts)]
     layout.show([TextSection("Details", details), *ending])

@@ -6,8 +6,8 @@ import asyncio
 import logging
 import tempfile
 import time
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -55,6 +55,7 @@ async def lead(
     warn: Callable[[str], None] | None = None,
     how_to_end: str = "stop the learner",
     joined_text: Callable[[], str | None] = lambda: None,
+    on_result: Callable[[Run], None] = lambda _done: None,
 ) -> Run:
     """Opens one round as the learner of a deployment, waits for its end, and trains on what was reported.
 
@@ -72,6 +73,7 @@ async def lead(
             are not merged. By default ``say`` does.
         how_to_end: Tells the operator in those lines what ends the round.
         joined_text: Returns who has joined, for the lines of progress; or None if their number is enough.
+        on_result: Gets the run once it is saved. The learner may then still linger, to repeat lost receipts.
 
     Raises:
         ConfigurationError: The configuration or the state file does not allow a round; none was opened.
@@ -103,19 +105,22 @@ async def lead(
     progress.playing(peers=0, clusters=len(prepared.sizes), engine="processes", pace=real_pace)
     columns = public_round.reading_of(prepared).columns
     announcing = replace(setup, columns=columns, announce=partial(opening.announce, say=say, warn=warn))
+    listener = _Listener(parameters, announcing, say, progress, status, kept)
     try:
-        collected = await _Listener(parameters, announcing, say, progress, status, kept).collect_reports(stopped)
+        async with listener.collect_reports(stopped) as (collected, events):
+            await so_far.wait_until_saved()
+            status.report_merging()
+            say(f"the round is over; reports: {len(collected.reports):,}; training and computing the guarantee")
+            progress.learning()
+            done = await asyncio.to_thread(train, collected, events)
+            _warn_of_unlikely_rows(prepared, collected, done, say)
+            if out is not None and setup.store is not None:
+                await asyncio.to_thread(save_run, done, out)
+            elif out is not None:
+                await _save_with_retries(done, out, stopped)
+            on_result(done)
     finally:
         await so_far.wait_until_saved()
-    status.report_merging()
-    say(f"the round is over; reports: {len(collected.reports):,}; training and computing the guarantee")
-    progress.learning()
-    done = await asyncio.to_thread(train, collected, kept.events)
-    _warn_of_unlikely_rows(prepared, collected, done, say)
-    if out is not None and setup.store is not None:
-        await asyncio.to_thread(save_run, done, out)
-    elif out is not None:
-        await _save_with_retries(done, out, stopped)
     return done
 
 
@@ -186,18 +191,33 @@ class _Listener:
     status: LearnerStatus
     kept: KeptEvents
 
-    async def collect_reports(self, stopped: asyncio.Event) -> Collected:
+    @asynccontextmanager
+    async def collect_reports(self, stopped: asyncio.Event) -> AsyncIterator[tuple[Collected, list[Event]]]:
+        """Yields the reports and the events as soon as they are final. The learner can linger beside the block."""
+        early: asyncio.Future[tuple[Collected, list[Event]]] = asyncio.Future()
+
+        def finish_early(collected: Collected, last_events: list[Event]) -> None:
+            early.set_result((collected, [*self.kept.events, *last_events]))
+
         async def planned() -> RoundParameters:
             return self.parameters
 
         linger = learner.LINGER_SECONDS if self.setup.linger is None else self.setup.linger
         sink = partial(self._on_event, refusals=LimitedLog(self.say))
         listening = replace(self.setup, sink=sink, retold=self._remember, linger=linger, watcher=self.status)
+        listening = replace(listening, on_all_reports=finish_early)
+        running = asyncio.create_task(learner.run_learner(planned, listening, stopped))
         following = asyncio.create_task(self.status.report_periodically())
         try:
-            return await learner.run_learner(planned, listening, stopped)
-        finally:
+            await asyncio.wait([early, running], return_when=asyncio.FIRST_COMPLETED)
             following.cancel()
+            yield early.result() if early.done() else (running.result(), self.kept.events)
+        except asyncio.CancelledError:
+            following.cancel()
+            running.cancel()
+            raise
+        finally:
+            await running  # peers need their receipts even if the result cannot be saved or printed
 
     def _remember(self, event: Event) -> None:
         self.kept.add(event)

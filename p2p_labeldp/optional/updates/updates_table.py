@@ -83,7 +83,7 @@ def _shared_model(result: SharedResult, reader: Reader, *, verbose: bool) -> Ite
     else:
         yield result_table.rated(verdict, f"The accuracy is {result.accuracy:.3f}.")
     if verdict is not None and verdict.advice:
-        yield from ("What would help:", Bullets(list(map(reader, verdict.advice))))
+        yield from (result_table.ADVICE, Bullets(list(map(reader, verdict.advice))))
     if verbose:
         yield _about_model(result.model, result.dimension, result.parameters_digest)
 

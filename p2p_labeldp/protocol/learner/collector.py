@@ -148,6 +148,7 @@ class Collector(StateMachine):
             self, opened=opened, keys=keys, signer=self._signer, pools=self._pools, stragglers=self._stragglers
         )
         self.early_start = self._joining.early_start
+        self.survey = self._joining.survey
 
         # State of the parts, which only they change
         self.rosters = self._signer.rosters
@@ -331,7 +332,7 @@ class Collector(StateMachine):
         """Ends the round, keeping the accepted reports. Drops the round's key, so no more can be decrypted."""
         if self.state is CollectorState.ENDED:
             return
-        self._joining.survey.close(now)
+        self.survey.close(now)
         self._mark_closed(now)
         for event in self.summarize_clusters(now):
             self.persist(event)
@@ -416,9 +417,8 @@ class Collector(StateMachine):
 
     def find_progress(self, now: float) -> PhaseProgress | None:
         """Returns how far the long work of this phase is, for the operator; None if there is none."""
-        survey = self._joining.survey
-        if self.state is CollectorState.GATHERING and survey.began is not None:
-            return PhaseProgress("gossip", *survey.finished_clusters)
+        if self.state is CollectorState.GATHERING and self.survey.began is not None:
+            return PhaseProgress("gossip", *self.survey.finished_clusters)
         return self._pools.find_progress(now)
 
     def find_blocking_members(self, now: float) -> dict[int, list[bytes]]:

@@ -18,6 +18,7 @@ from p2p_labeldp.user_io.wording import counted, printable
 
 SEEDED = "seeded run: no privacy for these labels"
 UNVERIFIED = "the data set differs from the published one"
+ADVICE = "What would help:"
 MOST_CLUSTERS = 9  # that are listed one by one
 _TONES = {Usefulness.USEFUL: Tone.GOOD, Usefulness.HARDLY: Tone.WARNING, Usefulness.NONE: Tone.BAD}
 
@@ -186,7 +187,7 @@ def _model(result: Result, reader: Reader, *, verbose: bool) -> Iterator[Part]:
         # The advice on each other mechanism is long, and `compare` tries them all.
         advice = [text for text in verdict.advice if verbose or not text.startswith("--mechanism")]
         if advice:
-            yield from ("What would help:", Bullets(advice if reader is str else verdict.without_options(advice)))
+            yield from (ADVICE, Bullets(advice if reader is str else verdict.without_options(advice)))
 
 
 def _accuracy(result: Result, *, verbose: bool) -> str:

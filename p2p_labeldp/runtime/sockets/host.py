@@ -137,7 +137,7 @@ class Host:
         self._clock = clock
         self._key = key
         self._client = client
-        self._real_client = client.client if isinstance(client, LossySender) else client
+        self.real_client = client.client if isinstance(client, LossySender) else client
         self._sink = sink
         self._store = store
 
@@ -339,8 +339,8 @@ class Host:
 
     def _update_queue_quota(self, machine: StateMachine) -> None:
         """Applies backpressure (``runtime.outgoing``). The simulated clock needs none, as it waits for all requests."""
-        if self._clock is None and reports_transit(self._real_client) and isinstance(machine, StateMachine):
-            machine.queue_quota = self._real_client.queue_quota
+        if self._clock is None and reports_transit(self.real_client) and isinstance(machine, StateMachine):
+            machine.queue_quota = self.real_client.queue_quota
 
     def _report_move(self, machine: StateMachine, send_id: int, transit: Transit) -> None:
         if self._fatal_error is None:

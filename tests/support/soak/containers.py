@@ -17,6 +17,7 @@ import io
 import json
 import os
 import random
+import re
 import shutil
 import signal
 import sqlite3
@@ -214,7 +215,8 @@ class Deployment:
     def log(self, service: str) -> str:
         """Returns what a service has written to standard error, in all its starts."""
         command = ["docker", "logs", self.container(service)]
-        return subprocess.run(command, capture_output=True, text=True, check=True).stderr
+        wrapped = subprocess.run(command, capture_output=True, text=True, check=True).stderr
+        return re.sub(r"\n  (?! *\d+ s  )", " ", wrapped)  # an indented row goes on, unless it begins with a time
 
     def inflict(self, fault: Fault, *, back: bool) -> None:
         """Starts or ends a fault."""
