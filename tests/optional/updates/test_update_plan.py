@@ -99,7 +99,7 @@ def test_pods_of_peers_have_lasting_storage_and_no_port(capsys):
 def test_the_printed_wait_outlasts_the_longest_run(capsys):
     slow = ["--set", "updates.round_seconds=3600"]
     assert main(["deploy", "k8s", *TABLE, *slow]) == 0
-    minutes = re.search(r"--timeout=(\d+)m --for=\S+ job/", capsys.readouterr().out)[1]
+    minutes = re.search(r"--timeout=(\d+)m --for=\S+ job ", capsys.readouterr().out)[1]
     assert int(minutes) > 21 * 60  # twenty rounds, and one more to hand out the model
 
 
