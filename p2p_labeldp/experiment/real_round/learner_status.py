@@ -21,14 +21,8 @@ from p2p_labeldp.protocol.learner.state import PhaseProgress
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import NOWHERE, Address, authority
-from p2p_labeldp.user_io.wording import (
-    MOST_SILENT_SECONDS,
-    SECONDS_BETWEEN_LOOKS,
-    StatusLine,
-    clock_time,
-    counted,
-    duration,
-)
+from p2p_labeldp.user_io import wording
+from p2p_labeldp.user_io.wording import StatusLine, clock_time, counted, duration
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.peer_context import HostWatcher
@@ -108,7 +102,7 @@ class LearnerStatus:
     async def report_periodically(self) -> None:
         """Reports the state of the round at intervals, until it is cancelled."""
         while True:
-            await asyncio.sleep(SECONDS_BETWEEN_LOOKS)
+            await asyncio.sleep(wording.SECONDS_BETWEEN_LOOKS)
             if self._host is not None and self._host.unready is None:
                 machine = self._host.machine
                 progress = machine.find_progress(self._host.now) if isinstance(machine, Collector) else None
@@ -155,7 +149,7 @@ class LearnerStatus:
 
     def _longest_silence(self, unchanged_seconds: float) -> float:
         if not self._patience or unchanged_seconds <= waiting.SLOW_SECONDS:
-            return MOST_SILENT_SECONDS
+            return wording.MOST_SILENT_SECONDS
         return _WAITING_LINE_SECONDS if unchanged_seconds <= _LONG_WAIT_SECONDS else waiting.GONE_SECONDS
 
     def report_waits(self, collector: Collector, now: float) -> None:
