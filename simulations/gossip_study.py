@@ -173,7 +173,7 @@ class World:
             if share == 1.0:
                 rounds = now
                 break
-        exchanges = [event for event in self._network.facts if isinstance(event, Exchanged)]
+        exchanges = [event for event in self._network.events if isinstance(event, Exchanged)]
         sent = sum(event.sent + event.received for event in exchanges) / self.cell.peers
         record = sum(self._record_bytes) / len(self._record_bytes)
         return Run(
