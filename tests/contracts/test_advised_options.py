@@ -59,7 +59,7 @@ EXCEPTIONS = {
         ("optional.nodes.node_checks.build_codec", "tag=", ANYONE),
     ],
     "it is part of the next command": [
-        ("cli.output.next_commands.with_kubernetes", "--for --ignore-errors --timeout", "deploy"),
+        ("cli.output.next_commands.with_kubernetes", "--for --ignore-errors --tail --timeout", "deploy"),
         ("cli.output.next_commands._publishing", "--build-arg", "deploy"),
         ("data.datasets.local_files._how_to_get", "--data-dir", ANYONE),
         ("data.user_tables.ready_command.ready_command", "--epsilon", "look"),
