@@ -9,15 +9,11 @@ page and ``verify`` all take their words from it, and therefore cannot make diff
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from p2p_labeldp.events import Adversary, Guaranteed
 from p2p_labeldp.results.adversaries import NO_OWN_MEMBERS, RuleClaims, rule_of, weakest
 from p2p_labeldp.user_io.wording import counted
-
-if TYPE_CHECKING:
-    from p2p_labeldp.results.result import ClusterResult
-    from p2p_labeldp.results.statement.content import StatedCluster
 
 MASKED_SUM = "This round is a masked sum, not an exchange of flipped labels."
 _OPEN = (
@@ -122,9 +118,20 @@ def about_letters(accepted: Guaranteed) -> Iterator[str]:
         )
 
 
-def of_clusters(
-    clusters: "Sequence[ClusterResult | StatedCluster]", *, open_to_all: bool | None, exchange: bool
-) -> PeerGuarantee | None:
+class _Cluster(Protocol):
+    """What a result and a signed statement say about a cluster."""
+
+    @property
+    def epsilon(self) -> float: ...
+    @property
+    def delta(self) -> float: ...
+    @property
+    def local_epsilon(self) -> float: ...
+    @property
+    def adversary(self) -> Adversary | None: ...
+
+
+def of_clusters(clusters: Sequence[_Cluster], *, open_to_all: bool | None, exchange: bool) -> PeerGuarantee | None:
     """Returns what holds for every peer of these clusters; None if there are none."""
     if not clusters:
         return None

@@ -15,7 +15,7 @@ preset ``open``, the peers have no enrolments and nothing else goes wrong, so ev
 import random
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, TypeGuard, cast
+from typing import TypeGuard, cast
 
 import msgspec
 
@@ -23,7 +23,7 @@ from p2p_labeldp.crypto.keys import KeyRing, MemberKeys
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.engines.virtual import transparent_keys
 from p2p_labeldp.network.peer_setup import PeerSetup
-from p2p_labeldp.optional.fault_search.misbehaviour import change_replies
+from p2p_labeldp.optional.fault_search.misbehaviour import VisibleRound, change_replies
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
@@ -32,9 +32,6 @@ from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.runtime.virtual.faults import LEARNER, AnyFault, Lie
-
-if TYPE_CHECKING:
-    from p2p_labeldp.optional.fault_search.scenario_run import ScenarioRun
 
 MADE_UP_MEMBERS = "made_up_members"
 OPENS_THE_ROUND = "opens_the_round"
@@ -84,14 +81,14 @@ def _with_enrolment_key(local: LocalRound, enrolment_key: bytes | None) -> Local
     return replace(local, terms=msgspec.structs.replace(local.terms, enrolment_key=enrolment_key))
 
 
-def arrange(run: "ScenarioRun", lies: Sequence[str], seed: int) -> None:
+def arrange(run: VisibleRound, lies: Sequence[str], seed: int) -> None:
     """Prepares the learner's attacks before the round starts."""
     if lies:
         _InventingLearner(run, random.Random(f"{seed} made-up members")).arrange()  # noqa: S311  replayable
 
 
 class _InventingLearner:
-    def __init__(self, run: "ScenarioRun", rng: random.Random) -> None:
+    def __init__(self, run: VisibleRound, rng: random.Random) -> None:
         self._run = run
         self._keys = run.cast.learner_keys
         self._opened = run.cast.opened

@@ -24,14 +24,17 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, cast
+from typing import Protocol, cast
 
 import msgspec
 
 from p2p_labeldp.crypto.keys import MemberKeys
+from p2p_labeldp.engines.interface import LocalRound
+from p2p_labeldp.engines.virtual import Cast
 from p2p_labeldp.protocol import pool, report
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
+from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.messages import (
     DIGEST_BYTES,
     Answer,
@@ -56,10 +59,7 @@ from p2p_labeldp.protocol.messages import (
 from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.runtime.virtual.faults import LEARNER, STRANGER, Lie
-from p2p_labeldp.runtime.virtual.network import Tamper
-
-if TYPE_CHECKING:
-    from p2p_labeldp.optional.fault_search.scenario_run import ScenarioRun
+from p2p_labeldp.runtime.virtual.network import Tamper, VirtualNetwork
 
 OF_PEERS = (
     "equivocates",
@@ -76,7 +76,26 @@ OF_THE_LEARNER = ("false_receipts", "weak_roster", "short_roster")
 FLOOD = 200
 
 
-def arrange(play: ScenarioRun, lie: Lie, rng: random.Random) -> None:
+class VisibleRound(Protocol):
+    """The parts of a simulated round that a Byzantine party can see and use."""
+
+    study: LocalRound
+    cast: Cast
+    network: VirtualNetwork
+    overheard: list[tuple[bytes, AnyMessage]]
+
+    @property
+    def collector(self) -> Collector:
+        """The state machine of the learner."""
+
+    def set_clock(self, peer: int, ahead: float) -> None:
+        """Makes the learner tell a peer a time that is ``ahead`` by some seconds, whenever the peer starts."""
+
+    def restart(self, peer: int, *, away: float, erase: bool = False) -> None:
+        """Crashes a running peer, and starts it again after ``away`` seconds. With ``erase`` it loses its state."""
+
+
+def arrange(play: VisibleRound, lie: Lie, rng: random.Random) -> None:
     """Prepares the misbehaviour of one party before the round starts."""
     if lie.party == LEARNER:
         change_replies(play, play.cast.learner.peer_id, partial(_LEARNER[lie.how], play))
@@ -85,7 +104,7 @@ def arrange(play: ScenarioRun, lie: Lie, rng: random.Random) -> None:
     getattr(malicious, lie.how)()
 
 
-def change_replies(run: ScenarioRun, party: bytes, tamper: Tamper) -> None:
+def change_replies(run: VisibleRound, party: bytes, tamper: Tamper) -> None:
     """Lets ``tamper`` change the replies of a party, after any earlier changes."""
     before = run.network.tampers.get(party)
 
@@ -96,7 +115,7 @@ def change_replies(run: ScenarioRun, party: bytes, tamper: Tamper) -> None:
 
 
 class _MaliciousPeer:
-    def __init__(self, run: ScenarioRun, party: int, rng: random.Random) -> None:
+    def __init__(self, run: VisibleRound, party: int, rng: random.Random) -> None:
         self.run = run
         self.rng = rng
         self.keys = run.cast.stranger if party == STRANGER else run.cast.rings[party]
@@ -280,7 +299,7 @@ class _MaliciousPeer:
         self._schedule(4, self.ends.closing, self.ends.report, self._report)
 
 
-def _false_receipts(run: ScenarioRun, message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:
+def _false_receipts(run: VisibleRound, message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:
     """Replies to a report with a valid receipt for another report."""
     if not isinstance(message, Report):
         return reply
@@ -288,7 +307,7 @@ def _false_receipts(run: ScenarioRun, message: AnyMessage, sender: bytes, reply:
     return Receipt(report.sign_receipt(other, sender, keys=run.cast.learner_keys))
 
 
-def _alter_roster_reply(run: ScenarioRun, reply: Message | None, **changes: object) -> Message | None:
+def _alter_roster_reply(run: VisibleRound, reply: Message | None, **changes: object) -> Message | None:
     if not isinstance(reply, RosterReply):
         return reply
     roster = rosters.reopen(reply.roster, keys=run.cast.learner_keys).roster
@@ -296,14 +315,14 @@ def _alter_roster_reply(run: ScenarioRun, reply: Message | None, **changes: obje
     return RosterReply(run.cast.learner_keys.sign(rosters.KIND, msgspec.msgpack.encode(changed)), reply.proofs)
 
 
-def _weak_roster(run: ScenarioRun, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
+def _weak_roster(run: VisibleRound, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
     fixed = run.study.terms.flip_probability
     if fixed is None:  # masked counts
         return _alter_roster_reply(run, reply, holding_minimum=1)
     return _alter_roster_reply(run, reply, flip_probability=fixed / 2)
 
 
-def _short_roster(run: ScenarioRun, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
+def _short_roster(run: VisibleRound, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
     if not isinstance(reply, RosterReply):
         return reply
     members = rosters.reopen(reply.roster, keys=run.cast.learner_keys).roster.members[DIGEST_BYTES:]

@@ -51,10 +51,7 @@ BUGS = LabelDPError, ArithmeticError, AssertionError, AttributeError, LookupErro
 
 
 class ScenarioRun:
-    """Simulates a scenario. It is also the network's ``FaultWatcher``, and records data for the invariant checks.
-
-    A Byzantine party can see and use its public attributes, ``set_clock`` and ``restart``.
-    """
+    """Simulates a scenario. It is also the network's ``FaultWatcher``, and records data for the invariant checks."""
 
     def __init__(self, scenario: Scenario) -> None:
         self._splitting = [fault.how for fault in scenario.faults if splitting.is_splitting(fault)]

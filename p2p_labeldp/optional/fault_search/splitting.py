@@ -30,14 +30,14 @@ import random
 from collections import Counter
 from collections.abc import Collection, Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, TypeGuard
+from typing import TypeGuard
 
 import msgspec
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.engines.virtual import transparent_keys
-from p2p_labeldp.optional.fault_search.misbehaviour import change_replies
+from p2p_labeldp.optional.fault_search.misbehaviour import VisibleRound, change_replies
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.messages import (
@@ -61,9 +61,6 @@ from p2p_labeldp.protocol.messages import (
 )
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.runtime.virtual.faults import LEARNER, AnyFault, Lie
-
-if TYPE_CHECKING:
-    from p2p_labeldp.optional.fault_search.scenario_run import ScenarioRun
 
 UNDER_EVERY_RULE = ("wrong_clocks", "blocks", "echoes", "restarts", "other_rosters", "other_encodings")
 ERASES_STATE = "erases_state"  # only a roster against a malicious learner lists the ids of the members' states
@@ -96,14 +93,14 @@ def as_opened(local: LocalRound, lies: Sequence[str]) -> LocalRound:
     return replace(local, terms=msgspec.structs.replace(local.terms, deadlines=chosen))
 
 
-def arrange(run: "ScenarioRun", lies: Sequence[str], seed: int) -> None:
+def arrange(run: VisibleRound, lies: Sequence[str], seed: int) -> None:
     """Prepares the learner's attacks before the round starts."""
     if lies:
         _SplittingLearner(run, lies, seed).arrange()
 
 
 class _SplittingLearner:
-    def __init__(self, run: "ScenarioRun", lies: Sequence[str], seed: int) -> None:
+    def __init__(self, run: VisibleRound, lies: Sequence[str], seed: int) -> None:
         self._run = run
         self._lies = lies
         self._seed = seed

@@ -25,7 +25,7 @@ replay and tampering. This one gets the messages of the state machines, so it ca
 import random
 from collections import defaultdict
 from collections.abc import Collection
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 import msgspec
 
@@ -46,9 +46,7 @@ from p2p_labeldp.protocol.messages import (
     SiteReports,
 )
 from p2p_labeldp.runtime.virtual.faults import LEARNER, STRANGER
-
-if TYPE_CHECKING:
-    from p2p_labeldp.optional.fault_search.studies.run import StudyRun
+from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 _TAKES_OVER = (*ABOUT_VOTES, "other_encodings", "erases_state")  # attacks in which the learner answers all polls itself
 _PATIENCE_SECONDS = 5.0  # for which it waits until a site has reached its pool
@@ -56,10 +54,27 @@ _REPLAYED_SHARE = 0.3
 _ALTERED_SHARE = 0.2
 
 
+class RunningStudy(Protocol):
+    """The running study, as far as the attacks use it."""
+
+    network: VirtualNetwork
+    clocks: dict[int, float]
+    encodings: dict[int, int]
+
+    def round_of(self, site: int) -> tuple[SimulatedRound, SiteRosters]:
+        """Returns the round that a site is in, with the rosters that it was given."""
+
+    def restart(self, site: int, *, erase: bool = False) -> None:
+        """Crashes a site, and starts it again a moment later. With ``erase`` it loses its log."""
+
+    def open_round(self, *, for_all: bool = False) -> None:
+        """Opens a round for the waiting sites, or also for those that are in a round."""
+
+
 class Lies:
     """Sets up the attacks with these ``names`` in a study of so many ``sites``."""
 
-    def __init__(self, study: "StudyRun", names: Collection[str], rng: random.Random, *, sites: int) -> None:
+    def __init__(self, study: RunningStudy, names: Collection[str], rng: random.Random, *, sites: int) -> None:
         self._study = study
         self._names = names
         self._rng = rng
