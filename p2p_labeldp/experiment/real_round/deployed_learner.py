@@ -209,7 +209,7 @@ class _Listener:
         running = asyncio.create_task(learner.run_learner(planned, listening, stopped))
         following = asyncio.create_task(self.status.report_periodically())
         try:
-            await asyncio.wait([early, running], return_when=asyncio.FIRST_COMPLETED)
+            await asyncio.wait((early, running), return_when=asyncio.FIRST_COMPLETED)
             following.cancel()
             yield early.result() if early.done() else (running.result(), self.kept.events)
         except asyncio.CancelledError:
