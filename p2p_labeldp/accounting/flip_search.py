@@ -35,13 +35,7 @@ BISECT = 12  # secant steps for one pool, after which the search bisects
 
 @takes_flags("late_members", "pool")
 def least_flips(
-    size: Ints,
-    holding: Ints,
-    *,
-    delta: Floats,
-    epsilon: float,
-    most: Floats,
-    rule: Rule = Rule.VERSION_0_2,
+    size: Ints, holding: Ints, *, delta: Floats, epsilon: float, most: Floats, rule: Rule = Rule.VERSION_0_2
 ) -> Floats:
     """Returns, for each roster, the smallest flip probability that meets (``epsilon``, ``delta``) against the learner.
 

@@ -36,12 +36,7 @@ MANY_ROUNDS = 200  # from here on, one bound for all true labels is composed: fa
 
 
 def fresh_rounds_epsilon(
-    *,
-    cluster_size: int,
-    flip_probability: float,
-    rounds: int,
-    delta: float,
-    reports: int | None = None,
+    *, cluster_size: int, flip_probability: float, rounds: int, delta: float, reports: int | None = None
 ) -> float:
     """Returns the smallest eps of R ``rounds`` with fresh flips and draws, for the worst labels, rounded up.
 

@@ -16,11 +16,7 @@ CHUNK = 1000  # rounds at a time
 
 
 def audit_count(
-    draw: Callable[[int, int], Array],
-    *,
-    trials: int,
-    delta: float = 0.0,
-    confidence: float = CONFIDENCE,
+    draw: Callable[[int, int], Array], *, trials: int, delta: float = 0.0, confidence: float = CONFIDENCE
 ) -> LowerBound:
     """Returns a lower bound on the epsilon of a noisy count.
 

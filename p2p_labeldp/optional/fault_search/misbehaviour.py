@@ -61,16 +61,7 @@ from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.runtime.virtual.faults import LEARNER, STRANGER, Lie
 from p2p_labeldp.runtime.virtual.network import Tamper, VirtualNetwork
 
-OF_PEERS = (
-    "equivocates",
-    "stale",
-    "garbage",
-    "floods",
-    "silent",
-    "double_asks",
-    "double_reports",
-    "replays",
-)
+OF_PEERS = ("equivocates", "stale", "garbage", "floods", "silent", "double_asks", "double_reports", "replays")
 OF_STRANGERS = ("stranger",)
 OF_THE_LEARNER = ("false_receipts", "weak_roster", "short_roster")
 FLOOD = 200
