@@ -40,7 +40,7 @@ from p2p_labeldp.experiment.real_round import deployed_learner, learner_start, p
 from p2p_labeldp.experiment.real_round.organiser import Organiser
 from p2p_labeldp.experiment.real_round.public_round import PublicRound
 from p2p_labeldp.network import key_state, options
-from p2p_labeldp.network.learner import Farewell, LearnerSetup, pending_manifest_envelope, signed_manifest
+from p2p_labeldp.network.collector_host import Farewell, LearnerSetup, pending_manifest_envelope, signed_manifest
 from p2p_labeldp.optional.updates import deployed_learner as update_learner
 from p2p_labeldp.optional.updates import public_run
 from p2p_labeldp.optional.updates.public_rows import PublicRows

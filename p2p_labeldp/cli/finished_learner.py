@@ -25,7 +25,7 @@ from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.experiment import preparation
 from p2p_labeldp.experiment.real_round import learner_start, public_round, tolerated_colluders
-from p2p_labeldp.network.learner import Farewell, LearnerSetup
+from p2p_labeldp.network.collector_host import Farewell, LearnerSetup
 from p2p_labeldp.optional.updates.protocol.manifest import open_federation
 from p2p_labeldp.optional.updates.public_run import PublicRun
 from p2p_labeldp.protocol import manifest as manifests

@@ -33,7 +33,7 @@ from p2p_labeldp.experiment import PreparedRun, Run
 from p2p_labeldp.experiment.real_round import deployed_learner, learner_start
 from p2p_labeldp.experiment.real_round.organiser import Organiser
 from p2p_labeldp.experiment.real_round.public_round import PublicRound
-from p2p_labeldp.network.learner import Farewell, LearnerSetup, pending_manifest_envelope, signed_manifest
+from p2p_labeldp.network.collector_host import Farewell, LearnerSetup, pending_manifest_envelope, signed_manifest
 from p2p_labeldp.network.options import bind_of, keys_in
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.updates.public_run import PublicRun

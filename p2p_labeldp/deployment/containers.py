@@ -7,7 +7,7 @@ from p2p_labeldp.deployment import duration, needs
 from p2p_labeldp.deployment.shard import Shard
 from p2p_labeldp.deployment.shard_losses import ShardLosses
 from p2p_labeldp.experiment.real_round import public_round
-from p2p_labeldp.network.learner import MAX_CONNECTIONS
+from p2p_labeldp.network.collector_host import MAX_CONNECTIONS
 from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 

@@ -51,7 +51,7 @@ from p2p_labeldp.learning.dp_sgd import DPSGD
 from p2p_labeldp.legacy.stored_sentences import method_code
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.interface import LabelMechanism
-from p2p_labeldp.network.learner import LearnerSetup, signed_manifest
+from p2p_labeldp.network.collector_host import LearnerSetup, signed_manifest
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms, TrainedModel, trained
 from p2p_labeldp.optional.updates.engines.learner import Order, _as_ordered

@@ -1,4 +1,4 @@
-"""Released functions of ``network.learner`` that the main code no longer uses.
+"""Released functions of ``network.collector_host`` that the main code no longer uses.
 
 They are not in ``unused_names``, because importing them loads the learner and its HTTP server.
 """
@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import Any
 
-from p2p_labeldp.network.learner import LINGER_SECONDS, LearnerSetup, run_learner, signed_manifest
+from p2p_labeldp.network.collector_host import LINGER_SECONDS, LearnerSetup, run_learner, signed_manifest
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping

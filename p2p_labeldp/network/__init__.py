@@ -1,6 +1,7 @@
 """Runs the peers and the learner of ``protocol`` over real sockets (``runtime.sockets``), with their state files.
 
-peers.py, learner.py     run the peers of a process, or a learner
+peers.py                 runs the peers of a process
+collector_host.py        runs the ``Collector`` of a real or a local learner, which receives the reports
 label_peer.py            runs one peer of labels; peer_context.py has what it shares with peers of updates
 deployed_peers.py        sets up peers with keys and state files; options.py reads their options
 peer_setup.py            all that a peer of labels needs to join; polling_peer.py has that for one of updates

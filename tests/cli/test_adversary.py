@@ -17,7 +17,7 @@ from p2p_labeldp.engines import phase_lengths, virtual
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Took
 from p2p_labeldp.experiment.real_round import learner_start
-from p2p_labeldp.network import learner
+from p2p_labeldp.network import collector_host
 from p2p_labeldp.network.options import keys_in
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.stored_events import OpenedWith
@@ -125,26 +125,26 @@ def signed_by_0_2_0(*settings, resumed):
     create("iris", CURIOUS, "mechanism.tolerated_loss=0.05", "exchange.patience=0", *settings)
     setup = {"keys": keys_in("k"), "host": "127.0.0.1", "port": 0}
     if not resumed:
-        return learner.LearnerSetup(**setup, proposal=proposal_in("m"))
+        return collector_host.LearnerSetup(**setup, proposal=proposal_in("m"))
     store = round_source.learner_store("k", state=None, used=None, new_state=False)
     store(OpenedWith(peer="learner", manifest=Path("m").read_bytes(), round_secret=proposal_in("m").secret()))
-    return learner.LearnerSetup(**setup, store=store)
+    return collector_host.LearnerSetup(**setup, store=store)
 
 
 def prepared_for(setup, *overrides):
     said = []
     source = round_source.CommandSource("iris", list(overrides), round_source.RoundOptions(), said.append)
     planned = source.plan(notes=said.append)
-    return learner_start.plan_or_resume(source, planned, learner.signed_manifest(setup), said.append), said
+    return learner_start.plan_or_resume(source, planned, collector_host.signed_manifest(setup), said.append), said
 
 
 @pytest.mark.parametrize("resumed", [False, True])
 def test_round_of_an_earlier_version_keeps_its_defaults(resumed):
     setup = signed_by_0_2_0(resumed=resumed)
-    (prepared, said), signed = prepared_for(setup), learner.signed_manifest(setup)
+    (prepared, said), signed = prepared_for(setup), collector_host.signed_manifest(setup)
     if resumed:
         with closing(setup.store):
-            assert learner.in_a_round(setup.store)
+            assert collector_host.in_a_round(setup.store)
     assert all(getattr(signed, name) == value for name, value in prepared.deployed_parameters.manifest_fields().items())
     assert prepared.config.mechanism.tolerated_loss == 0.05
     assert prepared.deployed_parameters.adversary == "malicious"
@@ -163,7 +163,7 @@ def test_round_of_an_earlier_version_keeps_its_defaults(resumed):
 def test_manifest_is_still_refused_if_more_than_a_default_differs(signed, given, differs):
     setup = signed_by_0_2_0(*signed, resumed=False)
     with pytest.raises(ConfigurationError, match=f"differs from the configuration in {differs};"):
-        learner.check_proposal(
+        collector_host.check_proposal(
             setup.proposal, terms=prepared_for(setup, *given)[0].deployed_parameters, keys=setup.keys
         )
 

@@ -19,7 +19,7 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.cli.options import round_source
 from p2p_labeldp.experiment import suggested_clusters
 from p2p_labeldp.experiment.real_round import deployed_learner, public_round
-from p2p_labeldp.network.learner import stored_round
+from p2p_labeldp.network.collector_host import stored_round
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.runtime.sockets.host import Host
 
@@ -194,7 +194,7 @@ def test_learner_without_a_key_keeps_its_result_on_a_full_disk(monkeypatch, tmp_
     async def at_once(*_):
         pass
 
-    monkeypatch.setattr("p2p_labeldp.network.learner._wait_for_end_of_round", at_once)
+    monkeypatch.setattr("p2p_labeldp.network.collector_host._wait_for_end_of_round", at_once)
     monkeypatch.setattr(run_directory.RunDirectory, "write", full)
     monkeypatch.setattr(deployed_learner, "_RETRY_SECONDS", 0.01)
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))

@@ -16,7 +16,7 @@ from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.keygen import keys_of
 from p2p_labeldp.cli.options.garbage_collection import YOUNG_OBJECTS
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.network import learner, manifest_wait, peers
+from p2p_labeldp.network import collector_host, manifest_wait, peers
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import admission
 
@@ -34,7 +34,7 @@ def shard_of(**changes):
 @pytest.mark.processes
 @pytest.mark.parametrize("closed", [True, False], ids=["closed", "as version 0.3.0 wrote it"])
 def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys, monkeypatch, closed):
-    monkeypatch.setattr(learner, "LINGER_SECONDS", 0.5)  # it would wait 5 s for peers whose receipt was lost
+    monkeypatch.setattr(collector_host, "LINGER_SECONDS", 0.5)  # it would wait 5 s for peers whose receipt was lost
     office = Keys(b"o" * 32)
     at, *ports = free_ports(4)
     key = str(tmp_path / "learner.key")

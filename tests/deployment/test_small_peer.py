@@ -80,7 +80,7 @@ def test_the_environment_has_at_most_160_mb():
 @pytest.mark.processes
 @pytest.mark.parametrize("kind", ["resampling", "masked_counts"])
 def test_a_peer_a_shard_and_take_part_report(small, tmp_path, monkeypatch, capsys, kind):
-    monkeypatch.setattr("p2p_labeldp.network.learner.LINGER_SECONDS", 0.5)  # no receipt is lost here
+    monkeypatch.setattr("p2p_labeldp.network.collector_host.LINGER_SECONDS", 0.5)  # no receipt is lost here
     monkeypatch.chdir(tmp_path)
     assert main(["examples", "breast-cancer", "--count", "3", "--out", "people"]) == 0
     examples = [Path(f"people/{i}.json").read_text() for i in range(3)]

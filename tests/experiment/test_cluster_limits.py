@@ -16,7 +16,7 @@ from p2p_labeldp.data import centre_search, clustering, sized_clusters
 from p2p_labeldp.deployment import kubernetes
 from p2p_labeldp.experiment import suggested_clusters
 from p2p_labeldp.experiment.real_round import deployed_learner, public_round
-from p2p_labeldp.network import learner
+from p2p_labeldp.network import collector_host
 from p2p_labeldp.protocol import manifest_size
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::UserWarning")]
@@ -168,7 +168,7 @@ def test_the_command_opens_a_manifest_for_which_another_number_was_suggested(mon
         assert main(["manifest", "create", *FEATURES, "--key", "k", "--out", "m"]) == 0
 
     async def checked(prepared, setup, *_, **__):
-        learner.check_proposal(setup.proposal, terms=prepared.deployed_parameters, keys=setup.keys)
+        collector_host.check_proposal(setup.proposal, terms=prepared.deployed_parameters, keys=setup.keys)
         raise ConfigurationError("the manifest is accepted", field="test")
 
     monkeypatch.setattr(deployed_learner, "lead", checked)
@@ -212,7 +212,7 @@ def test_the_command_opens_a_manifest_with_the_clusters_of_a_size_that_it_has_si
         assert main(["manifest", "create", *options, "--out", "m"]) == 0
 
     async def checked(prepared, setup, *_, **__):
-        learner.check_proposal(setup.proposal, terms=prepared.deployed_parameters, keys=setup.keys)
+        collector_host.check_proposal(setup.proposal, terms=prepared.deployed_parameters, keys=setup.keys)
         raise ConfigurationError("the manifest is accepted", field="test")
 
     monkeypatch.setattr(deployed_learner, "lead", checked)

@@ -14,7 +14,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import PeerUnreachable
 from p2p_labeldp.legacy.unused_learner_functions import serve
 from p2p_labeldp.network import manifest_request
-from p2p_labeldp.network.learner import Proposal
+from p2p_labeldp.network.collector_host import Proposal
 from p2p_labeldp.network.manifest_request import FIRST_ANSWER_SECONDS, fetch_manifest
 from p2p_labeldp.network.scout import ASKING_AT_ONCE, Scout
 from p2p_labeldp.protocol.messages import GetManifest, ManifestReply, Reading, Refusal

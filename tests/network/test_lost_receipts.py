@@ -9,7 +9,7 @@ from support.rounds import socket_round
 from support.rounds.round_setup import REPORTED
 
 from p2p_labeldp.errors import DeadlineExceeded
-from p2p_labeldp.network.learner import LINGER_SECONDS
+from p2p_labeldp.network.collector_host import LINGER_SECONDS
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Report

@@ -25,8 +25,7 @@ from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS, ClockSkew
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Answered, Asked, Ended, Flipped, Outcome, Reason, Rejected
 from p2p_labeldp.legacy.unused_learner_functions import serve
-from p2p_labeldp.network import learner as learner_process
-from p2p_labeldp.network import manifest_wait, peers
+from p2p_labeldp.network import collector_host, manifest_wait, peers
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests
@@ -218,7 +217,7 @@ async def test_the_learner_process_has_no_round_key_after_the_round(tmp_path, mo
         gc.collect()
         return [one for one in gc.get_objects() if isinstance(one, Keys) and one._secret in drawn]
 
-    monkeypatch.setattr(learner_process, "os", Draws())
+    monkeypatch.setattr(collector_host, "os", Draws())
     open_report = reports.open_report
 
     def opening(*arguments, **options):

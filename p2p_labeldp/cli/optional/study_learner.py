@@ -13,8 +13,8 @@ from p2p_labeldp.cli.options.serving import Serving, bind_of
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import save_run
+from p2p_labeldp.network.collector_host import stored_round
 from p2p_labeldp.network.exits import Exit
-from p2p_labeldp.network.learner import stored_round
 from p2p_labeldp.network.options import keys_in
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.sites import guarantee

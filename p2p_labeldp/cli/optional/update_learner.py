@@ -11,8 +11,8 @@ from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.output import last_screen, owner_instructions, owner_limits
 from p2p_labeldp.cli.usage.learner import LearnerOptions
 from p2p_labeldp.data import datasets
+from p2p_labeldp.network.collector_host import LearnerSetup
 from p2p_labeldp.network.exits import Exit
-from p2p_labeldp.network.learner import LearnerSetup
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.updates import deployed_learner, learner, saved_run, shared_result, statement, updates_table
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms

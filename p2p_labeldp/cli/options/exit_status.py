@@ -120,7 +120,7 @@ def end_if_saved(
 
     It calls ``first`` before it exits.
     """
-    from p2p_labeldp.network.learner import stored_round
+    from p2p_labeldp.network.collector_host import stored_round
     from p2p_labeldp.results.statement import content
 
     try:

@@ -12,7 +12,7 @@ from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES
 
 if TYPE_CHECKING:
-    from p2p_labeldp.network.learner import Proposal
+    from p2p_labeldp.network.collector_host import Proposal
 
 ROUND_KEY_SUFFIX = ".round-key"
 ROUND_KEY_BYTES = 32
@@ -31,7 +31,7 @@ def proposal_in(file: str) -> Proposal:
 
     When the round begins, the learner reads the round key from the file next to the manifest and deletes that file.
     """
-    from p2p_labeldp.network.learner import Proposal  # only now, because `manifest show` and `check` need no server
+    from p2p_labeldp.network.collector_host import Proposal  # only now: `manifest show` and `check` need no server
 
     secret_file = Path(f"{file}{ROUND_KEY_SUFFIX}")
     return Proposal(

@@ -23,7 +23,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines.interface import PeerSpec, local_peer_setup
 from p2p_labeldp.engines.processes.learner import print_address
 from p2p_labeldp.events import Event
-from p2p_labeldp.network.learner import LearnerSetup, run_learner
+from p2p_labeldp.network.collector_host import LearnerSetup, run_learner
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.runtime.processes.event_pipe import write_output

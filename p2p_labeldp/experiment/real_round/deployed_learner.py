@@ -23,8 +23,8 @@ from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
 from p2p_labeldp.experiment.real_round.result_so_far import ResultSoFar
 from p2p_labeldp.experiment.run_experiment import Run, save_run
 from p2p_labeldp.experiment.run_round import NoProgress, Progress
-from p2p_labeldp.network import learner
-from p2p_labeldp.network.learner import LearnerSetup
+from p2p_labeldp.network import collector_host
+from p2p_labeldp.network.collector_host import LearnerSetup
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.manifest import Manifest
@@ -160,19 +160,19 @@ class _Opening:
 
 def _check_opening(prepared: PreparedRun, setup: LearnerSetup) -> _Opening:
     """Refuses a round that cannot be deployed, or that differs from the signed one, before the learner listens."""
-    signed = learner.signed_manifest(setup)
+    signed = collector_host.signed_manifest(setup)
     prepared = tolerated_colluders.adopt_signed_threshold(prepared, signed)
     parameters = prepared.deployed_parameters
     prepared = replace(prepared, config=preparation.with_deployed_adversary(prepared.config))  # the result names it
-    resumed = learner.in_a_round(setup.store)
+    resumed = collector_host.in_a_round(setup.store)
     opened_at = None
     if not resumed:
         config_checks.check_deployable(prepared.config)
         config_checks.check_discovery(prepared.config, quorum=bool(parameters.quorum))
         if setup.proposal is not None:
-            opened_at = learner.check_proposal(setup.proposal, terms=parameters, keys=setup.keys).opened
+            opened_at = collector_host.check_proposal(setup.proposal, terms=parameters, keys=setup.keys).opened
     if setup.proposal is None and signed is not None:
-        learner.check_same_parameters(parameters, signed)
+        collector_host.check_same_parameters(parameters, signed)
     stored = [] if setup.store is None else setup.store.facts()
     warnings = about_ignored_settings(parameters, signed, stored, setup.keys)
     if not resumed and (announcement := single_cluster.announcement(prepared)):
@@ -202,11 +202,11 @@ class _Listener:
         async def planned() -> RoundParameters:
             return self.parameters
 
-        linger = learner.LINGER_SECONDS if self.setup.linger is None else self.setup.linger
+        linger = collector_host.LINGER_SECONDS if self.setup.linger is None else self.setup.linger
         sink = partial(self._on_event, refusals=LimitedLog(self.say))
         listening = replace(self.setup, sink=sink, retold=self._remember, linger=linger, watcher=self.status)
         listening = replace(listening, on_all_reports=finish_early)
-        running = asyncio.create_task(learner.run_learner(planned, listening, stopped))
+        running = asyncio.create_task(collector_host.run_learner(planned, listening, stopped))
         following = asyncio.create_task(self.status.report_periodically())
         try:
             await asyncio.wait((early, running), return_when=asyncio.FIRST_COMPLETED)

@@ -25,7 +25,7 @@ from p2p_labeldp.experiment import default_count
 from p2p_labeldp.experiment.preparation import PreparedRun, SignedTimes
 from p2p_labeldp.experiment.real_round.public_round import PublicRound, prepare_deployed
 from p2p_labeldp.network import changed_settings
-from p2p_labeldp.network.learner import stored_round
+from p2p_labeldp.network.collector_host import stored_round
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.manifest import Manifest

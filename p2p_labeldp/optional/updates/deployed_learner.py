@@ -16,7 +16,7 @@ from p2p_labeldp._version import __version__
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Averaged, Event
 from p2p_labeldp.experiment.real_round.learner_status import mention_shard_logs
-from p2p_labeldp.network.learner import LearnerSetup, open_host
+from p2p_labeldp.network.collector_host import LearnerSetup, open_host
 from p2p_labeldp.optional.updates import learner, saved_run, shared_result, signed_run
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms, trained
 from p2p_labeldp.optional.updates.protocol.aggregator import Aggregator

@@ -13,7 +13,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import local_peer_setup
 from p2p_labeldp.engines.processes import launcher
-from p2p_labeldp.network.learner import LearnerSetup, run_learner
+from p2p_labeldp.network.collector_host import LearnerSetup, run_learner
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.runtime.processes import SPAWN_VARIABLE
 from p2p_labeldp.runtime.processes.bad_network import BadNetwork

@@ -17,7 +17,7 @@ from p2p_labeldp.engines.interface import PeerSpec, local_peer_setup
 from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Opened, Ready
-from p2p_labeldp.network.learner import LearnerSetup, run_learner
+from p2p_labeldp.network.collector_host import LearnerSetup, run_learner
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.optional.updates.engines import launcher as updates_launcher
 from p2p_labeldp.protocol.manifest import Deadlines

@@ -15,7 +15,7 @@ from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import PeerUnreachable
 from p2p_labeldp.events import Ended, Exchanged, Outcome
 from p2p_labeldp.experiment.real_round import deployed_learner, public_round
-from p2p_labeldp.network.learner import LearnerSetup
+from p2p_labeldp.network.collector_host import LearnerSetup
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Receipt

@@ -18,7 +18,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Guaranteed
 from p2p_labeldp.experiment.real_round import tolerated_colluders
 from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
-from p2p_labeldp.network import learner, options
+from p2p_labeldp.network import collector_host, options
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.peer.policy import Policy
@@ -74,13 +74,13 @@ def test_a_manifest_without_the_number_has_the_fields_that_earlier_peers_read(se
 def test_a_round_that_was_signed_without_the_number_goes_on_without_it():
     earlier = manifest_of(prepared("exchange.quorum=455", "mechanism.colluders=0"))
     resumed = tolerated_colluders.adopt_signed_threshold(prepared("exchange.quorum=455"), earlier)
-    learner.check_same_parameters(resumed.deployed_parameters, earlier)
+    collector_host.check_same_parameters(resumed.deployed_parameters, earlier)
     assert resumed.mechanism.colluders == 0
     insisting = tolerated_colluders.adopt_signed_threshold(
         prepared("exchange.quorum=455", "mechanism.colluders=2"), earlier
     )
     with pytest.raises(ConfigurationError, match="other parameters"):
-        learner.check_same_parameters(insisting.deployed_parameters, earlier)
+        collector_host.check_same_parameters(insisting.deployed_parameters, earlier)
 
 
 @pytest.mark.medium

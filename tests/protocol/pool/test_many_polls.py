@@ -11,7 +11,7 @@ from support.rounds.round_setup import clusters_on_a_line, sign_manifest
 
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.network.learner import TOTAL_RATE
+from p2p_labeldp.network.collector_host import TOTAL_RATE
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.learner import pools

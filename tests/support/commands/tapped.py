@@ -17,7 +17,7 @@ from pathlib import Path
 
 import msgspec
 
-from p2p_labeldp.network import learner
+from p2p_labeldp.network import collector_host
 from p2p_labeldp.runtime.sockets import event_loop
 
 SABOTAGES = {}
@@ -136,7 +136,7 @@ def main():
             tap.note("key", 0.0, None, None, "kept", secret)
             return keys(secret)
 
-        started.Keys = learner.Keys = noted
+        started.Keys = collector_host.Keys = noted
     sys.argv = [module, *arguments]
     return started.main()
 

@@ -158,7 +158,7 @@ class _Stops:
             "experiment.preparation:PreparedRun.deployed_parameters", property(_after(self.real_round, signed))
         )
         self.stop("protocol.manifest:sign", lambda *arguments: None)
-        self.stop("network.learner:run_learner", lambda planned, setup, stopped: _announce(setup))
+        self.stop("network.collector_host:run_learner", lambda planned, setup, stopped: _announce(setup))
         self.watch("optional.updates.deployed_learner:lead", self.real_updates)
         self.stop("optional.updates.deployed_learner:open_host", _announce)
         # `deploy` runs to its end, where it prints its warnings.

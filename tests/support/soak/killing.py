@@ -38,7 +38,7 @@ from p2p_labeldp.cli.keygen import keys_of
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.events import Ended, Event
-from p2p_labeldp.network import key_state, learner, store
+from p2p_labeldp.network import collector_host, key_state, store
 from p2p_labeldp.optional.fault_search.checks.no_repeats import violations
 from p2p_labeldp.protocol import stored_events, timetable
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -270,7 +270,7 @@ class Round:
         disk = key_state.open_beside(key, peer_id=self._ids[LEARNER])
         keys = Keys(Secret(keys_of(str(key))[0]).identity())
         with Stopping() as stopping:
-            serving = learner.serve_until_told(
+            serving = collector_host.serve_until_told(
                 parameters,
                 stopping=stopping,
                 keys=keys,

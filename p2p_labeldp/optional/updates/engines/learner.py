@@ -23,7 +23,7 @@ from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event
-from p2p_labeldp.network.learner import LearnerSetup, open_host
+from p2p_labeldp.network.collector_host import LearnerSetup, open_host
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms, TrainedModel, trained
 from p2p_labeldp.optional.updates.learner import served

@@ -10,7 +10,7 @@ from support.rounds.faulty_peers import Scene
 
 from p2p_labeldp.engines.phase_lengths import phases
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.network.learner import TOTAL_RATE as LEARNERS_RATE
+from p2p_labeldp.network.collector_host import TOTAL_RATE as LEARNERS_RATE
 from p2p_labeldp.runtime.sockets.http.rate_limit import Limiter, Rate
 from p2p_labeldp.runtime.sockets.http.server import SENDER_RATE, TOTAL_RATE
 

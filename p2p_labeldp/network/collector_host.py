@@ -1,4 +1,4 @@
-"""Runs a learner on the network: opens a round, or resumes it after a restart, and returns the collected reports.
+"""Runs a learner's ``Collector`` on the network: opens or resumes a round, and returns the collected reports.
 
 The real learner, which is in ``experiment.real_round``, and the learner of a local run both use ``run_learner``.
 """
