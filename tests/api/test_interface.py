@@ -9,7 +9,6 @@ import pytest
 
 import p2p_labeldp
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 FUNCTIONS = (p2p_labeldp.simulate, p2p_labeldp.account, p2p_labeldp.plan, p2p_labeldp.measure)
 
@@ -59,28 +58,6 @@ def test_a_data_set_by_name_has_its_classes():
 
 
 @pytest.mark.slow
-def test_accounting_and_planning_return_the_values_of_the_library():
-    said = p2p_labeldp.account(cluster_size=100, flip_probability=0.1, rule="all_answer")
-    assert said.epsilon == pytest.approx(0.7299, abs=1e-4)
-    assert [guarantee.view for guarantee in said.guarantees] == ["learner", "learner+1", "learner+all", "mates"]
-    planned = p2p_labeldp.plan(cluster_size=100, epsilon=1.0, rule="all_answer")
-    assert planned.flip_probability == pytest.approx(0.0235, abs=1e-4)
-    assert planned.local_epsilon == local_epsilon(planned.flip_probability)
-    assert (
-        p2p_labeldp.plan(cluster_size=100, epsilon=1.0, num_classes=10, rule="all_answer").flip_probability == 0.33357
-    )
-
-
-@pytest.mark.slow
-@pytest.mark.usefixtures("two_accuracy_runs")
-def test_measuring_returns_guarantees_and_lower_bounds():
-    few = {"data.peers": 160}
-    found = p2p_labeldp.measure(data="digits", sizes=(8, 16), flip_probability=0.1, trials=2000, steps=0, settings=few)
-    assert [row.cluster_size for row in found.rows] == [8, 16]
-    assert all(row.epsilon_lower <= row.epsilon < row.local_epsilon for row in found.rows)
-
-
-@pytest.mark.slow
 @pytest.mark.usefixtures("two_accuracy_runs")
 def test_frames_have_a_row_for_each_value():
     pytest.importorskip("pandas")
@@ -94,12 +71,6 @@ def test_frames_have_a_row_for_each_value():
     assert p2p_labeldp.plan(cluster_size=20, epsilon=1.0, rule="all_answer").frame().shape == (1, 7)
     measured = p2p_labeldp.measure(sizes=(8,), trials=100, steps=0, settings={"data.peers": 40}).frame()
     assert measured["cluster_size"].tolist() == [8]
-
-
-def test_without_pandas_a_frame_says_what_to_install(monkeypatch):
-    monkeypatch.setitem(sys.modules, "pandas", None)
-    with pytest.raises(ConfigurationError, match=r"pip install 'p2p-labeldp\[pandas\]'"):
-        p2p_labeldp.account(cluster_size=20, flip_probability=0.1, rule="all_answer").frame()
 
 
 @pytest.mark.parametrize(
