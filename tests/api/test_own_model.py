@@ -39,6 +39,8 @@ ATTEMPTS = {
 TABLES = {
     "texts": FRAME,
     "other types": FRAME.astype({"job": "category", "score": "Float64", "site": bool}),
+    "gaps of pandas": FRAME.convert_dtypes(),
+    "numbers among texts": FRAME.astype({"job": object}).replace({"job": {"clerk": 3}}),
     "no texts": DUMMIES.astype(float),
     "no numbers": FRAME[["job"]],
 }
