@@ -45,7 +45,7 @@ def usefulness(result: Result, reader: Reader = str) -> str:
         return str(result.verdict)
     if result.accuracy.private is not None:
         return f"The model has an accuracy of {result.accuracy.private:.3f} on held-out rows."
-    if result.accuracy.held_out == 0 and result.outcomes.get("reported"):
+    if not result.accuracy.held_out and result.outcomes.get("reported"):  # early versions saved no number
         if result.turnout is not None and result.shares:
             return "With a single roster, the model cannot use the features. The round shows the share of each class."
         if result.turnout is not None:  # a real learner

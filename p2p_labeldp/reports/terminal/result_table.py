@@ -170,7 +170,7 @@ def _model(result: Result, reader: Reader, *, verbose: bool) -> Iterator[Part]:
         yield rated(verdict, _accuracy(result, verbose=verbose))
     elif (baseline := result.accuracy.non_private) is not None and result.accuracy.private is not None:
         yield f"{summary.usefulness(result, reader)} It has {baseline:.3f} without privacy."  # of an early version
-    elif result.accuracy.private is not None or (result.outcomes.get("reported") and result.accuracy.held_out == 0):
+    elif result.accuracy.private is not None or (result.outcomes.get("reported") and not result.accuracy.held_out):
         yield summary.usefulness(result, reader)
     else:
         yield Marked(Tone.BAD, "No model was trained:", "there were no reports.")

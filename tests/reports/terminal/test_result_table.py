@@ -8,6 +8,7 @@ import pytest
 from rich.console import Console
 from support.commands.printed_output import words_of
 
+from p2p_labeldp.reports import summary
 from p2p_labeldp.reports.terminal import layout, result_table
 from p2p_labeldp.results.result import Accuracy, ClusterResult, Result, ViewResult
 
@@ -126,3 +127,11 @@ def test_the_answer_counts_the_processes_unless_the_saved_result_lacks_their_num
 def test_the_time_of_the_round_is_told_apart_from_that_of_the_computer(changes, said):
     result = msgspec.structs.replace(RESULT, **{"round_seconds": 424.24, "messages": 2910, "bytes": 9, **changes})
     assert f"peers reported{said}" in result_table.sections(result)[0].parts[0]
+
+
+@pytest.mark.parametrize("held_out", [0, None])  # early versions did not save this number
+def test_an_untested_model_is_not_called_missing(held_out):
+    untested = Accuracy(private=None, non_private=None, majority=None, held_out=held_out)
+    result = msgspec.structs.replace(RESULT, accuracy=untested)
+    assert summary.usefulness(result).startswith("The model was not tested")
+    assert "The model was not tested" in words_of(shown(result))
