@@ -78,7 +78,8 @@ def engine_for(resolved: Resolved, engine: str) -> str:
         return saved
     refused = unused_keys.refused_keys(config, Use(resolved.entry.command, engine=engine))
     has_loss = any(change.name in LOSS.names for change in resolved.changes)  # also 0, so that a sweep has one engine
-    return "virtual" if has_loss or any(key.startswith("conditions.") for key in refused) else str(engine)
+    has_faults = config.conditions.leaving > 0 or any(key.startswith("conditions.") for key in refused)
+    return "virtual" if has_loss or has_faults else str(engine)
 
 
 def _refuse_estimator(model: object) -> None:

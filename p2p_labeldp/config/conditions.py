@@ -7,8 +7,9 @@ from p2p_labeldp.errors import ConfigurationError
 
 
 class Conditions(Section, frozen=True, kw_only=True):
-    """Simulated faults of the network, on the engines ``processes`` and ``virtual``. By default there are none. Where
-    they would have no effect, these keys are an error."""
+    """Simulated faults of the network, on the engines ``processes`` and ``virtual``. With resampling, ``leaving``
+    also works on ``population``. By default there are no faults. Where they would have no effect, these keys are an
+    error."""
 
     message_loss: Annotated[float, Real(at_least=0, below=1, unit="probability")] = 0.0
     """Probability that a message is lost. The probability applies to each request and to each reply."""

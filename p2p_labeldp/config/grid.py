@@ -97,8 +97,9 @@ class Grid(NamedTuple):
         return resolver.merged(first.source, [*fixed, *changes_at(self.varied, point)], first.entry, seed=first.seed)
 
     def default_engine(self) -> str:
-        """Returns ``virtual`` if a setting of any point needs messages, and otherwise ``population``."""
-        needs = (unused_keys.needing_peers(one.config, Use("run"), one.given) for one in map(self.at, self.points()))
+        """Returns ``virtual`` if a setting of any point defaults to real peers, and otherwise ``population``."""
+        points = map(self.at, self.points())
+        needs = (unused_keys.defaulting_to_peers(one.config, Use("run"), one.given) for one in points)
         return "virtual" if any(needs) else "population"
 
     def check_keys(self, engine: str) -> list[str]:

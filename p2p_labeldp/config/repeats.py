@@ -11,6 +11,7 @@ from p2p_labeldp.config.entry_points import EntryPoint
 from p2p_labeldp.config.origins import Origin
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.saved_runs import SavedSettings
+from p2p_labeldp.config.scopes import LEAVING
 from p2p_labeldp.config.sources import Source
 from p2p_labeldp.config.uses import ENGINES, Use
 from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, warn_caller
@@ -99,7 +100,8 @@ def engine_of(resolved: Resolved) -> str | None:
         return None  # the peers may not fit, and a command takes this engine anyway if they do
     on_processes = Use(entry.command, entry.pipeline or "labels", "processes")
     is_too_simple = unused_keys.lost_on(saved.engine, resolved.config, on_processes, resolved.typed)
-    return None if is_too_simple else saved.engine
+    adds_leaving = saved.engine == "population" and LEAVING in resolved.typed and not resolved.source.get(LEAVING)
+    return None if is_too_simple or adds_leaving else saved.engine
 
 
 def _warn(sentence: str) -> None:

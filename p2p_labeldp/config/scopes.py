@@ -112,6 +112,9 @@ _POOL = {
     "audit": "an audit needs the same members in every round; remove the key, and set their number with "
     + with_options("{}", "--pool")
 }
+_MASKS_NEED_PEERS = with_options(
+    "for masked counts use {} or {}, and otherwise leave it out", "--engine virtual", "--engine processes"
+)
 _ONE_REPORT = "the epsilon of one report is the sum of updates.epsilon_direction and updates.epsilon_magnitude"
 
 
@@ -194,9 +197,10 @@ SCOPES: dict[str, Scope] = {
     **_each("network", "discovery fan_out", Scope(_NETWORK, refused=_RUN | _COMPARE | _FEDERATE | _UPDATE_DEPLOY)),
     **_each("conditions", "message_loss delay region_delay", Scope(_FAULTS, refused=_EVERYWHERE)),
     "conditions.leaving": Scope(
-        (_RUN - _POPULATION) | _MEASURE,
+        _RUN | _MEASURE,
+        (Need("real peers, or resampling without `permute`", lambda config, _: config.resamples, _RUN & _POPULATION),),
         refused=_EVERYWHERE,
-        advice=_POOL,
+        advice={**_POOL, "run": _MASKS_NEED_PEERS},
     ),
     "conditions.outage_share": Scope(_RUN - _POPULATION, refused=_EVERYWHERE, advice=_POOL),
     "conditions.outage_seconds": Scope(
@@ -256,3 +260,7 @@ SCOPES: dict[str, Scope] = {
     "output.reports": Scope(_RUN),
 }
 """The scope of every key, by its dotted name."""
+
+LEAVING = "conditions.leaving"
+"""The one fault that the engine ``population`` computes too. It is never the default engine for it, because programs
+read the ``messages`` of such a run."""

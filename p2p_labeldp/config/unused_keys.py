@@ -10,7 +10,7 @@ from dataclasses import replace
 from p2p_labeldp.config import uses
 from p2p_labeldp.config.origins import KEYS, changed, default_of, value_of
 from p2p_labeldp.config.resolved import Resolved
-from p2p_labeldp.config.scopes import SCOPES
+from p2p_labeldp.config.scopes import LEAVING, SCOPES
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
@@ -71,6 +71,13 @@ def lost_on(engine: str, config: Config, use: Use, given: Collection[str]) -> li
 def needing_peers(config: Config, use: Use, given: Collection[str]) -> list[str]:
     """Returns the given keys that have an effect on this command only if its peers exchange messages."""
     return lost_on("population", config, replace(use, engine="virtual"), given)
+
+
+def defaulting_to_peers(config: Config, use: Use, given: Collection[str]) -> list[str]:
+    """Returns the given keys for which this command runs real peers, unless the user names an engine."""
+    keys = needing_peers(config, use, given)
+    peers_leave = LEAVING in given and SCOPES[LEAVING].includes(config, replace(use, engine="virtual"))
+    return keys or [LEAVING] * peers_leave
 
 
 def refuse_saved(resolved: Resolved, use: Use) -> None:

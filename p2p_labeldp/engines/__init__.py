@@ -1,6 +1,7 @@
 """Engines run a whole round on one computer.
 
 population.py       with NumPy arrays, without messages
+population_pools.py who reports in such a round, if peers leave or a cluster is too small
 virtual.py          as a deterministic simulation: the sans-I/O state machines on an in-memory network
 link_faults.py      the faults of ``[conditions]``, for that network and for processes
 processes/          with real processes and sockets

@@ -12,7 +12,7 @@ import msgspec
 
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.events import Accepted
+from p2p_labeldp.events import Accepted, Pooled
 from p2p_labeldp.experiment import training
 from p2p_labeldp.experiment.guarantees import Guarantees
 from p2p_labeldp.experiment.preparation import PreparedRun
@@ -20,6 +20,7 @@ from p2p_labeldp.experiment.run_round import RoundResult
 from p2p_labeldp.experiment.single_cluster import estimate_shares
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.results import adversaries, gossip_spread
+from p2p_labeldp.results.class_shares import ClassShare
 from p2p_labeldp.results.result import Accuracy, NoisyReports, Result
 from p2p_labeldp.results.turnout import Turnout
 from p2p_labeldp.results.verdict import Verdict
@@ -80,7 +81,7 @@ def conclude(
         accuracy=accuracy,
         learner=learner,
         verdict=_verdict(prepared, model, noisy, guarantees, is_deployed=is_deployed) if prepared else None,
-        shares=estimate_shares(played.rosters, noisy, played.events, label_space.classes) if config.resamples else [],
+        shares=_shares(played, label_space) if config.resamples else [],
         gossip=_gossip(prepared, played, is_deployed=is_deployed) if prepared else None,
         unverified=prepared is not None and not prepared.split.verified,
         mechanism=adversaries.mechanism_code(config.mechanism.kind, config.exchange.kind),
@@ -88,6 +89,11 @@ def conclude(
         versions=versions(),
     )
     return result, model
+
+
+def _shares(played: RoundResult, label_space: LabelSpace) -> list[ClassShare]:
+    recorded = (int.from_bytes(event.pool).bit_count() for event in played.events if isinstance(event, Pooled))
+    return estimate_shares(played.rosters, played.noisy, played.pool_sizes or recorded, label_space.classes)
 
 
 def _verdict(

@@ -8,11 +8,13 @@ from collections import Counter, defaultdict
 
 import msgspec
 import numpy as np
+import numpy.typing as npt
 
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.interface import EngineResult
+from p2p_labeldp.engines.population_pools import PooledRound
 from p2p_labeldp.events import Ended, Held, Left, Listed, Name, Tallied
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
@@ -34,8 +36,7 @@ def effects(prepared: PreparedRun, played: EngineResult) -> ConditionsResult | N
         reasons = Counter(str(ends.get(peer, "failed")) for peer in sorted(peers))
         return dict(reasons.most_common())
 
-    large_enough = np.flatnonzero(prepared.sizes >= prepared.parameters.minimum_size).tolist()
-    lost = sorted(set(large_enough).difference(report.cluster for report in reports))
+    lost = _lost_clusters(prepared, [report.cluster for report in reports])
     return ConditionsResult(
         **msgspec.structs.asdict(conditions),
         left=len(left),
@@ -47,6 +48,36 @@ def effects(prepared: PreparedRun, played: EngineResult) -> ConditionsResult | N
         outside_proof=conditions.affect_messages
         and any(roster.adversary == "curious" for roster in played.collected.rosters),
     )
+
+
+def effects_on_arrays(prepared: PreparedRun, pooled: PooledRound) -> ConditionsResult | None:
+    """Does the same for the engine ``population``, where peers can only leave; None if none was meant to."""
+    conditions = prepared.config.conditions
+    if not conditions.leaving:
+        return None
+    reporters = pooled.reporters
+    lost = _lost_clusters(prepared, pooled.played.clusters[reporters])
+    needed = None
+    if lost and not any(pooled.has_pool[cluster] for cluster in lost):  # no lower minimum helps a cluster with a pool
+        best_pools = {(int(prepared.sizes[cluster]), pooled.best_pools[cluster]) for cluster in lost}
+        needed = turnout.enough_for_all([turnout.tolerated_loss_for_pool(*sizes) for sizes in best_pools])
+    return ConditionsResult(
+        **msgspec.structs.asdict(conditions),
+        left=int(pooled.left.sum()),
+        reports=len(reporters),
+        missing=pooled.count_abstentions(),
+        spent_without_report=pooled.count_abstentions(only_spent=True),
+        lost_clusters=lost,
+        tolerated_loss_needed=needed,
+    )
+
+
+def _lost_clusters(prepared: PreparedRun, clusters_of_reports: npt.ArrayLike) -> list[int]:
+    """Returns the clusters that are large enough to take part, but have no report."""
+    is_lost = prepared.sizes >= prepared.parameters.minimum_size
+    is_lost[np.asarray(clusters_of_reports, dtype=np.intp)] = False
+    lost: list[int] = np.flatnonzero(is_lost).tolist()
+    return lost
 
 
 def _tolerated_loss_needed(

@@ -10,7 +10,6 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
-from functools import partial
 from typing import Any, Protocol
 
 import numpy as np
@@ -18,11 +17,11 @@ import numpy.typing as npt
 
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.engines import population, table, virtual
-from p2p_labeldp.engines.interface import EngineResult
+from p2p_labeldp.engines import population, population_pools, table, virtual
+from p2p_labeldp.engines.interface import EngineResult, draw_leaving
 from p2p_labeldp.engines.phase_lengths import Pace
 from p2p_labeldp.engines.processes import fitting
-from p2p_labeldp.events import Committed, Counted, Ended, Event, Outcome, Reason
+from p2p_labeldp.events import Committed, Counted, Event, Outcome
 from p2p_labeldp.experiment import central_release, conditions, training
 from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.preparation import PreparedRun
@@ -73,6 +72,8 @@ class RoundResult:
     counted: Sequence[Counted] = ()
     conditions: ConditionsResult | None = None
     peer_processes: int | None = None
+    pool_sizes: Sequence[int] = ()
+    """Size of each cluster's pool on the engine ``population``. The other engines have it in their events."""
 
     @property
     def events(self) -> Iterable[Event]:
@@ -196,7 +197,7 @@ def noisy_of(prepared: PreparedRun, collected: Collected) -> NoisyReports:
 
 
 def _run_on_population(prepared: PreparedRun) -> RoundResult:
-    """Runs the round as arrays. A cluster below the minimum size abstains, as its peers would on a network."""
+    """Runs the round as arrays. Its peers leave, abstain and report as they would on a network."""
     began = time.monotonic()
     local = prepared.local_round
     exchange = prepared.config.exchange.kind
@@ -215,13 +216,13 @@ def _run_on_population(prepared: PreparedRun) -> RoundResult:
     played = population.play(
         local.labels, prepared.clusters, flips, seed=local.seed, exchange=exchange, num_classes=classes
     )
-    taking_part = (prepared.sizes >= parameters.minimum_size)[prepared.clusters]
-    reporters = np.flatnonzero(taking_part)
-    counts = {Outcome.REPORTED.value: len(reporters), Outcome.ABSTAINED.value: len(taking_part) - len(reporters)}
+    rosters = [CollectedRoster.of(cluster, plan, adversary) for cluster, plan in enumerate(plans)]
+    pooled = population_pools.agree(played, rosters, minimum_size=parameters.minimum_size, leaving=draw_leaving(local))
+    reporters = pooled.reporters
     return RoundResult(
-        facts=LazyEvents(partial(_population_events, played, taking_part)),
-        outcomes={name: count for name, count in counts.items() if count},
-        rosters=[CollectedRoster.of(cluster, plan, adversary) for cluster, plan in enumerate(plans)],
+        facts=LazyEvents(pooled.events),
+        outcomes=pooled.count_outcomes(),
+        rosters=rosters,
         noisy=NoisyReports(
             peers=reporters.tolist(),
             clusters=played.clusters[reporters],
@@ -231,6 +232,8 @@ def _run_on_population(prepared: PreparedRun) -> RoundResult:
             names=prepared.split.feature_names,
         ),
         seconds={"round": time.monotonic() - began},
+        conditions=conditions.effects_on_arrays(prepared, pooled),
+        pool_sizes=pooled.best_pools,
     )
 
 
@@ -261,16 +264,6 @@ class LazyEvents:
 
     def __iter__(self) -> Iterator[Event]:
         return self.generate()
-
-
-def _population_events(played: population.Round, taking_part: npt.NDArray[np.bool_]) -> Iterator[Event]:
-    for event in played.events():
-        # The selected member is in the same cluster, so both ends of an answer take part or neither does.
-        assert isinstance(event.peer, int)
-        if taking_part[event.peer]:
-            yield event
-        elif isinstance(event, Ended):
-            yield Ended(peer=event.peer, outcome=Outcome.ABSTAINED, reason=Reason.CLUSTER_TOO_SMALL)
 
 
 Release = Callable[[npt.NDArray[np.integer[Any]]], npt.NDArray[np.integer[Any]]]

@@ -6,7 +6,6 @@ import msgspec
 
 from p2p_labeldp.data import clustering
 from p2p_labeldp.errors import PrivacyError
-from p2p_labeldp.events import Event, Pooled
 from p2p_labeldp.experiment import suggested_clusters
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.protocol.roster import plan_for
@@ -20,18 +19,17 @@ _MAX_PLANNED_SIZE = 200  # a larger roster takes seconds to plan, and its few fl
 
 
 def estimate_shares(
-    rosters: Sequence[CollectedRoster], noisy: NoisyReports, events: Iterable[Event], classes: Sequence[str]
+    rosters: Sequence[CollectedRoster], noisy: NoisyReports, pool_sizes: Iterable[int], classes: Sequence[str]
 ) -> list[ClassShare]:
     """Returns the class proportions in the pool of a round's only roster; empty if it has other rosters or no reports.
 
-    If ``events`` name no pool, all members count.
+    If ``pool_sizes`` is empty, all members count.
     """
     if len(rosters) != 1 or not len(noisy.labels):
         return []
     [roster] = rosters
-    pools = (int.from_bytes(event.pool).bit_count() for event in events if isinstance(event, Pooled))
     survey = Survey(
-        members=next(pools, roster.size),
+        members=next(iter(pool_sizes), roster.size),
         reports=len(noisy.labels),
         flip_probability=roster.flip_probability,
         num_classes=len(classes),

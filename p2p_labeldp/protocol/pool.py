@@ -37,6 +37,7 @@ import msgspec
 from p2p_labeldp.crypto.envelope import Signed
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import MalformedMessage, ProtocolError, RosterMismatch
+from p2p_labeldp.events import Adversary
 from p2p_labeldp.protocol.messages import MAX_RECORD_BYTES, Hash
 from p2p_labeldp.protocol.roster import KEPT_ROSTERS, OpenedRoster
 from p2p_labeldp.protocol.wire import decode_payload
@@ -84,6 +85,11 @@ def decode_bitmap(bits: bytes, size: int) -> int:
 def majority(size: int) -> int:
     """Returns the smallest number of members of which any two sets overlap."""
     return size // 2 + 1
+
+
+def votes_needed(size: int, adversary: Adversary | None) -> int:
+    """Returns how many members must vote for a pool before it clears them. Against a curious learner none need to."""
+    return majority(size) if adversary == "malicious" else 0
 
 
 def may_report(*, pool: int, reach: int, me: int, selected: int, minimum: int) -> bool:

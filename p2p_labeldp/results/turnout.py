@@ -145,9 +145,19 @@ def with_earlier_key(outcomes: dict[str, int]) -> dict[str, int]:
     return {Outcome.UNREACHABLE.value if name == UNKNOWN else name: count for name, count in outcomes.items()}
 
 
+def tolerated_loss_for_pool(size: int, pool_size: int) -> float | None:
+    """Returns the smallest tolerated loss, in hundredths, with which a roster allows this pool; None if it is empty."""
+    losses = (step / 100 for step in range(100))
+    return next((loss for loss in losses if holding_minimum(size, loss) <= pool_size), None)
+
+
 def tolerated_loss_for_all(lost: Iterable[LostCluster]) -> float | None:
     """Returns the smallest tolerated loss that would have saved all these clusters, or None if there is none."""
-    needed = [cluster.tolerated_loss_needed for cluster in lost]
+    return enough_for_all([cluster.tolerated_loss_needed for cluster in lost])
+
+
+def enough_for_all(needed: Sequence[float | None]) -> float | None:
+    """Returns the largest of the tolerated losses that some clusters needed; None if one of them had none."""
     known = [loss for loss in needed if loss is not None]
     return max(known) if known and len(known) == len(needed) else None
 
@@ -184,6 +194,5 @@ def _lost(roster: Signed, settled: Settled | None, *, complete: bool, minimum_si
     else:
         enough = int.from_bytes(settled.present).bit_count() >= roster.holding_minimum
         cause = Cause.NOT_REACHED if enough else Cause.TOO_FEW_PRESENT
-        losses = (step / 100 for step in range(100))
-        needed = next((loss for loss in losses if holding_minimum(roster.size, loss) <= settled.best_pool), None)
+        needed = tolerated_loss_for_pool(roster.size, settled.best_pool)
     return LostCluster(id=roster.cluster, size=roster.size, cause=cause, tolerated_loss_needed=needed)

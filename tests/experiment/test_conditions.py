@@ -250,8 +250,8 @@ def test_simulate_names_a_wrong_condition(given, said):
     ],
 )
 def test_other_engines_and_deployed_parties_refuse_each_key_by_name(command, key, capsys, tmp_path, monkeypatch):
-    if command.startswith("measure") and key == "leaving":
-        pytest.skip("`measure` lets peers leave on every engine")
+    if command.startswith(("measure", "run")) and key == "leaving":
+        pytest.skip("`measure` and `run` let peers leave on every engine")
     monkeypatch.chdir(tmp_path)
     value = 2 if key == "regions" else 0.1
     assert main([*command.format(port=free_ports(1)[0]).split(), *options(f"conditions.{key}={value}")]) == 2

@@ -5,7 +5,6 @@ import pytest
 
 from p2p_labeldp import simulate
 from p2p_labeldp.cli import main
-from p2p_labeldp.events import Pooled
 from p2p_labeldp.experiment import single_cluster
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.reports.dashboard.page import closing_of
@@ -35,8 +34,7 @@ def test_the_terminal_and_the_page_show_the_shares(tmp_path, capsys):
 def test_the_share_is_that_of_the_pool():
     labels = np.array([0, 0, 1, 1, 1, 1])
     noisy = NoisyReports(peers=range(6), clusters=0 * labels, features=np.zeros((6, 1)), labels=labels)
-    pooled = Pooled(peer="learner", cluster=0, pool=b"\x7f\x00")
-    shares = single_cluster.estimate_shares([CollectedRoster(0, 9, 0.1, 1 / 81, 7)], noisy, [pooled], ("no", "yes"))
+    shares = single_cluster.estimate_shares([CollectedRoster(0, 9, 0.1, 1 / 81, 7)], noisy, [7], ("no", "yes"))
     assert shares[1].interval == Survey(members=7, reports=6, flip_probability=0.1, num_classes=2).interval(4)
 
 

@@ -1,9 +1,11 @@
 """Chooses the engine of ``run`` and ``federate`` if ``--engine`` is not given.
 
 A round runs on real processes unless it is too large for them. It then runs on the fastest engine on which all given
-settings keep their effect, and one note says so. An engine that the user has named is never replaced.
+settings keep their effect, and one note says so. Peers that leave stay on ``virtual`` as long as they fit there. An
+engine that the user has named is never replaced.
 """
 
+import math
 from collections.abc import Callable
 from dataclasses import replace
 from typing import NamedTuple, TypeVar
@@ -65,10 +67,16 @@ def choose(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -
 
     engine = "population"
     note = f"{peers:,} peers are too many for a process each, so they run on the "
-    if keys := unused_keys.needing_peers(config, use, source.resolved.given):
-        _check_virtual_memory(config, limits, peers, needed_by=keys[0])
+    given = source.resolved.given
+    most_virtual = _most_virtual_peers(config, limits)
+    if keys := unused_keys.needing_peers(config, use, given):
+        if peers > most_virtual:
+            raise _too_little_memory(peers, most_virtual, needed_by=keys[0])
         engine = "virtual"
         note += f"virtual engine, which {keys[0]} needs"
+    elif unused_keys.defaulting_to_peers(config, use, given) and peers <= most_virtual:
+        engine = "virtual"
+        note += "virtual engine"
     else:
         note += "population engine"
     settings = fitting.settings_that_fit(peers=peers, packed=setting)
@@ -124,14 +132,17 @@ def _on_shared_processes(config: Config, limits: MachineLimits, peers: int, *, n
     return Choice("processes", shared, note)
 
 
-def _check_virtual_memory(config: Config, limits: MachineLimits, peers: int, *, needed_by: str) -> None:
+def _most_virtual_peers(config: Config, limits: MachineLimits) -> float:
+    """Returns how many peers of the virtual engine fit into the free memory."""
     if limits.memory is None:
-        return
+        return math.inf
     calls_all = config.exchange.adversary == "malicious" or config.exchange.mail
-    most = limits.memory // (_CALLING_PEER_BYTES if calls_all else _VIRTUAL_PEER_BYTES)
-    if peers > most:
-        raise ConfigurationError(
-            f"given, which needs peers that send messages, but the free memory is enough for only about {most:,} of"
-            f" {peers:,}; leave it out, or choose fewer with --peers N",
-            field=needed_by,
-        )
+    return limits.memory // (_CALLING_PEER_BYTES if calls_all else _VIRTUAL_PEER_BYTES)
+
+
+def _too_little_memory(peers: int, most: float, *, needed_by: str) -> ConfigurationError:
+    return ConfigurationError(
+        f"given, which needs peers that send messages, but the free memory is enough for only about {most:,} of"
+        f" {peers:,}; leave it out, or choose fewer with --peers N",
+        field=needed_by,
+    )

@@ -283,7 +283,7 @@ class Board:
 
     def _roster(self, event: events.Signed) -> None:
         row = self._cluster(event.cluster)
-        votes = pool.majority(event.size) if event.adversary == "malicious" else 0
+        votes = pool.votes_needed(event.size, event.adversary)
         row.update(size=event.size, delta=event.delta, needed=max(event.holding_minimum, votes))
         if event.delta:  # members of a masked sum flip no label
             row["flip"] = event.flip_probability
