@@ -24,6 +24,7 @@ Before a round:
 - ``suggested_clusters``: chooses the number of clusters for a table; ``default_count`` says when a configuration gets
   that number
 - ``fitted_clusters``: forms them; ``cluster_remarks`` says if they are much larger than the user asked for
+- ``shared_work``: lets a series of runs share their rows, their clusters and the model without privacy
 
 The round and its result:
 

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from typing import TypedDict
 
+from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.engines import table
 from p2p_labeldp.events import Counted
 from p2p_labeldp.experiment.preparation import PreparedRun
@@ -23,11 +24,17 @@ class Guarantees(TypedDict):
 
 
 def guarantees_of(
-    prepared: PreparedRun, rosters: Sequence[CollectedRoster], counted: Sequence[Counted], *, open_to_all: bool = False
+    prepared: PreparedRun,
+    rosters: Sequence[CollectedRoster],
+    counted: Sequence[Counted],
+    *,
+    open_to_all: bool = False,
+    needs_all_views: bool = True,
 ) -> Guarantees:
     """Returns the guarantees of a round with these rosters, and its noisy counts if it has any.
 
-    ``open_to_all`` says that the learner of a real round could let anyone join.
+    ``open_to_all`` says that the learner of a real round could let anyone join. Without ``needs_all_views``, the
+    views may have only the learner alone, which saves the slow search for the epsilon of a coalition.
     """
     mechanism = prepared.mechanism
     config = prepared.config
@@ -35,7 +42,10 @@ def guarantees_of(
     groups: list[ClusterResult] = []
     if mechanism is None:
         clusters = round_guarantees.of_clusters(rosters, config, classes)
-        views = round_guarantees.of_views(rosters, clusters, config, classes)
+        if needs_all_views or config.exchange.kind == PERMUTE:
+            views = round_guarantees.of_views(rosters, clusters, config, classes)
+        else:
+            views = round_guarantees.against_learner_alone(rosters, clusters, classes)
     elif isinstance(mechanism, MaskedCounts) and table.named(prepared.engine).has_peers:
         groups, views = masked_rounds.of_rosters(mechanism, {roster.cluster: roster.size for roster in rosters})
         clusters = masked_rounds.of_clusters(groups, counted)

@@ -8,7 +8,7 @@ costs no privacy.
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -22,10 +22,11 @@ from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.data.datasets.split import constant_accuracy
+from p2p_labeldp.data.datasets.split import Split, constant_accuracy
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.experiment import config_checks, single_cluster
+from p2p_labeldp.experiment import config_checks, shared_work, single_cluster
 from p2p_labeldp.experiment.preparation import PUBLIC_SEED, PreparedRun
+from p2p_labeldp.experiment.shared_work import Scores
 from p2p_labeldp.learning import cluster_means, convergence, erm, penalty
 from p2p_labeldp.learning.calibration import Calibration
 from p2p_labeldp.learning.class_calibration import FlippedReports
@@ -212,7 +213,11 @@ def _label_sums(noisy: NoisyReports, mechanism: object) -> LabelSums | None:
 
 
 def held_out_accuracy(prepared: PreparedRun, model: Any) -> float:
-    return erm.accuracy(model, prepared.split.test_features, prepared.split.test_labels)
+    return _accuracy_on(prepared.split, model)
+
+
+def _accuracy_on(split: Split, model: Any) -> float:
+    return erm.accuracy(model, split.test_features, split.test_labels)
 
 
 def accuracy_of(prepared: PreparedRun, model: Any) -> Accuracy:
@@ -226,7 +231,25 @@ def accuracy_of(prepared: PreparedRun, model: Any) -> Accuracy:
 
 def baseline_accuracies(prepared: PreparedRun) -> tuple[float, float]:
     """Returns the accuracy of training on true labels, which is not private, and that of the best constant."""
-    return held_out_accuracy(prepared, non_private_model(prepared)), constant_accuracy(prepared.split.test_labels)
+    return non_private_scores(prepared, _accuracy_on), constant_accuracy(prepared.split.test_labels)
+
+
+def non_private_scores(prepared: PreparedRun, score: Callable[[Split, Any], Scores]) -> Scores:
+    """Returns ``score(split, model)`` for the ``non_private_model``, and reports it if that fit did not converge.
+
+    Runs that share their work fit that model once for each ``score``, so give the same function each time.
+    """
+
+    def fit_and_score() -> tuple[Scores, bool]:
+        with convergence.watched() as fits:
+            model = non_private_model(prepared)
+        return score(prepared.split, model), fits.converged
+
+    settings = score, prepared.config.learner, has_risks(prepared), prepared.public_seed
+    values, has_converged = shared_work.scores(prepared.split, settings, fit_and_score)
+    if not has_converged:
+        convergence.report(convergence.BASELINE_NOT_CONVERGED)
+    return values
 
 
 def non_private_verdict(prepared: PreparedRun) -> Verdict:

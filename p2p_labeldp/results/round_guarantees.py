@@ -116,6 +116,17 @@ def of_views(
     return [worst_view(guarantees) for guarantees in by_view.values()]
 
 
+def against_learner_alone(
+    rosters: Sequence[CollectedRoster], clusters: Sequence[ClusterResult], num_classes: int
+) -> list[ViewResult]:
+    """Returns only the first entry of ``of_views`` for resampling. It needs no search, unlike that of a coalition."""
+    guarantees = [
+        guarantee_against_learner(_plan(roster, num_classes), cluster.epsilon)
+        for roster, cluster in zip(rosters, clusters, strict=True)
+    ]
+    return [worst_view(guarantees)] if guarantees else []
+
+
 @lru_cache(maxsize=1024)
 def plan_permutation(size: int, target_epsilon: float, num_classes: int = 2) -> RosterPlan:
     """Plans a shuffled cluster with the smallest flip probability (five significant digits) that meets the target.

@@ -16,13 +16,12 @@ import numpy as np
 
 from p2p_labeldp import experiment, randomness
 from p2p_labeldp.api.comparing import flip_likelihood, methods
-from p2p_labeldp.config import Clusters, Config
+from p2p_labeldp.config import Config
 from p2p_labeldp.config.sections import LearnerMethod
-from p2p_labeldp.data.clustering import Clustered, Clustering
 from p2p_labeldp.data.datasets.split import Split, constant_accuracy, require_held_out
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment import PreparedRun, config_checks, run_round, training
+from p2p_labeldp.experiment import PreparedRun, config_checks, run_round, shared_work, training
 from p2p_labeldp.learning import convergence, erm
 from p2p_labeldp.learning.dp_sgd import DPSGD
 from p2p_labeldp.learning.terms import Floats
@@ -86,32 +85,24 @@ def run(
 
     The ``configs`` differ only in epsilon and in their clusters. ``on_epsilon`` is called after each of them.
     """
-    split = None
-    known_clusters: dict[Clusters, Clustered] = {}
-    baselines = None
     results = []
-    for config in configs:
-        clustered = known_clusters.get(config.clusters)
-        trial = experiment.prepare(
-            config, engine="population", split=split, clustered=clustered, **data.of_trial(number)
-        )
-        split = trial.split
-        require_held_out(split, by="a comparison")
-        if clustered is None:
-            clustering = Clustering.from_payload(trial.parameters.clustering)
-            known_clusters[config.clusters] = Clustered(clustering=clustering, clusters=trial.clusters)
-        baselines = baselines or _score_baselines(trial)
-        results.append(_score_mechanisms(trial, own, baselines))
-        if on_epsilon is not None:
-            on_epsilon()
+    with shared_work.sharing():
+        for config in configs:
+            trial = experiment.prepare(config, engine="population", **data.of_trial(number))
+            require_held_out(trial.split, by="a comparison")
+            results.append(_score_mechanisms(trial, own, _score_baselines(trial)))
+            if on_epsilon is not None:
+                on_epsilon()
     return results
 
 
 def _score_baselines(trial: PreparedRun) -> dict[str, Score]:
     """Scores the model that is trained on the true labels, and the best constant."""
     split = trial.split
+    with convergence.watched() as fits:
+        non_private = training.non_private_scores(trial, _score_model)
     return {
-        no_privacy.KIND.key: _score(trial, partial(training.non_private_model, trial)),
+        no_privacy.KIND.key: non_private._replace(converged=fits.converged),
         methods.MAJORITY.key: Score(constant_accuracy(split.test_labels), 0.5 if _has_auc(split) else None),
     }
 
@@ -210,14 +201,15 @@ def _score(prepared: PreparedRun, fit: Callable[[], Any], guarantees: Sequence[C
             "smaller minimum",
             field="policy.minimum_size",
         )
-    split = prepared.split
+    return _score_model(prepared.split, model)._replace(converged=fits.converged, **worst_guarantee(guarantees))
+
+
+def _score_model(split: Split, model: Any) -> Score:
     auc = None
     if _has_auc(split):
         auc = risk_figures.auc(training.scores(model, split.test_features), split.test_labels == 1)
-    accuracy = training.held_out_accuracy(prepared, model)
-    return Score(
-        accuracy, auc, method=training.identify_method(model), converged=fits.converged, **worst_guarantee(guarantees)
-    )
+    accuracy = erm.accuracy(model, split.test_features, split.test_labels)
+    return Score(accuracy, auc, method=training.identify_method(model))
 
 
 def worst_guarantee(guarantees: Sequence[ClusterResult | Score]) -> dict[str, Any]:

@@ -2,5 +2,6 @@
 
 - ``function``: ``sweep``; ``result``: what it returns and what the command prints
 - ``plan``: checks all points, and says which saved runs belong to them
+- ``order``: orders the runs so that they can share their work, and divides them among workers
 - ``runs``: runs what is missing, makes a row of each run, and writes the files
 """

@@ -8,6 +8,7 @@ import json
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, nullcontext
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,8 @@ import msgspec
 from p2p_labeldp import experiment
 from p2p_labeldp.api import row_file
 from p2p_labeldp.api.chosen_data import data_name
+from p2p_labeldp.api.sweeping import order
+from p2p_labeldp.api.sweeping.order import Task
 from p2p_labeldp.api.sweeping.plan import Plan
 from p2p_labeldp.api.sweeping.result import Sweep
 from p2p_labeldp.config.grid import Point
@@ -25,7 +28,7 @@ from p2p_labeldp.data.clustering import thread_pools
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.engines import tasks
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, check_integer, printing_warnings, warn_caller
-from p2p_labeldp.experiment import PreparedRun, Run, default_count, run_experiment
+from p2p_labeldp.experiment import PreparedRun, Run, default_count, run_experiment, shared_work
 from p2p_labeldp.reports import losses, plots, privacy_answer
 from p2p_labeldp.results.spreadsheet_text import as_csv
 from p2p_labeldp.user_io.wording import counted
@@ -56,11 +59,12 @@ def run_all(
     file = out and row_file.opened(out / SAVED, _read_line, work="saved sweep", foreign_files=_existing_results)
     with file or nullcontext((None, list[Outcome]())) as (descriptor, saved):
         known = {(outcome.digest, outcome.seed): outcome for outcome in saved}
-        # One seed after the other, because the first runs then show how long the rest will take.
-        wanted = [(point, digest, seed) for seed in seeds for point, digest in digests.items()]
-        missing = [(point, digest, seed) for point, digest, seed in wanted if (digest, seed) not in known]
-        with closing(tasks.results(partial(run_one, plan), missing, jobs=jobs, dask=dask, ordered=False)) as new:
-            for number, outcome in enumerate(new, start=1):
+        wanted = order.tasks(plan.grid, digests)
+        missing = [task for task in wanted if (task.digest, task.seed) not in known]
+        batches = order.batches(plan, missing, jobs=jobs, dask=dask)
+        new = tasks.results(partial(run_batch, plan), batches, jobs=jobs, dask=dask, ordered=False)
+        with shared_work.sharing(), closing(new):
+            for number, outcome in enumerate(chain.from_iterable(new), start=1):
                 known[outcome.digest, outcome.seed] = outcome
                 if descriptor is not None and outcome.error is None:  # an error can pass, as a lack of memory does
                     line = json.dumps(msgspec.structs.asdict(outcome)) + "\n"
@@ -135,8 +139,14 @@ def _write(done: Sweep, directory: Path, *, other_runs: int) -> None:
         warn_caller([f"{left_out}; {SAVED} keeps all runs, so repeat a sweep to see its own again"], UserWarning)
 
 
-def run_one(plan: Plan, task: tuple[Point, str, int]) -> Outcome:
-    """Runs a point, which comes with its digest and a seed. Warnings are collected, so that each is shown only once."""
+def run_batch(plan: Plan, batch: Sequence[Task]) -> list[Outcome]:
+    """Runs the tasks that a worker gets together. It keeps nothing of them for its next batch."""
+    with shared_work.sharing():
+        return [run_one(plan, task) for task in batch]
+
+
+def run_one(plan: Plan, task: Task) -> Outcome:
+    """Runs a point with one seed. Warnings are collected, so that each is shown only once."""
     point, digest, seed = task
     resolved = plan.grid.at(point)._replace(seed=seed)
     warnings: list[str] = []
@@ -144,7 +154,9 @@ def run_one(plan: Plan, task: tuple[Point, str, int]) -> Outcome:
         with printing_warnings(warnings.append), thread_pools().limit(limits=1):  # threads could change the rounding
             prepared = _prepare(plan, resolved, warnings)
             # The warnings of weak privacy have other numbers in each run, and the answer shows those numbers anyway.
-            done = run_experiment.prepare_and_run(lambda engine: prepared, resolved, engine=plan.engine, warn=False)
+            done = run_experiment.prepare_and_run(
+                lambda engine: prepared, resolved, engine=plan.engine, warn=False, needs_all_views=False
+            )
     except (ConfigurationError, ClusterTooSmall) as exc:
         return Outcome(digest, seed, error=str(exc))
     defaults = _defaults(prepared, done, {*resolved.given, *plan.grid.varied})
