@@ -1,8 +1,8 @@
 """Every kind of result that an earlier version has pickled can be used, printed, copied and pickled again.
 
 ``pickles.zip`` was written from invented rows and bundled data sets: in ``stored-0.4.0/`` by commit e5d9c479, in
-``stored-0.7.0/`` by 36fca79b, in ``stored-0.8.0/`` by 6f36965f, in ``stored-0.9.0/`` by 18a044dd, and in
-``stored-0.10.0/`` by 45e922a0. Never regenerate them.
+``stored-0.7.0/`` by 36fca79b, in ``stored-0.8.0/`` by 6f36965f, in ``stored-0.9.0/`` by 18a044dd, in
+``stored-0.10.0/`` by 45e922a0, and in ``stored-0.11.0/`` by c332e496. Never regenerate them.
 
     NAME.pickle         what the function or method NAME returned; a suffix says how it was called
     predictions.json    for each model, some rows and what it predicted for them
@@ -31,7 +31,7 @@ from p2p_labeldp.data.user_tables import UserTable
 
 ARCHIVES = {
     version: zipfile.Path(io.BytesIO((Path(__file__).parent / f"stored-{version}/pickles.zip").read_bytes()))
-    for version in ("0.4.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0")
+    for version in ("0.4.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0")
 }
 PREDICTIONS = {version: json.loads((files / "predictions.json").read_bytes()) for version, files in ARCHIVES.items()}
 RESULTS = [

@@ -1,9 +1,9 @@
-"""Runs, manifests and interrupted rounds of versions 0.3.0 to 0.10.0 can be used.
+"""Runs, manifests and interrupted rounds of versions 0.3.0 to 0.11.0 can be used.
 
 Each ``stored-VERSION/`` was written by that version, commit e2de3da4, e5d9c479, 3129413d, 457a1111, 36fca79b,
-6f36965f, 18a044dd or 45e922a0. Its deployed rounds are those of ``support.rounds.deployed_rounds`` against a malicious
-learner, and their keys protect no data. From 0.4.0 on, they have a quorum and a day's patience. Those of 0.7.0 use the
-manifests of 0.6.0. Never regenerate these folders.
+6f36965f, 18a044dd, 45e922a0 or c332e496. Its deployed rounds are those of ``support.rounds.deployed_rounds`` against a
+malicious learner, and their keys protect no data. From 0.4.0 on, they have a quorum and a day's patience. Those of
+0.7.0 use the manifests of 0.6.0. Never regenerate these folders.
 
     run/, updates/            local runs of resampling and of private updates
     round.manifest            a deployed round of resampling at epsilon 1
@@ -19,8 +19,10 @@ import pytest
 from support.rounds.deployed_rounds import SUM, DeployedRound
 from support.rounds.stored_rounds import json_output, resume_round, verified_statuses, work_in_copy_of
 
+VERSIONS = ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0"]
 
-@pytest.fixture(autouse=True, params=["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"])
+
+@pytest.fixture(autouse=True, params=VERSIONS)
 def _stored(request, tmp_path, monkeypatch):
     work_in_copy_of(Path(__file__).with_name(f"stored-{request.param}"), tmp_path, monkeypatch)
 
@@ -56,6 +58,6 @@ def test_an_interrupted_round_is_finished(phase):
 
 
 @pytest.mark.medium
-@pytest.mark.parametrize("_stored", ["0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"], indirect=True)
+@pytest.mark.parametrize("_stored", VERSIONS[1:], indirect=True)
 def test_a_round_is_finished_after_its_rosters_were_stored():
     assert len(resume_round("interrupted-rosters", since=18.0).learner.reports) == 3

@@ -1,0 +1,57 @@
+"""A run with the origins of its settings, a sweep and saved measurements of version 0.11.0 can be used.
+
+``stored-0.11.0/`` was written by commit c332e496. Never regenerate it.
+
+    ward.csv, run/                invented rows, and a seeded run on them in clusters of 24, without the column ``bed``
+    new.csv, predicted-run.csv    some rows, and what its model predicted for them
+    sweep/                        the runs of ``SWEEP`` with two trials, without the figures
+    measure/                      the rows of ``MEASURE``
+"""
+
+from pathlib import Path
+
+import pandas as pd
+import pytest
+from support.rounds.stored_rounds import check_predictions, json_output, work_in_copy_of
+
+SWEEP = "sweep ward.csv --label outcome --vary epsilon=0.5,2 --seed 1 --jobs 1 --out sweep"
+MEASURE = "measure iris --sizes 4,8 --trials 2000 --seed 1 --jobs 1 --out measure"
+
+
+@pytest.fixture(autouse=True)
+def _stored(tmp_path, monkeypatch):
+    work_in_copy_of(Path(__file__).with_name("stored-0.11.0"), tmp_path, monkeypatch)
+
+
+@pytest.mark.slow
+def test_a_model_predicts_the_same_classes_and_scores():
+    check_predictions("run", "predicted-run.csv")
+
+
+@pytest.mark.slow
+def test_a_saved_run_is_repeated_with_the_same_reports(capsys):
+    json_output(capsys, "run run --out again")
+    pd.testing.assert_frame_equal(pd.read_csv("again/noisy.csv"), pd.read_csv("run/noisy.csv"))
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_figure_files")
+def test_a_continued_sweep_keeps_its_saved_runs_and_the_columns_of_its_table(capsys):
+    saved_lines = Path("sweep/sweep.jsonl").read_bytes().splitlines()
+    saved_table = pd.read_csv("sweep/runs.csv")
+    json_output(capsys, f"{SWEEP} --trials 3")
+    table = pd.read_csv("sweep/runs.csv")
+    assert set(saved_lines) <= set(Path("sweep/sweep.jsonl").read_bytes().splitlines())
+    assert set(saved_table) <= set(table)
+    assert len(table) == 6
+    repeatable = ["seed", "peers", "reported", "accuracy", "epsilon", "delta"]
+    earlier_rows = table[table["seed"].isin(saved_table["seed"])].reset_index()
+    pd.testing.assert_frame_equal(earlier_rows[repeatable], saved_table[repeatable])
+
+
+@pytest.mark.medium
+@pytest.mark.usefixtures("without_figure_files")
+def test_a_measurement_reuses_its_rows(capsys, monkeypatch):
+    monkeypatch.setattr("p2p_labeldp.api.measuring.one_size._cluster_audit", lambda *_: pytest.fail("measured again"))
+    rows = json_output(capsys, MEASURE)["rows"]
+    assert [row["version"] for row in rows] == ["0.11.0"] * 2
