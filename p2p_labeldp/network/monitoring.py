@@ -99,7 +99,7 @@ class Operator:
     async def close(self) -> None:
         """Stops the server and closes all connections."""
         if self._listener is not None and self._web is not None:
-            self._listener.close()
+            await listening.close_server(self._listener)
             self._web.pre_shutdown()
             await self._web.shutdown(SHUTDOWN_SECONDS)
             await self._listener.wait_closed()

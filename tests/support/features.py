@@ -25,6 +25,7 @@ _LACKING = {
             "a limit of open files",
             "limits of processes",
             "uvloop",
+            "a selector loop",  # as the default of asyncio
             "files with holes",  # unless a program asks for them; `truncate` would fill the disk
             "the module resource",
             "the module fcntl",

@@ -178,7 +178,7 @@ class Dashboard:
         started.set_result(int(listener.sockets[0].getsockname()[1]))
         await self._stop.wait()
         looking.cancel()
-        listener.close()
+        await listening.close_server(listener)
         if self._viewers:
             await asyncio.wait(self._viewers, timeout=FAREWELL_SECONDS)
         server.pre_shutdown()

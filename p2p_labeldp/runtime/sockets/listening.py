@@ -1,10 +1,13 @@
-"""Starts listeners that outlive a client's reset connection. Every server of the package starts here.
+"""Starts and closes listeners without the faults of asyncio. Every server of the package starts and ends here.
+
+asyncio loses a socket if a task is cancelled while its listener starts, or if a listener is closed just after it has
+accepted a connection. A program that runs parties in its own event loop would keep those sockets.
 
 On Windows, asyncio closes a listener for good at the first accept that fails, and an accept fails if the client has
 reset its connection in the meantime. That would allow an unauthenticated denial of service against a learner or a peer.
 The other event loop of Windows is not an alternative, because it holds only 512 sockets, and a user's program brings
-its own loop anyway. Therefore the running loop is patched when its first server starts. Nothing changes on other
-systems.
+its own loop anyway. Therefore the running loop is patched when its first server starts. The loops of other systems are
+not patched.
 """
 
 from __future__ import annotations
@@ -18,16 +21,43 @@ from typing import Any
 
 _QUICK_ATTEMPTS = 100  # failed accepts in a row, after which the error may be a lasting one, such as a lack of memory
 _PAUSE_SECONDS = 0.01  # between later attempts, so that such an error does not take all CPU time
+_STEPS_TO_REFUSE = 2  # of the event loop: one tells a new connection's protocol, the next closes the socket
 
 
 async def create_server(factory: Callable[[], asyncio.BaseProtocol], *place: Any, **options: Any) -> asyncio.Server:
-    """Works like ``create_server`` of the running event loop."""
+    """Works like ``create_server`` of the running event loop, but leaves no port open if it is cancelled."""
     loop = asyncio.get_running_loop()
     proactor = getattr(loop, "_proactor", None)
     if proactor is not None and "accept" not in vars(proactor):
         _keep_accepting(proactor)
         _hide_resets(loop)
-    return await loop.create_server(factory, *place, **options)
+    server = await loop.create_server(factory, *place, start_serving=False, **options)
+    try:
+        await server.start_serving()
+    except BaseException:
+        await close_server(server)
+        raise
+    return server
+
+
+async def close_server(server: asyncio.Server) -> None:
+    """Works like ``server.close``, but first hands every accepted connection to its protocol, which can close it.
+
+    asyncio's selector loop accepts a connection in one step, and creates its transport in the next. If the server is
+    closed in between, that fails in silence, and the socket stays open until the garbage collector finds it.
+    """
+    loop = asyncio.get_running_loop()
+    if not isinstance(loop, asyncio.SelectorEventLoop):
+        server.close()
+        return
+    for listener in server.sockets:
+        loop.remove_reader(listener.fileno())
+    try:
+        await asyncio.sleep(0)
+    finally:
+        server.close()
+    for _ in range(_STEPS_TO_REFUSE):
+        await asyncio.sleep(0)
 
 
 class _Accepted(socket.socket):

@@ -87,14 +87,16 @@ class Listener:
             return
         listener = self._listener
         self._listener = None
-        listener.close()
         for connection in [connection for waiting in self._arriving.values() for connection in waiting]:
             connection.hang_up()
-        if self._connections:
-            with suppress(TimeoutError):
-                await asyncio.wait_for(self._empty.wait(), SHUTDOWN_SECONDS)
-        for connection in list(self._connections):
-            connection.hang_up()
+        try:
+            await listening.close_server(listener)
+            if self._connections:
+                with suppress(TimeoutError):
+                    await asyncio.wait_for(self._empty.wait(), SHUTDOWN_SECONDS)
+        finally:  # also if the wait is cancelled
+            for connection in list(self._connections):
+                connection.hang_up()
         await listener.wait_closed()
 
     def connection(self) -> Connection:
