@@ -33,6 +33,7 @@ from p2p_labeldp.accounting.views import RESAMPLE
 from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.common_arguments import one_value
 from p2p_labeldp.api.frames import frame_of
+from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, LabelDPError, PrivacyError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.results.adversaries import rule_of
@@ -150,6 +151,7 @@ class Accountant:
         if (epsilon is None) == (flip_probability is None):
             raise ConfigurationError("exactly one of the two is needed", field="epsilon, flip_probability")
         rule, tolerated_loss = resolve_rule_and_loss(rule, adversary, tolerated_loss)
+        warn_of_wasted_noise(tolerated_loss, rule.adversary)
         if isinstance(cluster_size, str):
             raise ConfigurationError(f"{cluster_size[:80]!r} given; a number or a list is needed", field="cluster_size")
         clusters = []

@@ -16,6 +16,7 @@ from p2p_labeldp.api.accountant import Accountant, conditions_of_rounds
 from p2p_labeldp.api.arguments import own_errors, warn_of_unused
 from p2p_labeldp.api.common_arguments import one_value
 from p2p_labeldp.api.frames import Tabular
+from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.results.rounding import digits_up, places_up
 
@@ -117,6 +118,7 @@ def account(
     if flip_probability is None:
         raise TypeError("account() missing 1 required keyword-only argument: 'flip' (or 'flip_probability')")
     rule, tolerated_loss = resolve_rule_and_loss(rule, adversary, tolerated_loss)
+    warn_of_wasted_noise(tolerated_loss, rule.adversary)
     anew = fresh and rounds > 1
     if colluders == DEFAULT_COALITION and (anew or reports not in (None, cluster_size)):
         colluders = ()

@@ -10,6 +10,7 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warns_without_rule
 from p2p_labeldp.api.arguments import own_errors, warn_of_unused
 from p2p_labeldp.api.frames import Tabular
+from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
 from p2p_labeldp.events import Adversary
 
 
@@ -87,6 +88,7 @@ def plan(
         0.023421
     """
     rule, tolerated_loss = resolve_rule_and_loss(rule, adversary, tolerated_loss)
+    warn_of_wasted_noise(tolerated_loss, rule.adversary)
     planned = targets.plan(
         cluster_size=cluster_size,
         target_epsilon=epsilon,

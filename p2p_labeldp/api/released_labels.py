@@ -34,6 +34,7 @@ from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE, check_minimum, check_one_of
 from p2p_labeldp.config.resolver import flip_with_epsilon
 from p2p_labeldp.config.scopes import SUMS
+from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
 from p2p_labeldp.data import clustering, sized_clusters
 from p2p_labeldp.data.labels import MAX_CLASSES
 from p2p_labeldp.data.user_tables import vector_advice
@@ -341,7 +342,9 @@ def _refuse_arguments_of_resampling(**arguments: object) -> None:
 def _rule_of_flips(rule: str | None, adversary: str | None, tolerated_loss: float) -> Rule:
     """Returns the rule for which the flips of resampling are planned."""
     if rule is not None or adversary is not None:
-        return resolve_rule_and_loss(rule, adversary, tolerated_loss)[0]
+        named, _ = resolve_rule_and_loss(rule, adversary, tolerated_loss)
+        warn_of_wasted_noise(tolerated_loss, named.adversary)
+        return named
     if check_number(tolerated_loss, "tolerated_loss", least=0, below=1) == 0:
         return Rule.ALL_ANSWER
     warn_of_default("release_labels", Rule.VERSION_0_2)

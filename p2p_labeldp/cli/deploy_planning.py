@@ -157,7 +157,7 @@ def about_losses(plan: Plan, config: Config) -> Iterator[str]:
     """Yields warnings if the round can do without fewer peers than it seems, or not without one of its shards."""
     if plan.updates:  # there, peers that leave cost only their own reports
         return
-    yield from config_checks.majority_notes(preparation.with_deployed_adversary(config))
+    yield from config_checks.printed_majority_notes(preparation.with_deployed_adversary(config))
     shards = len(plan.shards)
     shards_needed = plan.shards_needed
     if shards_needed is None or shards < shards_needed:

@@ -40,7 +40,7 @@ def _prepare(options: CreateOptions) -> PreparedRun:
     """Fits the clusters and plans the noise, and says what weakens the round."""
     prepared = public_round.prepare_deployed(options.round)
     config_checks.check_deployable(prepared.config)
-    for note in config_checks.majority_notes(prepared.config):
+    for note in config_checks.printed_majority_notes(prepared.config):
         layout.say(f"note: {note}")
     for warning in options.source.early_warnings(prepared):
         layout.say(f"warning: {warning}")

@@ -38,7 +38,8 @@ class Mechanism(Section, frozen=True, kw_only=True):
     tolerated_loss: Annotated[float, Real(at_least=0, below=1)] = 0.05
     """Fraction of a cluster's members that may drop out of a round. A larger fraction needs more noise; see
     docs/guide/deploy.md#if-peers-leave. The default is small because the peers of a simulation all stay. With
-    ``resampling``, the default is 0.25 where peers can leave: in a deployment, and if ``conditions.leaving`` is set."""
+    ``resampling``, the default is 0.25 where peers can leave: in a deployment, and if ``conditions.leaving`` is set.
+    Against a malicious learner, more than half of the members must stay, so a value above 0.5 gets a warning."""
 
     colluding_share: Annotated[float, Real(at_least=0, below=1)] = 0.05
     """For ``masked_counts`` and ``masked_feature_sums``: tolerated fraction of malicious peers (corruption threshold).

@@ -1,4 +1,4 @@
-"""The default of ``mechanism.tolerated_loss``, which depends on whether peers can leave.
+"""The default of ``mechanism.tolerated_loss``, which depends on whether peers can leave, and its largest useful value.
 
 The peers of a local run all stay, so a small fraction is enough and needs the least noise. Real peers crash or lose
 their network, and so do those of a run with ``conditions.leaving``. Resampling tolerates a quarter of them for only a
@@ -9,13 +9,41 @@ A ``Config`` always holds a number. So the default is chosen when a configuratio
 whether the user gave one.
 """
 
+from numbers import Real
+
 from p2p_labeldp.config.sections import Config, Mechanism
+from p2p_labeldp.errors import warn_caller
 
 IF_ALL_STAY = Mechanism().tolerated_loss
 """Default of a local run. Up to version 0.2.0 it was the default of every round."""
 IF_PEERS_LEAVE = 0.25
+MOST_IF_MALICIOUS = 0.5
+"""Against a malicious learner, more than half of the members must stay to vote for the pool. A larger tolerated loss
+plans the noise for smaller pools, but a cluster from which so many have left never gets its certificate."""
+_WASTED_NOISE = (
+    f"above {MOST_IF_MALICIOUS} adds noise in vain, because against a malicious learner more than half of the members"
+    f" must stay to vote for their pool; use {MOST_IF_MALICIOUS} or less"
+)
 
 
 def default_for(config: Config, *, deployed: bool = False) -> float:
     """Returns the tolerated loss for a configuration that gives none. ``deployed`` means a round of real parties."""
     return IF_PEERS_LEAVE if config.resamples and (deployed or config.conditions.leaving) else IF_ALL_STAY
+
+
+def wastes_noise(loss: object, adversary: str | None) -> bool:
+    """Whether a tolerated loss is larger than a round against this adversary can use. An invalid value is not."""
+    return adversary == "malicious" and isinstance(loss, Real) and MOST_IF_MALICIOUS < float(loss) < 1
+
+
+def about_wasted_noise(config: Config, *, deployed: bool) -> list[str]:
+    """Returns the warning for such a configuration. It names no value, so that a sweep gives it only once."""
+    default_adversary = "malicious" if deployed or config.exchange.mail else "curious"
+    is_due = wastes_noise(config.mechanism.tolerated_loss, config.exchange.adversary or default_adversary)
+    return [f"a mechanism.tolerated_loss {_WASTED_NOISE}"] if is_due and config.resamples else []
+
+
+def warn_of_wasted_noise(loss: object, adversary: str | None) -> None:
+    """Gives that warning for the arguments of a function, or the options of a command, that has no configuration."""
+    if wastes_noise(loss, adversary):
+        warn_caller([f"a tolerated loss {_WASTED_NOISE}"], UserWarning)

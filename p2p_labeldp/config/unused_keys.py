@@ -7,7 +7,7 @@ import reprlib
 from collections.abc import Collection
 from dataclasses import replace
 
-from p2p_labeldp.config import uses
+from p2p_labeldp.config import tolerated_loss, uses
 from p2p_labeldp.config.origins import KEYS, changed, default_of, value_of
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.scopes import LEAVING, SCOPES
@@ -42,6 +42,8 @@ def check(resolved: Resolved, use: Use) -> list[str]:
         names = [resolved.names.get(key, key) for key in keys]
         subject = f"{', '.join(names[:-1])} and {names[-1]} have" if names[1:] else f"{names[0]} has"
         warnings.append(f"{subject} no effect " + _reason(keys[0], config, use, several=len(keys) > 1))
+    if use.pipeline == "labels":
+        warnings += tolerated_loss.about_wasted_noise(config, deployed=use.command in ("learner", "deploy"))
     return warnings
 
 

@@ -7,6 +7,7 @@ from p2p_labeldp.config import Config, Updates, unused_keys
 from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.config.protection import not_for_labels
 from p2p_labeldp.config.resolved import Resolved
+from p2p_labeldp.config.tolerated_loss import about_wasted_noise
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import UserTable
@@ -134,6 +135,11 @@ def majority_notes(config: Config) -> list[str]:
         f"mechanism.tolerated_loss is {loss:g}, but against a malicious learner a cluster still reports only if more"
         " than half of its members endorse its pool"
     ]
+
+
+def printed_majority_notes(config: Config) -> list[str]:
+    """Returns that note for a deployed round, unless the warning of ``config.tolerated_loss`` has said more."""
+    return [] if about_wasted_noise(config, deployed=True) else majority_notes(config)
 
 
 def check_run_by_peers(config: Config) -> None:

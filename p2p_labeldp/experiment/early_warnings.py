@@ -8,6 +8,7 @@ import math
 from collections.abc import Iterator, Sequence
 
 from p2p_labeldp.config import Config
+from p2p_labeldp.config.tolerated_loss import MOST_IF_MALICIOUS
 from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
 from p2p_labeldp.mechanisms import kinds, masked_feature_sums, no_privacy, randomized_response
 from p2p_labeldp.protocol import roster
@@ -92,14 +93,26 @@ def _about_simulation(prepared: PreparedRun) -> Iterator[str]:
     if local.conditions.affect_messages and local.parameters.adversary == "curious":
         option = Wording("--adversary malicious", python="adversary='malicious'", plain="exchange.adversary=malicious")
         yield "calls can fail on this network, so only the local epsilon will be proved; to prove both, use " + option
-    tolerated_loss = local.parameters.tolerated_loss
-    if local.conditions.leaving > tolerated_loss:
-        yield (
-            f"a share of {local.conditions.leaving:g} of the peers will leave, but only {tolerated_loss:g} may be"
-            " missing, so clusters will probably be lost; raise mechanism.tolerated_loss well above that share"
-        )
+    yield from _about_leaving(prepared)
     if not prepared.split.verified:
         yield "the data differ from the published data set of this name; to compare results, fetch it again"
+
+
+def _about_leaving(prepared: PreparedRun) -> Iterator[str]:
+    leaving, tolerated_loss = prepared.config.conditions.leaving, prepared.parameters.tolerated_loss
+    needs_majority = prepared.config.resamples and prepared.parameters.adversary == "malicious"
+    will_leave = f"a share of {leaving:g} of the peers will leave, but"
+    if needs_majority and leaving >= MOST_IF_MALICIOUS:
+        yield (
+            f"{will_leave} against a malicious learner more than half must stay, so clusters will probably be lost;"
+            " no tolerated loss prevents that"
+        )
+    elif leaving > tolerated_loss:
+        limit = f", but to at most {MOST_IF_MALICIOUS}" if needs_majority else ""
+        yield (
+            f"{will_leave} only {tolerated_loss:g} may be missing, so clusters will probably be lost; raise"
+            f" mechanism.tolerated_loss well above that share{limit}"
+        )
 
 
 def _about_epsilon(prepared: PreparedRun, sizes: Sequence[int]) -> Iterator[str]:

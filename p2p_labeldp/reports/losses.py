@@ -6,6 +6,7 @@ The terminal, the report page, the dashboard and Python results show these lines
 from collections.abc import Sequence
 
 from p2p_labeldp.config import Conditions
+from p2p_labeldp.config.tolerated_loss import MOST_IF_MALICIOUS
 from p2p_labeldp.events import SHORT_ID, Outcome, Reason
 from p2p_labeldp.results.result import ConditionsResult, Result
 from p2p_labeldp.results.turnout import UNKNOWN, Cause, LostCluster, Turnout, count_stranded, tolerated_loss_for_all
@@ -13,6 +14,7 @@ from p2p_labeldp.user_io.remedies import Reader, Wording, joined
 
 _MOST_LISTED = 15  # clusters in a line
 _NAMED_MEMBERS = 3
+_UP_TO_A_HALF = f" up to {MOST_IF_MALICIOUS}"  # members that only miss each other could still vote for a smaller pool
 _WAIT_LONGER = Wording("raise exchange.patience", plain="let the round wait longer")
 _FEWER_CLUSTERS = Wording("use a smaller clusters.count or a larger clusters.size", plain="use fewer clusters")
 _THEIR_IDS = (
@@ -145,13 +147,22 @@ def _simulated_lost_lines(result: Result, conditions: ConditionsResult) -> list[
         return []
     would = "would probably" if conditions.settings.affect_messages else "would"  # other messages would be lost
     remedy: str = _tolerated_loss_setting(conditions.tolerated_loss_needed) + f" {would} have saved them"
+    needs_majority = any(cluster.adversary == "malicious" for cluster in result.clusters)
     if conditions.tolerated_loss_needed is None:
-        patience = Wording("a larger exchange.patience", plain="a longer wait")
-        remedy = "no tolerated loss would have saved them all; try "
-        remedy += patience if conditions.settings.affect_messages else "larger clusters"
+        limit = _UP_TO_A_HALF if needs_majority and conditions.settings.affect_messages else ""
+        remedy = f"no tolerated loss{limit} would have saved them all; " + _other_remedy(conditions, needs_majority)
     elif conditions.leaving and result.seed is None:
-        remedy += "; choose more, because more peers can leave in the next run"
+        more = f"up to {MOST_IF_MALICIOUS}" if needs_majority else "more"
+        remedy += f"; choose {more}, because more peers can leave in the next run"
     return [f"lost clusters: {len(conditions.lost_clusters):,} ({as_ids(conditions.lost_clusters)}); " + remedy]
+
+
+def _other_remedy(conditions: ConditionsResult, needs_majority: bool) -> str:
+    if needs_majority and conditions.leaving >= MOST_IF_MALICIOUS:  # larger clusters would only be lost more surely
+        return "against a malicious learner, more than half of each cluster must stay"
+    if conditions.settings.affect_messages:
+        return "try " + Wording("a larger exchange.patience", plain="a longer wait")
+    return "try larger clusters"
 
 
 def _tolerated_loss_setting(loss: float | None) -> Wording:
@@ -209,7 +220,8 @@ def _lost_clusters_line(clusters: list[LostCluster]) -> str:
     if needed is not None:
         remedy = _tolerated_loss_setting(needed) + f" would have saved {'them' if clusters[1:] else 'it'}"
     elif cause in (Cause.TOO_FEW_PRESENT, Cause.NOT_REACHED):
-        remedy = "no tolerated loss would have been enough"
+        limit = _UP_TO_A_HALF if cause is Cause.NOT_REACHED else ""
+        remedy = f"no tolerated loss{limit} would have been enough"
     lost = f"{len(clusters):,} clusters are lost" if clusters[1:] else "1 cluster is lost"
     which = f"{lost} ({as_ids([cluster.id for cluster in clusters])})"
     return f"{which}: " + joined("; ", filter(None, (happened, advice, remedy)))

@@ -15,6 +15,7 @@ from enum import StrEnum
 import msgspec
 
 from p2p_labeldp.accounting.planning import holding_minimum
+from p2p_labeldp.config.tolerated_loss import wastes_noise
 from p2p_labeldp.events import Accepted, Event, Listed, Name, Outcome, Pooled, Settled, Signed, members_in
 
 SILENT = "silent"
@@ -50,7 +51,8 @@ class LostCluster(msgspec.Struct, frozen=True, kw_only=True):
     cause: Cause
     """Why the cluster has no report."""
     tolerated_loss_needed: float | None = None
-    """Smallest tolerated loss, in hundredths, that its best pool would have met; null if none would have helped."""
+    """Smallest tolerated loss, in hundredths, that its best pool would have met; null if none would have helped.
+    Against a malicious learner, only values up to 0.5 count."""
 
 
 class Turnout(msgspec.Struct, frozen=True, kw_only=True):
@@ -195,4 +197,6 @@ def _lost(roster: Signed, settled: Settled | None, *, complete: bool, minimum_si
         enough = int.from_bytes(settled.present).bit_count() >= roster.holding_minimum
         cause = Cause.NOT_REACHED if enough else Cause.TOO_FEW_PRESENT
         needed = tolerated_loss_for_pool(roster.size, settled.best_pool)
+        if wastes_noise(needed, roster.adversary):  # a majority could vote for so small a pool, but it is bad advice
+            needed = None
     return LostCluster(id=roster.cluster, size=roster.size, cause=cause, tolerated_loss_needed=needed)

@@ -72,6 +72,12 @@ def test_a_lost_cluster_has_its_cause_and_the_least_tolerated_loss(state, option
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("adversary", "needed"), [("curious", 0.6), ("malicious", None)])
+def test_no_tolerated_loss_above_a_half_is_advised_against_a_malicious_learner(adversary, needed):
+    [lost] = turnout.of_events(cluster(best_pool=8, adversary=adversary)).lost_clusters
+    assert (lost.cause, lost.tolerated_loss_needed) == (Cause.NOT_REACHED, needed)
+
+
 def test_result_page_and_dashboard_say_the_same_and_only_the_result_names_members():
     events = [
         *cluster(0, reports=20, finished=20, agreed=True, best_pool=20),

@@ -152,7 +152,7 @@ class _Opening:
                 warn(f"warning: {advice}")
         if warning := open_round_warning(self.prepared, self.setup.keys):
             say(f"warning: {warning}")
-        for note in config_checks.majority_notes(self.prepared.config):
+        for note in config_checks.printed_majority_notes(self.prepared.config):
             say(f"note: {note}")
         if self.setup.announce is not None:
             self.setup.announce(address)

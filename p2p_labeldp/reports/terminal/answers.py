@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from decimal import ROUND_FLOOR, Decimal
 from typing import Any
 
+from p2p_labeldp.config.tolerated_loss import MOST_IF_MALICIOUS
 from p2p_labeldp.reports import failed_checks, measurements
 from p2p_labeldp.reports.privacy_answer import METHODS
 from p2p_labeldp.reports.terminal import layout, privacy_section
@@ -127,8 +128,10 @@ def _with_colluders(rule: RuleClaims, colluders: int) -> str:
 
 def _pool(record: Mapping[str, Any]) -> str:
     needed = f"at least {record['holding_minimum']} members must remain"
-    if record["adversary"] == "malicious" and record["tolerated_loss"] >= 0.5:
+    if record["adversary"] == "malicious" and record["tolerated_loss"] >= MOST_IF_MALICIOUS:
         needed = "more than half of the members must still remain, to vote for the pool"
+    elif record["tolerated_loss"] > MOST_IF_MALICIOUS:
+        needed += ", but more than half against the malicious learner of a real round"
     return f"With a tolerated loss of {record['tolerated_loss']:g}, {needed}. Otherwise the cluster sends no report."
 
 
