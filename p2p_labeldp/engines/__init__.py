@@ -12,4 +12,5 @@ failed_rounds.py    tells a round that has failed from one in which the peers ch
 ``opened_answers`` checks their calls and replies. ``tasks`` spreads work over processes or machines.
 
 The default deadlines of a round are in ``phase_lengths``. ``phase_clock`` measures how long its phases really took.
+``round_costs`` estimates the CPU time of real peers.
 """

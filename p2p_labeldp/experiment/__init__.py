@@ -21,6 +21,7 @@ Before a round:
 - ``preparation``: turns a configuration into all that an engine needs; ``config_checks`` refuses impossible settings
 - ``release_check``: the check before any label is released; ``repeat_check`` compares a repeat with its saved run
 - ``early_warnings``: the warnings of a result that are known before its round
+- ``quicker_engine``: says that arrays are quicker, before long rounds of real peers that only leave
 - ``suggested_clusters``: chooses the number of clusters for a table; ``default_count`` says when a configuration gets
   that number
 - ``fitted_clusters``: forms them; ``cluster_remarks`` says if they are much larger than the user asked for

@@ -14,11 +14,10 @@ from p2p_labeldp.api.measuring import small_clusters
 from p2p_labeldp.auditing import pools
 from p2p_labeldp.auditing.audit import EVEN_ROWS
 from p2p_labeldp.auditing.error_bars.flip_rate import members_needed
-from p2p_labeldp.engines import table
+from p2p_labeldp.engines import round_costs, table
 from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.user_io.wording import counted
 
 LEAST_TRIALS = 3
 """Smallest number of audited clusters: one each in which no member, one member and all members have label 1."""
@@ -32,31 +31,8 @@ LONG_SECONDS = 120
 MOST_DEFAULT_SECONDS = 900
 """The default number of trials is raised for an interval only if one size then takes no longer than this."""
 _BYTES_A_PAIR = 250  # every member keeps the record of every other; a virtual round of 2,048 members needs 1.1 GB
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class _Costs:
-    """Rough CPU seconds of a round on one core, measured with ``benchmarks/measuring.py peer-costs``.
-
-    Args:
-        peer: For each peer.
-        pair: For each ordered pair of members of a cluster, because every member reads the record of every other.
-        call: The same in addition, under the malicious rule.
-        largest_malicious: The largest cluster whose three trials take a few minutes at most under that rule.
-    """
-
-    peer: float
-    pair: float
-    call: float
-    largest_malicious: int
-
-
-_VIRTUAL = _Costs(peer=0.005, pair=2e-5, call=2.2e-4, largest_malicious=256)
-_PROCESSES = _Costs(peer=0.2, pair=1e-4, call=5e-3, largest_malicious=128)
-
-
-def _costs(engine: str) -> _Costs:
-    return _PROCESSES if table.named(engine).has_processes else _VIRTUAL
+# The largest clusters whose three trials take a few minutes at most under the malicious rule.
+_LARGEST_MALICIOUS = {"virtual": 256, "processes": 128}
 
 
 def default_peers(engine: str, trials: int | None) -> int:
@@ -74,7 +50,7 @@ def why_curious(engine: str, size: int, pool: int | None) -> str | None:
     """Returns why a cluster runs the curious rule by default, as the end of a sentence; None if it does not."""
     if pool is not None and 2 * pool <= size:
         return "because the malicious rule needs more than half of the members"
-    largest = _costs(engine).largest_malicious
+    largest = _LARGEST_MALICIOUS[engine]
     if size > largest:
         return f"to save time above {largest} members"
     return None
@@ -125,9 +101,7 @@ class PeerPlan:
         return self._seconds_of(self.trials, size) + self._seconds_of(self.small_clusters, small_clusters.SIZE)
 
     def _seconds_of(self, trials: int, size: int) -> float:
-        costs = _costs(self.source.engine)
-        pair = costs.pair + (costs.call if self.source.adversary == "malicious" else 0)
-        return trials * size * (costs.peer + (size - 1) * pair)
+        return trials * round_costs.cluster_seconds(size, engine=self.source.engine, adversary=self.source.adversary)
 
 
 def announce(plans: Sequence[PeerPlan]) -> None:
@@ -145,9 +119,4 @@ def _warnings(plans: Sequence[PeerPlan]) -> Iterator[str]:
     if seconds >= LONG_SECONDS or largest > LARGE_CLUSTER:
         gigabytes = largest**2 * _BYTES_A_PAIR / 1e9
         memory = f", and need at least {gigabytes:.0f} GB of memory" if gigabytes >= 1 else ""
-        yield f"the rounds of real peers will take about {_roughly(seconds)} on one core{memory}"
-
-
-def _roughly(seconds: float) -> str:
-    minutes = math.ceil(seconds / 60)
-    return counted(minutes, "minute") if minutes < 120 else counted(round(minutes / 60), "hour", separators=True)
+        yield f"the rounds of real peers will take about {round_costs.roughly(seconds)} on one core{memory}"

@@ -12,7 +12,7 @@ from p2p_labeldp.config.grid import Grid, Point
 from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import warn_caller
-from p2p_labeldp.experiment import config_checks, preparation
+from p2p_labeldp.experiment import config_checks, preparation, quicker_engine, suggested_clusters
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.results.versions import versions
@@ -27,10 +27,24 @@ class Plan(NamedTuple):
     data_directory: str | None
     tables: dict[Data, UserTable | None]
     digests: dict[Data, str]  # of the data, with the code that runs on them
+    training_rows: dict[Data, int]
 
     def table_for(self, config: Config) -> UserTable | None:
         """Returns the user's table of a point; None for a built-in data set."""
         return self.tables[_with_all_rows(config).data]
+
+    def rounds_at(self, point: Point, trials: int) -> quicker_engine.Rounds:
+        """Describes the runs of a point before their clusters are fitted, as if these had equal sizes."""
+        resolved = self.grid.at(point)
+        config = resolved.config
+        peers = config.data.peers or self.training_rows[_with_all_rows(config).data]
+        count = config.clusters.count
+        if config.clusters.size is not None:
+            count = max(1, peers // config.clusters.size)
+        elif resolved.source.is_table and "clusters.count" not in resolved.given:
+            count = suggested_clusters.count_for(peers, config.clusters.minimum_size)
+        count = min(count, peers)
+        return quicker_engine.Rounds(resolved, [peers / count] * count, trials)
 
     def digest_of(self, point: Point) -> str:
         """Returns a digest of all that decides the rows of a point but the seed, by which saved runs are recognised."""
@@ -54,8 +68,8 @@ def plan_of(
     warnings = grid.check_keys(engine)
     kind = own_mechanism.kind_of(code) if code else None
     fingerprint = own_mechanism.fingerprint(code) if kind and kind.claim else ""
-    plan = Plan(grid, engine, kind, directory, tables={}, digests={})
-    sizes = {}
+    plan = Plan(grid, engine, kind, directory, tables={}, digests={}, training_rows={})
+    classes = {}
     for point in grid.points():
         config = grid.at(point).config
         whole = _with_all_rows(config)
@@ -66,8 +80,9 @@ def plan_of(
             for array in (split.train_features, split.train_labels, split.test_features, split.test_labels):
                 digest.update(array.tobytes())
             plan.digests[whole.data] = digest.hexdigest()
-            sizes[whole.data] = len(split.label_space), len(split.train_labels)
-        _check(plan, config, *sizes[whole.data])
+            classes[whole.data] = len(split.label_space)
+            plan.training_rows[whole.data] = len(split.train_labels)
+        _check(plan, config, classes[whole.data], plan.training_rows[whole.data])
     warn_caller(map(grid.first.entry.reader, warnings), UserWarning)
     return plan
 

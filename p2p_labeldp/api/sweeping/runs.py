@@ -5,6 +5,7 @@ Saved runs of other settings, data or versions stay in their file, so that their
 """
 
 import json
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, nullcontext
 from functools import partial
@@ -28,7 +29,7 @@ from p2p_labeldp.data.clustering import thread_pools
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.engines import tasks
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, check_integer, printing_warnings, warn_caller
-from p2p_labeldp.experiment import PreparedRun, Run, default_count, run_experiment, shared_work
+from p2p_labeldp.experiment import PreparedRun, Run, default_count, quicker_engine, run_experiment, shared_work
 from p2p_labeldp.reports import losses, plots, privacy_answer
 from p2p_labeldp.results.spreadsheet_text import as_csv
 from p2p_labeldp.user_io.wording import counted
@@ -61,6 +62,7 @@ def run_all(
         known = {(outcome.digest, outcome.seed): outcome for outcome in saved}
         wanted = order.tasks(plan.grid, digests)
         missing = [task for task in wanted if (task.digest, task.seed) not in known]
+        _announce_quicker_engine(plan, missing, jobs)
         batches = order.batches(plan, missing, jobs=jobs, dask=dask)
         new = tasks.results(partial(run_batch, plan), batches, jobs=jobs, dask=dask, ordered=False)
         with shared_work.sharing(), closing(new):
@@ -85,6 +87,13 @@ def _workers(engine: str, jobs: int, dask: str | None) -> tuple[int, str | None]
     if jobs > 1 and dask is not None:
         warn_caller(["the number of jobs has no effect, because Dask's workers run the rounds"], UserWarning)
     return jobs, dask
+
+
+def _announce_quicker_engine(plan: Plan, missing: Sequence[Task], jobs: int) -> None:
+    if engines.named(plan.engine).has_virtual_network:
+        trials = Counter(task.point for task in missing)
+        planned = [plan.rounds_at(point, trials[point]) for point in plan.grid.points()]
+        quicker_engine.announce(planned, engine=plan.engine, jobs=jobs)
 
 
 def _existing_results(directory: Path) -> list[str]:
