@@ -16,6 +16,7 @@ import msgspec
 from generators import docstrings
 from p2p_labeldp.common_settings import SETTINGS
 from p2p_labeldp.config import Config, Section, uses
+from p2p_labeldp.config.directions import DIRECTIONS, Direction
 from p2p_labeldp.config.fields import OneOf, Real, Rule, Whole, fields
 from p2p_labeldp.config.scopes import SCOPES, Scope
 
@@ -60,6 +61,8 @@ the same name, such as `cluster_size`. An option or argument replaces the value 
 In `learner`, `manifest create` and `open_round`, the number of peers is the number that the learner waits for
 (`exchange.quorum`). In `measure` and `audit`, it is the number of real peers in one round.
 
+## If two values meet
+
 Two spellings of a setting with different values are an error. `none` or `None` never replaces an option or argument,
 and these cases get only a warning:
 
@@ -69,19 +72,51 @@ and these cases get only a warning:
   `compare` and `federate`.
 - It replaces `epsilon`, `peers`, `clusters` and `adversary` in `open_round`, and `data` and `label` in `federate`.
 
-All columns that you type for `data.leave_out` are left out. `--leave-out` also adds to the list of a file, whereas
-`--set` and `settings` replace that list, and warn of each column that returns.
+### In a private release
 
-A round of labels publishes the features. So on your own data and without a seed, it refuses keys of `[updates]`, unless
-they stand in a file that also has `[mechanism]`, `[clusters]` or `[learner]`. Private updates likewise refuse a file
-without `[updates]` that has a flip probability or an ε below their own default, until you give them an ε too.
+A release is private if it has your own data and no seed. There, **a value of a file or saved run can be weakened only
+by typing that very setting**. In every other conflict, including those of the list above, the value that protects more
+applies, and a warning says so. These are the directions:
+
+{directions}
+- **Hidden columns add up.** A column stays hidden if any route leaves it out, or names it as a label that another one
+  replaces. `--keep` brings it back. In Python, name it in `data.keep`; if the file leaves it out, also set
+  `data.leave_out` to `[]`, which returns no other column.
+- **A flip probability protects more than an ε** if it reaches that ε in every cluster. For a real round, that is a
+  cluster of the minimum size. To replace one by the other anyway, also set the first to `none`.
+- **A smaller `--cluster-size` is raised** to the minimum size of a file. Groups are never merged, so those below a
+  given minimum are refused.
+- **Private updates keep to what you gave for labels.** Without an ε of their own, they take a smaller
+  `mechanism.target_epsilon`, and refuse a flip probability. `policy.epsilon` and `policy.local_epsilon` limit their
+  reports and their budget. An `updates.sigma` that is too small for a given ε is raised.
+- **A round of labels publishes the features**, so it refuses keys of `[updates]`, unless they stand in a file that also
+  has `mechanism.target_epsilon` or a flip probability.
+
+`load` cannot know whether a seed will follow, so it protects every table in this way. But it takes the later of two
+overrides, and lets a flip probability and an ε replace each other, with a warning. All other runs keep the order
+above, and warn of a column that is no longer hidden.
 """
+
+
+_DIRECTIONS = {
+    Direction.SMALLER: "a smaller value",
+    Direction.LARGER: "a larger value, or true",
+    Direction.STRONGER_ADVERSARY: "`malicious`",
+    Direction.MORE_HIDDEN_COLUMNS: "more hidden columns",
+}
+
+
+def _directions() -> str:
+    """Returns the table of the keys that have a direction."""
+    keys = {direction: [f"`{key}`" for key in DIRECTIONS if DIRECTIONS[key] is direction] for direction in Direction}
+    rows = ((_DIRECTIONS[direction], ", ".join(keys[direction])) for direction in Direction)
+    return docstrings.table(["what protects more", "keys"], rows)
 
 
 def page() -> str:
     """Returns the page as Markdown."""
     rows = ((", ".join(f"`{option}`" for option in one.options), f"`{one.key}`") for one in SETTINGS)
-    introduction = INTRODUCTION.format(common=docstrings.table(["option", "key"], rows))
+    introduction = INTRODUCTION.format(common=docstrings.table(["option", "key"], rows), directions=_directions())
     return "\n".join([introduction, *map(_with_links, _sections(Config))])
 
 

@@ -114,8 +114,10 @@ def warn(sentence: str) -> None:
 
 
 def check_keys(resolved: Resolved, use: Use) -> None:
-    """Warns the caller of the given keys that have no effect, or refuses them."""
+    """Warns the caller of conflicts and of the given keys that have no effect, or refuses them."""
     for sentence in protection.check(resolved, use):
+        warn(sentence)
+    for sentence in resolved.notes:
         warn(sentence)
 
 

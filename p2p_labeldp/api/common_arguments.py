@@ -12,10 +12,11 @@ from p2p_labeldp.api.arguments import ARGUMENTS, check_numeric, dotted_settings,
 from p2p_labeldp.common_settings import LOSS, SETTINGS
 from p2p_labeldp.config import Conditions, repeats, unused_keys
 from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.conflicts import two_values
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.origins import KEYS
 from p2p_labeldp.config.resolved import Resolved
-from p2p_labeldp.config.resolver import resolve, two_values
+from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.config.sections import ModelName
 from p2p_labeldp.config.sources import WITHOUT_DATA
 from p2p_labeldp.config.uses import Use

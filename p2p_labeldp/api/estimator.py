@@ -6,6 +6,7 @@ import inspect
 import re
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from numbers import Integral, Real
 from typing import Any, Self
 
 import numpy as np
@@ -23,7 +24,14 @@ from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER
 from p2p_labeldp.api import array_warnings, given_parameters, inner_classifier
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.common_arguments import ENCODE_FIRST, OWN_MODEL_RECIPE
-from p2p_labeldp.api.released_labels import EPSILON, MINIMUM_SIZE, EpsilonLimit, UnusedEpsilon, release_labels
+from p2p_labeldp.api.released_labels import (
+    EPSILON,
+    MINIMUM_SIZE,
+    EpsilonLimit,
+    SubclassFlip,
+    UnusedEpsilon,
+    release_labels,
+)
 from p2p_labeldp.api.seeds import Seed
 from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.data.user_tables import vector_advice
@@ -37,6 +45,7 @@ _SEEDED = (
     "random_state is set, so this fit has no privacy, whatever epsilon_ says: the seed gives every flip, and a saved"
     " classifier contains it; use random_state=None for labels that need protection"
 )
+_FLIP_NAMES = ("flip", "flip_probability")
 _TEXT_OR_GAP = re.compile(r".* (string|dtype) to float.*|dtype='numeric' is not [^.]*|Input X contains NaN|.*'NAType'")
 
 
@@ -50,6 +59,15 @@ def _inner_has(method: str) -> Callable[[LabelDPClassifier], bool]:
         return inner is None or hasattr(inner, method)
 
     return has
+
+
+def _with_subclass_flip(arguments: dict[str, Any], flip: float) -> dict[str, Any]:
+    """Puts a subclass's flip probability into ``flip``. One of ours moves to its other name."""
+    earlier = arguments.get("flip")
+    if isinstance(earlier, SubclassFlip):
+        return {**arguments, "flip": SubclassFlip(max(earlier, flip))}
+    moved = {} if earlier is None else {"flip_probability": earlier}
+    return {**arguments, **moved, "flip": SubclassFlip(flip)}
 
 
 @contextmanager
@@ -227,9 +245,11 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             array_warnings.warn([_SEEDED])
         added = given_parameters.added_values(self)
         epsilon = self.epsilon
-        if added.keys() & {"flip", "flip_probability"} and epsilon == EPSILON:
+        if added.keys() & set(_FLIP_NAMES) and epsilon == EPSILON:
             epsilon = EpsilonLimit(epsilon) if "epsilon" in self._given_names else UnusedEpsilon(epsilon)
         has_minimum = "minimum_size" in self._given_names or self.minimum_size != MINIMUM_SIZE
+        minimum_size = self.minimum_size if has_minimum else MINIMUM_SIZE
+        arguments = self._with_foreign({"minimum_size": minimum_size, **added}, has_groups=groups is not None)
         released = release_labels(
             X if frame is None else frame,
             y,
@@ -238,13 +258,12 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             classes=self.classes,
             groups=groups,
             clusters=self.clusters,
-            minimum_size=self.minimum_size if has_minimum else MINIMUM_SIZE,
             tolerated_loss=self.tolerated_loss,
             accountant=self.accountant_,
             peers=peers,
             random_state=self.random_state,
             rule=self.rule,
-            **added,
+            **arguments,
         )
         self.classes_ = released.classes
         self.labels_ = released.y
@@ -262,6 +281,23 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
                 X, None if self.estimator is None else frame, released.y
             )
         return self
+
+    def _with_foreign(self, ours: dict[str, Any], *, has_groups: bool) -> dict[str, Any]:
+        """Returns our arguments of ``release_labels``, with those of a subclass's own values that can protect more."""
+        arguments = dict(ours)
+        resamples = self.mechanism == RESAMPLING
+        for name, value in given_parameters.foreign_values(self).items():
+            if name in _FLIP_NAMES and resamples and isinstance(value, Real):  # only the clusters can tell
+                arguments = _with_subclass_flip(arguments, float(value))
+                continue
+            is_stronger = name == "adversary" and value == "malicious" and resamples and self.rule is None
+            is_larger = name == "cluster_size" and isinstance(value, Integral) and value > ours["minimum_size"]
+            if is_stronger:
+                arguments["adversary"] = value
+            elif is_larger and not has_groups:  # as a minimum, it cannot make a cluster smaller
+                arguments["minimum_size"] = int(value)
+            given_parameters.warn_of_foreign(name, value, is_applied=is_stronger or (is_larger and not has_groups))
+        return arguments
 
     def predict(self, X: Any) -> npt.NDArray[Any]:
         """Returns the most probable class of each row, in the dtype of the labels that were given to ``fit``."""

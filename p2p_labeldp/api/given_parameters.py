@@ -1,7 +1,8 @@
 """Finds out which parameters of a ``LabelDPClassifier`` were given, because its attributes cannot show that.
 
 scikit-learn allows only plain numbers as defaults, so ``minimum_size=20`` looks like no minimum. And a subclass that is
-older than one of our parameters can use its name for something else, such as ``flip`` for mirroring images.
+older than one of our parameters can use its name for something else, such as ``flip`` for mirroring images. Nobody
+can tell what such a value means, so it applies if it protects more, and has no effect otherwise.
 """
 
 import functools
@@ -10,11 +11,11 @@ from collections.abc import Mapping
 from numbers import Real
 from typing import Any, cast
 
-from p2p_labeldp.api.arguments import warn_of_unused
+from p2p_labeldp.api.arguments import warn
 from p2p_labeldp.user_io.unknown_arguments import F
 
 ADDED = ("flip", "flip_probability", "cluster_size", "adversary")
-"""The parameters that came with version 0.10.0. In a subclass, they count only if they were handed to our class."""
+"""The parameters that came with version 0.10.0. In a subclass, they are ours if they were handed to our class."""
 _OUR_MODULE = "p2p_labeldp.api.estimator"
 
 
@@ -47,10 +48,18 @@ def foreign(model: Any) -> set[str]:
 
 
 def added_values(model: Any) -> dict[str, Any]:
-    """Returns the ``ADDED`` parameters that are set. Warns of a subclass's value that may have been meant as ours."""
-    values = {name: getattr(model, name, None) for name in ADDED}
-    for name in sorted(foreign(model)):
-        if isinstance(value := values.pop(name), Real | str) and not isinstance(value, bool):
-            reason = "on the release, because it belongs to a subclass; pass it to the base class, or rename it"
-            warn_of_unused(reason, **{name: value})
+    """Returns those of the ``ADDED`` parameters that are ours and are set."""
+    values = {name: getattr(model, name, None) for name in ADDED if name not in foreign(model)}
     return {name: value for name, value in values.items() if value is not None}
+
+
+def foreign_values(model: Any) -> dict[str, Any]:
+    """Returns a subclass's own values of these names that may have been meant as ours, because of their type."""
+    values = {name: getattr(model, name, None) for name in sorted(foreign(model))}
+    return {name: one for name, one in values.items() if isinstance(one, Real | str) and not isinstance(one, bool)}
+
+
+def warn_of_foreign(name: str, value: object, *, is_applied: bool) -> None:
+    """Says whether a subclass's own value applies to the release. It does only if it protects more."""
+    effect = "applies to the release, since it protects more, although" if is_applied else "has no effect, because"
+    warn(f"{name} {value!r} {effect} it belongs to a subclass; pass it to the base class, or rename it")

@@ -87,6 +87,17 @@ def as_clusters(
     return config, Clustered(clustering=clustering, clusters=clusters)
 
 
+def check_given_minimum(sizes: Ids, minimum_size: int) -> None:
+    """Refuses a private release if a group is below the user's minimum size, because groups are never merged."""
+    smallest = int(sizes.min())
+    if smallest < minimum_size:
+        raise ConfigurationError(
+            f"{minimum_size} given, but the smallest of the groups has {counted(smallest, 'peer')}, and groups are not"
+            " merged; join small groups, or leave it out",
+            field="minimum_size",
+        )
+
+
 def _labelled_rows(y: npt.ArrayLike, classes: tuple[str, ...]) -> Ids:
     """Returns the indices of the rows that have a label. Only these are in the table."""
     cells = Cells.of(map(cell_text, np.asarray(y, dtype=object).ravel().tolist()))

@@ -34,7 +34,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Event
-from p2p_labeldp.experiment import default_count, release_check, training
+from p2p_labeldp.experiment import default_count, release_check, stronger_noise, training
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.real_round import deployed_learner, learner_start, public_round
 from p2p_labeldp.experiment.real_round.organiser import Organiser
@@ -198,6 +198,7 @@ async def open_round(
     changes = changes_of(settings, None, **noise, **sizes, adversary=adversary, model=model)
     with naming_arguments():
         resolved = resolve(_DATA, changes, ENTRY_POINTS["open_round()"])
+        resolved = await asyncio.to_thread(stronger_noise.applied, resolved, classes=len(label_space_of(classes)))
         check_keys(resolved, Use("learner", resolved.entry.pipeline or "labels", source="features"))
         source = _ArraySource(without_left_out(features, resolved), classes, resolved)
     if resumable and key is None:
@@ -277,7 +278,7 @@ class _ArraySource:
         resolved = self.resolved if clusters is None else self.resolved.with_chosen("clusters.count", clusters)
         if resolved.entry.pipeline == "updates":
             public = PublicRows.of(table.reading, table.rows, (), "public rows")
-            return public_run.of_public_rows(resolved.config, public, given=resolved.fixed_updates)
+            return public_run.of_public_rows(resolved, public)
         suggest = clusters is None and default_count.is_suggested(resolved, engine=None)
         return public_round.of_features(resolved.config, table.rows, table.reading, suggest=suggest, signed=signed)
 

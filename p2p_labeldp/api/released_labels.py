@@ -25,14 +25,14 @@ from p2p_labeldp.accounting.ranges import check_count, check_target, usual_delta
 from p2p_labeldp.accounting.roster_cases import equivalent_roster_rule
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warn_of_default
-from p2p_labeldp.api import array_warnings, class_values, own_mechanism
+from p2p_labeldp.api import array_warnings, class_values, given_parameters, own_mechanism
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
 from p2p_labeldp.api.arguments import Default, DefaultShare, is_given, own_errors, warn_of_unused
 from p2p_labeldp.api.common_arguments import ENCODE_FIRST, one_value
-from p2p_labeldp.api.groups import BESIDE_GROUPS
+from p2p_labeldp.api.groups import BESIDE_GROUPS, check_given_minimum
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE, check_minimum, check_one_of
-from p2p_labeldp.config.resolver import flip_with_epsilon
+from p2p_labeldp.config.conflicts import flip_with_epsilon
 from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
 from p2p_labeldp.data import clustering, sized_clusters
@@ -63,6 +63,10 @@ class UnusedEpsilon(DefaultShare):
 
 class EpsilonLimit(UnusedEpsilon):
     """The same value if the user has given it. A flip that exceeds it is refused."""
+
+
+class SubclassFlip(DefaultShare):
+    """A flip probability that a subclass of the classifier has kept to itself. It applies only if it protects more."""
 
 
 @explains_fields
@@ -218,6 +222,8 @@ def release_labels(
         True
     """
     kind = own_mechanism.kind_of(mechanism)
+    subclass_flip = flip if isinstance(flip, SubclassFlip) else None
+    flip = flip if subclass_flip is None else None
     flip_name = "flip_probability" if flip is None else "flip"
     flip = one_value(flip=flip, flip_probability=flip_probability)
     if flip is not None and is_given(epsilon):
@@ -250,6 +256,8 @@ def release_labels(
         cluster = _assign_clusters(_features(X, labels.size), clusters, size_floor, seed)
     else:
         cluster = _one_each("groups", class_values.distinct(groups, "groups")[1], labels.size)
+        if seed is None and is_given(minimum_size):
+            check_given_minimum(np.bincount(cluster), minimum_size)
         warn_of_unused(BESIDE_GROUPS, clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
         array_warnings.warn(array_warnings.about_group_order(groups, X), UserWarning)
         array_warnings.warn(array_warnings.about_groups(cluster, X, labels))
@@ -272,6 +280,9 @@ def release_labels(
             flips = [plan.flip_probability for plan in plans]
         else:
             flips = [check_flip_probability(flip, len(values))] * len(sizes)
+        if subclass_flip is not None and _replaces(subclass_flip, flips, len(values)):
+            flip = float(subclass_flip)
+            flips = [flip] * len(sizes)
         members = (Members(size=size, flip_probability=one) for size, one in zip(sizes, flips, strict=True))
         target = epsilon if flip is None else None
         release = LabelRounds(clusters=distinct_clusters(members), num_classes=len(values), target_epsilon=target)
@@ -304,6 +315,13 @@ def release_labels(
         sums_delta=delta,
         rule=rule,
     )
+
+
+def _replaces(flip: SubclassFlip, flips: Sequence[float], num_classes: int) -> bool:
+    """Returns whether a subclass's flip probability protects more than these in every cluster. Warns in either case."""
+    protects_more = max(flips) <= flip <= (num_classes - 1) / num_classes
+    given_parameters.warn_of_foreign("a flip probability of", float(flip), is_applied=protects_more)
+    return protects_more
 
 
 def _check_protection(release: LabelRounds, epsilon: float, *, flip_name: str, rows: int, has_groups: bool) -> None:

@@ -20,16 +20,18 @@ from p2p_labeldp.api.accountant import Accountant, distinct_clusters
 from p2p_labeldp.api.arguments import DefaultText, check_keys, own_errors, warn, warn_of_unused
 from p2p_labeldp.api.chosen_data import Frame, data_arguments
 from p2p_labeldp.api.common_arguments import changes_of, engine_for, one_value
-from p2p_labeldp.api.groups import BESIDE_GROUPS, as_clusters, with_groups
+from p2p_labeldp.api.groups import BESIDE_GROUPS, as_clusters, check_given_minimum, with_groups
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.api.simulated import Simulated as Simulated
 from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS
+from p2p_labeldp.config.directions import is_allowed
+from p2p_labeldp.config.lost_values import MINIMUM_SIZE
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.experiment import cluster_remarks, default_count, run_experiment
+from p2p_labeldp.experiment import cluster_remarks, default_count, run_experiment, stronger_noise
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
@@ -39,7 +41,7 @@ from p2p_labeldp.user_io.remedies import for_python
 Engine: TypeAlias = Literal["population", "virtual", "processes"]
 Predictions: TypeAlias = Literal["text", "as given"]
 _POPULATION = cast("Engine", DefaultText("population"))
-_CLUSTER_KEYS = (CLUSTERS.key, CLUSTER_SIZE.key, "clusters.minimum_size")
+_CLUSTER_KEYS = (CLUSTERS.key, CLUSTER_SIZE.key, MINIMUM_SIZE)
 _TEXT = cast("Predictions", DefaultText("text"))
 
 
@@ -84,7 +86,8 @@ def simulate(
         y: Private labels, shape (n,).
         data: In place of ``X`` and ``y``: a table with a ``label``, as a data frame or a file, or a configuration by
             its name or path. Other arguments replace the values of a configuration. Their defaults do so too, with a
-            warning, unless your file gives a smaller epsilon. A saved run keeps all its values and its engine.
+            warning, unless your file gives a smaller epsilon or, without a seed, anything else that protects more. A
+            saved run keeps all its values and its engine.
         label: Name of the table's column that has the private labels.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         peers: Number of rows that become peers. Default: all that are not held out.
@@ -184,9 +187,9 @@ def simulate(
         warn_of_unused("without y, so predict returns texts; leave it out", labels=labels)
     kind = kind or kinds.named(resolved.config.mechanism.kind)
     engine = _engine_for(resolved, kind, engine)
-    resolved = python_defaults.with_stronger_flip(resolved, engine=engine)
+    resolved = stronger_noise.applied(resolved, engine=engine, table=table)
     check_keys(resolved, Use("run", engine=engine))
-    config = resolved.config
+    config = resolved.config if table is not None else default_count.within_restored_minimum(resolved, note=warn)
     if groups is None and default_count.is_suggested(resolved, engine=engine, note=warn, kind=kind):
         config = default_count.with_suggested(config, engine=engine, seed=run_seed, table=table)
 
@@ -196,6 +199,9 @@ def simulate(
     clustered = None
     if table is not None and groups is not None:
         config, clustered = as_clusters(config, table, group_names, engine=engine, seed=run_seed)
+        for change in unused:
+            if resolved.is_private and change.key == MINIMUM_SIZE and is_allowed(change.key, change.value):
+                check_given_minimum(np.bincount(clustered.clusters), change.value)
 
     prepare = partial(experiment.prepare, config, seed=run_seed, table=table, clustered=clustered, kind=kind)
     run = run_experiment.prepare_and_run(prepare, resolved, engine=engine)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from p2p_labeldp import experiment
 from p2p_labeldp.cli.optional import update_source
-from p2p_labeldp.cli.options.data_source import Subject
+from p2p_labeldp.cli.options.data_source import Subject, with_stronger_noise
 from p2p_labeldp.cli.options.shard_count import Platform, ShardCount
 from p2p_labeldp.cli.output import new_file, progress, table_notes
 from p2p_labeldp.cli.output.table_notes import note
@@ -52,6 +52,7 @@ def plan_round(options: DeployOptions, platform: Platform) -> Planned:
         source.check_keys(Use("deploy", "updates"))
         with renaming_field(fields):
             return _plan_updates(options, replace(source, options={**source.options, **fields}), shard_count)
+    source = with_stronger_noise(source)
     source.check_keys(Use("deploy"))
     config_checks.check_run_by_peers(source.config)  # before a table is read and clustered
     with renaming_field({**source.options, **fields}):

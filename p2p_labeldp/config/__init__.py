@@ -9,12 +9,15 @@ parameter would be ignored.
 - ``data``, ``clusters``, ``mechanism``, ``conditions``, ``updates``: the long sections of these names
 - ``resolver``: decides which value wins; ``entry_points`` has the differences between commands and functions
 - ``sources``, ``changes``: its input, which is a file or a saved run, and what the user has typed
-- ``resolved``, ``origins``: its result, with the origin of every value
+- ``conflicts``, ``column_lists``: two typed values for one setting, and lists of columns that add up
+- ``resolved``, ``origins``, ``lost_values``: its result, with the origin of every value, and those that were replaced
+- ``protection``: restores a replaced value that protects more, by the table in ``directions``
+- ``hidden_columns``, ``pipelines``: the same for columns, and for the settings of the other pipeline
 - ``reading``: ``load`` and the hash; ``text_files`` reads what users have written, and ``spellings`` single values
 - ``saved_runs``, ``repeats``: the files of a saved run, and what its repeat takes over
 - ``key_checks``, ``hints``: refuse an unknown key, and say what a user can have meant
 - ``uses``, ``scopes``: the commands, pipelines and engines, and in which of them each key has an effect
-- ``protection``, ``unused_keys``: refuse a protection that would be lost, and name the keys without an effect
+- ``unused_keys``: names the keys without an effect
 - ``epsilon_list``: the several targets of one comparison; ``grid``: the settings of a sweep
 - ``tolerated_loss``: the default that depends on whether peers can leave
 - ``pixels``: the default number of clusters of an image set, which depends on the number of peers

@@ -93,7 +93,7 @@ class Grid(NamedTuple):
     def at(self, point: Point) -> Resolved:
         """Returns all settings of a point, with the first seed."""
         first = self.first
-        fixed = [change for change in first.changes if not change.is_varied]
+        fixed = [change for change in first.as_typed if not change.is_varied]
         return resolver.merged(first.source, [*fixed, *changes_at(self.varied, point)], first.entry, seed=first.seed)
 
     def default_engine(self) -> str:

@@ -8,9 +8,34 @@ from typing import Any, NamedTuple
 
 from p2p_labeldp.config import sources
 from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.data import ROWS_IN_PYTHON
 from p2p_labeldp.config.entry_points import ENTRY_POINTS, EntryPoint
 from p2p_labeldp.config.origins import GIVEN, KEYS, Origin, flat, value_of, with_value
 from p2p_labeldp.config.sections import Config
+
+
+class LostValue(NamedTuple):
+    """A value of the source or of the call that another one has replaced.
+
+    Args:
+        key: Its key.
+        value: The value.
+        origin: Where it came from.
+        written: What a message calls it.
+        rival: What a message calls the value that has replaced it.
+        remedy: How the user can get the rival, if this value is restored.
+        warning: What to say if it stays lost; empty if that needs no warning.
+        change: The change that had the value; None for one of the source.
+    """
+
+    key: str
+    value: Any
+    origin: Origin
+    written: str
+    rival: str
+    remedy: str
+    warning: str
+    change: Change | None = None
 
 
 class Resolved(NamedTuple):
@@ -21,8 +46,13 @@ class Resolved(NamedTuple):
         origins: The origin of each value, by its key.
         source: What the user has started from.
         entry: The command or function. Its pipeline is decided.
-        changes: What the user has typed, in the order in which it was applied.
-        warnings: One sentence for each setting that another one has replaced.
+        changes: What the user has typed, in the order in which it was applied, and with lists joined.
+        as_typed: The same before that, from which the settings can be merged again.
+        lost: The values that others have replaced.
+        warnings: One sentence for each value that applies although another would have replaced it.
+        restored: The keys of those values.
+        notes: One sentence for each column that stays hidden for that reason.
+        carried: The keys of the other pipeline whose protection this one gives too.
         seed: Seed of all random choices. None takes them from the operating system.
         has_saved_seed: Whether a user's table has this seed only because a saved run had it.
     """
@@ -32,7 +62,12 @@ class Resolved(NamedTuple):
     source: sources.Source = sources.Source({}, {})
     entry: EntryPoint = ENTRY_POINTS["run()"]
     changes: tuple[Change, ...] = ()
+    as_typed: tuple[Change, ...] = ()
+    lost: tuple[LostValue, ...] = ()
     warnings: tuple[str, ...] = ()
+    restored: frozenset[str] = frozenset()
+    notes: tuple[str, ...] = ()
+    carried: frozenset[str] = frozenset()
     seed: int | None = None
     has_saved_seed: bool = False
 
@@ -40,6 +75,18 @@ class Resolved(NamedTuple):
     def guessed(cls, config: Config, seed: int | None = None) -> Resolved:
         """Returns the settings of a bare ``Config``."""
         return cls(config, dict.fromkeys(KEYS, Origin.DEFAULT) | sources.guessed_origins(config), seed=seed)
+
+    @property
+    def has_own_rows(self) -> bool:
+        """Whether the data are the user's, and not a bundled data set."""
+        data = self.config.data
+        return data.csv is not None or data.name in ROWS_IN_PYTHON
+
+    @property
+    def is_private(self) -> bool:
+        """Whether the settings are for a release that protects something. Bundled data are public, and so is a seed."""
+        can_release = self.entry.releases or self.entry.prepares_release
+        return can_release and self.has_own_rows and self.seed is None
 
     @property
     def given(self) -> set[str]:

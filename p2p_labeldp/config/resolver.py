@@ -7,23 +7,34 @@ Each line of this list replaces the values of those above it:
 3. The ``defaults`` of the entry point. They replace nothing in a saved run, and no smaller epsilon of a user's file.
 4. Its ``weaker`` options or arguments.
 5. The items of ``--set`` or ``settings``, in their order. One that removes a key replaces no option or argument.
-6. All other options and arguments.
-
-Two typed values for one setting are an error, because the user could rely on the one that is not used. They get only a
-warning where ``entry_points`` says that this was released. Columns that are left out add up instead.
+6. All other options and arguments. ``conflicts`` refuses most of them beside another typed value for their setting.
+7. In a private release, a value of the user's that protects more, unless a typed value of its own key has replaced it
+   in the source; see ``protection``.
 
 What depends on the data is chosen later, and only if the origin allows it; see ``experiment.default_count``.
 """
 
 import itertools
-import reprlib
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 import msgspec
 
-from p2p_labeldp.common_settings import CLUSTERS, EPSILON, FLIP, PEERS, QUORUM
-from p2p_labeldp.config import clusters, key_checks, pixels, protection, repeats, spellings, tolerated_loss
+from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON, FLIP
+from p2p_labeldp.config import (
+    clusters,
+    column_lists,
+    conflicts,
+    directions,
+    key_checks,
+    lost_values,
+    pipelines,
+    pixels,
+    protection,
+    repeats,
+    spellings,
+    tolerated_loss,
+)
 from p2p_labeldp.config.changes import EXCLUSIVE, Change
 from p2p_labeldp.config.entry_points import EntryPoint
 from p2p_labeldp.config.origins import KEYS, Origin, flat, value_of, with_value
@@ -33,32 +44,29 @@ from p2p_labeldp.config.sources import Source
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.user_io.wording import as_typed
 
-_LEAVE_OUT = "data.leave_out"
-_OPPOSITES = {"leave_out": "data.keep", "keep": _LEAVE_OUT}
-_ARGUMENTS = {"data.test_share": "test_size", EPSILON.key: EPSILON.name}  # any other is named like its key
+_BUNDLED_SEED = 0
 
 
 def resolve(source: Source, changes: Iterable[Change], entry: EntryPoint, *, seed: int | None = None) -> Resolved:
-    """Returns the settings of a round. It reads no data, and skips an option or argument whose value is None.
+    """Returns the settings of a round. It skips an option or argument whose value is None.
 
     Raises:
         ConfigurationError: A key is unknown, a value is not allowed, or two changes contradict each other.
     """
     resolved = merged(source, changes, entry, seed=seed)
-    if source.saved is not None:
-        return repeats.completed(resolved, source.saved)
-    needs_seed = entry.is_command and not entry.deployed and seed is None and resolved.config.data.csv is None
-    return resolved._replace(seed=0) if needs_seed else resolved
+    resolved = _with_seed(resolved)
+    return protection.applied(resolved)
 
 
 def merged(source: Source, changes: Iterable[Change], entry: EntryPoint, *, seed: int | None) -> Resolved:
-    """The part of ``resolve`` that gives no warning, so that it can be repeated."""
+    """Takes the steps 1 to 6. It issues no warning and reads no file, so a sweep can call it for each point."""
     given = [change for change in changes if change.value is not None or not change.name]
     _check_varied(given)
-    if entry.pipeline is None:
-        entry = entry._replace(pipeline="updates" if protection.asks_for_updates(source, given) else "labels")
-    ordered = _in_order(_with_lists_of(source, given), entry)
-    applied, warnings = _without_conflicts(ordered, entry) if entry.command else (ordered, [])
+    entry = _with_pipeline(entry, source, given)
+
+    joined = column_lists.with_lists_of(source, given)
+    ordered = _in_order(joined, entry)
+    applied, lost_in_call = conflicts.settled(ordered, entry)
     names = {change.key: change.name or change.key for change in applied}
 
     tree = _copy(source.values)
@@ -66,20 +74,27 @@ def merged(source: Source, changes: Iterable[Change], entry: EntryPoint, *, seed
         _apply(tree, change)
     with renaming_field(names if entry.is_command else {}):  # a function renames the fields of all its errors
         _check(tree, names)
-        typed = names.keys() & dict(flat(tree)).keys()
-        defaults = dict(_defaults(tree, source, typed, entry))
+        typed = {key for key, _ in flat(tree) if key in names}
+        defaults = _defaults(tree, source, typed, entry)
         for key, value in defaults.items():
             _apply(tree, Change(key, value))
         config = _built(tree, deployed=entry.deployed)
 
-    origins = dict.fromkeys(KEYS, Origin.DEFAULT)
-    origins |= {key: source.origins.get(key, Origin.DEFAULT) for key, _ in flat(tree)}
-    if source.origins.get(CLUSTERS.key) is Origin.CHOSEN and config.clusters.size is None:
-        origins[CLUSTERS.key] = Origin.CHOSEN
-    origins |= {key: Origin.DEFAULT for key in defaults if source.get(key) != value_of(config, key)}
-    origins |= dict.fromkeys(typed, Origin.TYPED)
-    resolved = Resolved(config, origins, source, entry, tuple(applied), seed=seed)
-    return resolved._replace(warnings=(*warnings, *_replaced_in_file(resolved)))
+    origins = _origins(tree, config, source, defaults, typed)
+    resolved = Resolved(config, origins, source, entry, changes=tuple(applied), as_typed=tuple(given), seed=seed)
+    lost_in_source = lost_values.of_source(resolved)
+    return resolved._replace(lost=(*lost_in_call, *lost_in_source))
+
+
+def _with_seed(resolved: Resolved) -> Resolved:
+    """A command that names no seed takes that of a saved run, and repeats its simulations of bundled data."""
+    if resolved.source.saved is not None:
+        return repeats.completed(resolved, resolved.source.saved)
+    simulates = resolved.entry.is_command and not resolved.entry.deployed
+    has_bundled_data = resolved.config.data.csv is None
+    if simulates and has_bundled_data and resolved.seed is None:
+        return resolved._replace(seed=_BUNDLED_SEED)
+    return resolved
 
 
 def _check_varied(changes: Sequence[Change]) -> None:
@@ -90,86 +105,21 @@ def _check_varied(changes: Sequence[Change]) -> None:
             raise ConfigurationError(problem, field=one.key)
 
 
-def _with_lists_of(source: Source, changes: Sequence[Change]) -> Iterator[Change]:
-    """Lets an option that can be repeated add to the source's list.
-
-    If it replaced the list, leaving out one more column would publish those that a file leaves out.
-    """
-    options = {change.key: change.value for change in changes if change.name}
-    lists = {}
-    for name in spellings.REPEATED:
-        key = f"data.{name}"
-        named = [*options.get(key, ()), *options.get(_OPPOSITES.get(name, ""), ())]
-        listed = _as_list(source.get(key))
-        if key in options or any(item in named for item in listed):
-            lists[key] = [item for item in listed if item not in named] + list(options.get(key, ()))
-            yield Change(key, lists[key], "--" + name.replace("_", "-"))
-    yield from (change for change in changes if not (change.name and change.key in lists))
+def _with_pipeline(entry: EntryPoint, source: Source, changes: Sequence[Change]) -> EntryPoint:
+    """Lets the settings choose the pipeline, if the entry point serves both."""
+    if entry.pipeline is not None:
+        return entry
+    is_of_updates = pipelines.asks_for_updates(source, changes)
+    return entry._replace(pipeline="updates" if is_of_updates else "labels")
 
 
-def _as_list(value: Any) -> list[Any]:
-    listed = spellings.like_options({"keep": value})["keep"]
-    return listed if isinstance(listed, list) else [listed] * (value is not None)
-
-
-def _in_order(changes: Iterable[Change], entry: EntryPoint) -> list[Change]:
-    """Sorts the changes as the list above does, and gives each option the key that it means in this round."""
-    meanings = {PEERS.key: QUORUM.key} if entry.command == "learner" else {}
-    if entry.pipeline == "updates":
-        meanings = {EPSILON.key: "updates.central_epsilon"}
-    meant = (one._replace(key=meanings.get(one.key, one.key)) if one.name else one for one in changes)
-    return sorted(meant, key=lambda one: (one.name not in entry.weaker, bool(one.name)))
-
-
-def _without_conflicts(changes: Sequence[Change], entry: EntryPoint) -> tuple[list[Change], list[str]]:
-    """Returns the changes to apply, and a warning for each that a later one replaces. Refuses other conflicts."""
-    applied, warnings = [], []
-    latest: dict[str, Change] = {}
-    for change in changes:
-        same = latest.get(change.key, change)
-        if change.value is None and same.name:
-            continue
-        if change.key == _LEAVE_OUT and change.value is not None:
-            columns = _as_list(change.value)
-            if earlier := [column for column in _as_list(same.value) if column not in columns]:
-                change = Change(_LEAVE_OUT, earlier + columns, same.name)
-        elif change.value is not None:
-            rivals = [same] if same is not change and same.value != change.value else []
-            rivals += filter(None, [latest.pop(EXCLUSIVE.get(change.key, ""), None)])
-            warnings += [warning for rival in rivals for warning in _conflict(rival, change, entry)]
-        latest[change.key] = change
-        applied.append(change)
-    return applied, warnings
-
-
-def _conflict(earlier: Change, later: Change, entry: EntryPoint) -> list[str]:
-    """Refuses two values for one setting, or returns the warning if the entry point lets the later one win."""
-    names = [one.name for one in (earlier, later) if one.name]
-    is_released = len(names) < 2 and set(names) <= {*entry.weaker, *entry.stronger}
-    if earlier.value is None and (is_released or not entry.is_command or earlier.key != later.key):
-        return []
-    if is_released:
-        return [f"{earlier.written} has no effect, because {later.written} replaces it; give only one"]
-    by_key = "--set " if entry.is_command else ""
-    if earlier.key != later.key:
-        flip, epsilon = (earlier, later) if earlier.key == FLIP.key else (later, earlier)
-        raise flip_with_epsilon(flip.name or flip.key, epsilon.name or by_key + epsilon.key)
-    if entry.is_command:
-        problem = f"{later.value} given, but also --set {earlier.written}, which is the same setting; give only one"
-        raise ConfigurationError(problem, field=later.name)
-    raise two_values((later.name, later.value), (earlier.name or f"settings[{earlier.key!r}]", earlier.value))
-
-
-def flip_with_epsilon(flip: str, epsilon: str) -> ConfigurationError:
-    """Returns the error for a flip probability beside a target epsilon, which the user gave by these names."""
-    problem = f"given together with {epsilon}, which decides the flip probability; leave one of them out"
-    return ConfigurationError(problem, field=flip)
-
-
-def two_values(one: tuple[str, Any], other: tuple[str, Any]) -> ConfigurationError:
-    """Returns the error for two arguments that mean the same. Each comes with its value."""
-    values = f"{reprlib.repr(one[1])} given, but {other[0]} is {reprlib.repr(other[1])}"
-    return ConfigurationError(f"{values} and means the same; leave one of them out", field=one[0])
+def _in_order(changes: Sequence[Change], entry: EntryPoint) -> list[Change]:
+    """Sorts the changes as the steps 4 to 6 do, and gives each option the key that it means in this round."""
+    by_key = [change for change in changes if not change.name]
+    named = [change._replace(key=entry.key_of_option(change.key)) for change in changes if change.name]
+    weaker = [change for change in named if change.name in entry.weaker]
+    others = [change for change in named if change.name not in entry.weaker]
+    return [*weaker, *by_key, *others]
 
 
 def _copy(raw: Mapping[str, Any], depth: int = 8) -> dict[str, Any]:
@@ -187,15 +137,17 @@ def _apply(tree: dict[str, Any], change: Change) -> None:
             raise ConfigurationError("is a single value; it has no keys of its own", field=".".join(sections[:depth]))
     if change.value is None:
         tree.pop(name, None)
-    else:
-        tree[name] = change.value
-        if change.key in EXCLUSIVE:
-            tree.pop(EXCLUSIVE[change.key].rpartition(".")[2], None)
+        return
+    tree[name] = change.value
+    if change.key in EXCLUSIVE:
+        excluded_name = EXCLUSIVE[change.key].rpartition(".")[2]
+        tree.pop(excluded_name, None)
 
 
 def _check(tree: dict[str, Any], names: Mapping[str, str]) -> None:
     """Gives the values their usual spelling and checks them. ``names`` is as in ``Resolved``."""
-    if isinstance(policy := tree.get("policy"), dict) and isinstance(policy.get("enrolment_key"), str):
+    policy = tree.get("policy")
+    if isinstance(policy, dict) and isinstance(policy.get("enrolment_key"), str):
         policy["enrolment_key"] = as_typed(policy["enrolment_key"])
     if isinstance(tree.get("data"), dict):
         tree["data"] = spellings.like_options(tree["data"])
@@ -203,47 +155,50 @@ def _check(tree: dict[str, Any], names: Mapping[str, str]) -> None:
     clusters.settle(tree.get("clusters", {}), overridden=names)
 
 
-def _defaults(tree: Mapping[str, Any], source: Source, typed: set[str], entry: EntryPoint) -> Iterator[tuple[str, Any]]:
-    """Yields those defaults of the entry point that apply."""
+def _defaults(tree: Mapping[str, Any], source: Source, typed: set[str], entry: EntryPoint) -> dict[str, Any]:
+    """Returns those defaults of the entry point that apply."""
     values = dict(flat(tree))
-    for key, default in entry.defaults.items():
-        stays = source.saved is not None or (key == "clusters.minimum_size" and "clusters.size" in values)
-        if key == EPSILON.key:
-            is_smaller = source.origins.get(key) is Origin.FILE and values.get(key, default) < default
-            needs_target = entry.command == "compare" and FLIP.key in values
-            stays = (stays and not needs_target) or is_smaller or FLIP.key in typed
-        if not stays and key not in typed:
-            yield key, default
+    kept = set(typed)
+    if source.saved is not None:
+        kept.update(entry.defaults)
+    if entry.needs_target and FLIP.key in values:  # a typed epsilon would have removed the flip probability
+        kept.discard(EPSILON.key)
+    if FLIP.key in typed or _has_smaller_epsilon(source, values, entry):
+        kept.add(EPSILON.key)
+    if CLUSTER_SIZE.key in values:  # the size decides the default of the minimum
+        kept.add(lost_values.MINIMUM_SIZE)
+    return {key: default for key, default in entry.defaults.items() if key not in kept}
+
+
+def _has_smaller_epsilon(source: Source, values: Mapping[str, Any], entry: EntryPoint) -> bool:
+    """Returns whether the user's file has a smaller epsilon than the entry point's default."""
+    is_in_file = source.origins.get(EPSILON.key) is Origin.FILE
+    default = entry.defaults.get(EPSILON.key)
+    return is_in_file and directions.protects_more(EPSILON.key, values.get(EPSILON.key), than=default)
 
 
 def _built(tree: Mapping[str, Any], *, deployed: bool) -> Config:
     """Returns the configuration, with the defaults that depend on other keys."""
-    config = pixels.settled(msgspec.convert(tree, Config), count_is_given="count" in tree.get("clusters", {}))
+    config = msgspec.convert(tree, Config)
+    config = pixels.settled(config, count_is_given="count" in tree.get("clusters", {}))
     if "tolerated_loss" in tree.get("mechanism", {}):
         return config
-    return with_value(config, "mechanism.tolerated_loss", tolerated_loss.default_for(config, deployed=deployed))
+    default = tolerated_loss.default_for(config, deployed=deployed)
+    return with_value(config, "mechanism.tolerated_loss", default)
 
 
-def _replaced_in_file(resolved: Resolved) -> Iterator[str]:
-    """Yields a warning for each value of the user's file that is lost as a side effect of another setting.
-
-    A bundled configuration that has a flip probability was written for it, so its loss by a default gets one too.
-    """
-    data = resolved.config.data
-    for column in _as_list(resolved.source.get(_LEAVE_OUT)) if data.leave_out else ():
-        if column not in (*data.leave_out, *data.keep):
-            yield f"{_LEAVE_OUT} replaces the file's list, so {column!r} is no longer left out; add it to keep it out"
-    last = {change.key: change for change in resolved.changes if change.value is not None}
-    for key, value in flat(resolved.source.values):
-        if key in resolved.names or value is None or resolved.origins.get(key) is not Origin.DEFAULT:
-            continue
-        is_users = resolved.source.origins.get(key) is Origin.FILE
-        lost = f"{key} of the file has no effect, because"
-        if rival := last.get(EXCLUSIVE.get(key, "")):
-            if is_users:
-                yield f"{lost} {rival.written} replaces it; give only one"
-        elif key == FLIP.key:
-            yield f"{lost} epsilon= replaces it, also by its default; pass epsilon=, or give `simulate` flip={value!r}"
-        elif is_users and key in resolved.entry.defaults:
-            argument = _ARGUMENTS.get(key, key.rpartition(".")[2])
-            yield f"{lost} the argument {argument} replaces it, also by its default; pass {argument}={value!r}"
+def _origins(
+    tree: Mapping[str, Any], config: Config, source: Source, defaults: Mapping[str, Any], typed: set[str]
+) -> dict[str, Origin]:
+    """Returns the origin of every value. Each step replaces some of those before it."""
+    origins = dict.fromkeys(KEYS, Origin.DEFAULT)
+    for key, _ in flat(tree):
+        origins[key] = source.origins.get(key, Origin.DEFAULT)
+    if source.origins.get(CLUSTERS.key) is Origin.CHOSEN and config.clusters.size is None:
+        origins[CLUSTERS.key] = Origin.CHOSEN
+    for key in defaults:
+        if source.get(key) != value_of(config, key):
+            origins[key] = Origin.DEFAULT
+    for key in typed:
+        origins[key] = Origin.TYPED
+    return origins

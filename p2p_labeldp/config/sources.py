@@ -35,6 +35,16 @@ class Source(NamedTuple):
         """Whether the user has given only data, so that nothing says how to cluster them."""
         return self.saved is None and self.origins.get("clusters.count") is Origin.CHOSEN
 
+    @property
+    def is_plan(self) -> bool:
+        """Whether it is the file that ``deploy`` wrote for a learner."""
+        return Origin.PLAN in self.origins.values()
+
+    @property
+    def described(self) -> str:
+        """What a message calls it."""
+        return "the file" if self.saved is None else "the saved run"
+
     def get(self, key: str) -> Any:
         """Returns the value of a dotted key, or None."""
         return dict(flat(self.values)).get(key)

@@ -35,9 +35,9 @@ def check(resolved: Resolved, use: Use) -> list[str]:
                 raise error_for(key, config, use)
             need = SCOPES[key].lacks(config, use)
             takes_back = use in SCOPES[key].refused and resolved.source.get(key) not in (None, value_of(config, key))
-            if not takes_back and (need is None or need.switch not in given):
+            if not takes_back and key not in resolved.carried and (need is None or need.switch not in given):
                 by_reason.setdefault(_reason(key, config, use), []).append(key)
-    warnings = list(resolved.warnings)
+    warnings = []
     for keys in by_reason.values():
         names = [resolved.names.get(key, key) for key in keys]
         subject = f"{', '.join(names[:-1])} and {names[-1]} have" if names[1:] else f"{names[0]} has"

@@ -71,7 +71,8 @@ class Updates(Section, frozen=True, kw_only=True):
     sigma: Annotated[float | None, Real(at_least=0, at_most=1e100)] = None
     """Standard deviation of the noise that the learner adds to the average. By default it is computed from
     ``central_epsilon``. If you set this key, the result states the guarantee that your noise gives. It also states how
-    much noise ``central_epsilon`` would have needed. A value of 0 gives no central guarantee."""
+    much noise ``central_epsilon`` would have needed. A value of 0 gives no central guarantee. If you give both for a
+    private release, the larger noise applies."""
 
     budget: Annotated[float | None, Real(above=0)] = None
     """Largest local epsilon that a peer spends on all its reports together. With your own table, the default budget

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, field
 
-from p2p_labeldp.config.protection import UPDATES_SUFFIX
+from p2p_labeldp.config.pipelines import UPDATES_SUFFIX
 from p2p_labeldp.deployment import duration, needs
 from p2p_labeldp.deployment.shard import Shard
 from p2p_labeldp.deployment.shard_losses import ShardLosses

@@ -19,6 +19,7 @@ gets there from ``run_experiment``, and a real round or a study from ``real_roun
 Before a round:
 
 - ``preparation``: turns a configuration into all that an engine needs; ``config_checks`` refuses impossible settings
+- ``stronger_noise``: decides between a flip probability and an epsilon, if the user gave both
 - ``release_check``: the check before any label is released; ``repeat_check`` compares a repeat with its saved run
 - ``early_warnings``: the warnings of a result that are known before its round
 - ``quicker_engine``: says that arrays are quicker, before long rounds of real peers that only leave

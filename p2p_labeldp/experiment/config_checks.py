@@ -5,7 +5,7 @@ import math
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config, Updates, unused_keys
 from p2p_labeldp.config.origins import with_value
-from p2p_labeldp.config.protection import not_for_labels
+from p2p_labeldp.config.pipelines import not_for_labels
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.tolerated_loss import about_wasted_noise
 from p2p_labeldp.config.uses import Use

@@ -9,6 +9,7 @@ from collections.abc import Callable
 
 from p2p_labeldp.common_settings import CLUSTERS
 from p2p_labeldp.config import Config, known, load
+from p2p_labeldp.config.lost_values import MINIMUM_SIZE
 from p2p_labeldp.config.origins import Origin, with_value
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sources import bundled_file
@@ -88,6 +89,20 @@ def _note_bundled_count(resolved: Resolved, note: Callable[[str], None]) -> None
             f"clusters.count is {clusters.count} because you gave none, but the bundled configuration {name} has"
             f" {bundled.count}; for the same result, set that key"
         )
+
+
+def within_restored_minimum(resolved: Resolved, note: Callable[[str], None]) -> Config:
+    """Lowers a given number of clusters that would be refused only because ``protection`` has restored a minimum."""
+    config = resolved.config
+    clusters = config.clusters
+    if MINIMUM_SIZE not in resolved.restored or CLUSTERS.key not in resolved.given or clusters.size is not None:
+        return config
+    peers = len(preparation.split_of(config, seed=resolved.seed).train_labels)
+    most = max(peers // clusters.minimum_size, 1)
+    if clusters.count <= most:
+        return config
+    note(f"{counted(clusters.count, 'cluster')} would be below the minimum size, so there are {most}; ask for fewer")
+    return with_value(config, CLUSTERS.key, most)
 
 
 def suggested(config: Config, split: Split, *, engine: str | None, file_bytes: int | None = None) -> int:

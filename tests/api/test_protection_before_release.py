@@ -119,6 +119,27 @@ def test_own_names_of_a_subclass_do_not_change_the_protection(subclass):
             assert protection(model) == protection(clone(model)) == usual
 
 
+@pytest.mark.parametrize("name", ["flip", "flip_probability"])
+@pytest.mark.parametrize(("value", "applies"), [(0.4, True), (0.001, False), (0.9, False)])
+def test_a_subclasss_own_flip_applies_if_it_protects_more(name, value, applies):
+    model = Inherits()
+    setattr(model, name, value)
+    expected = protection(LabelDPClassifier(flip=value) if applies else LabelDPClassifier())
+    with pytest.warns(UserWarning, match="applies to the release" if applies else "has no effect"):
+        assert protection(model) == expected
+
+
+@pytest.mark.filterwarnings("ignore:.* belongs to a subclass")
+def test_a_subclasss_own_parameters_apply_if_they_protect_more():
+    for model in copies(OwnParameters(flip=0.4, cluster_size=30)):
+        model.accountant = Accountant()
+        model.fit(X, Y)
+        assert (set(model.flip_probability_), model.delta_) == ({0.4}, 1 / 50**2)
+    model = Inherits()
+    model.adversary = "malicious"
+    assert protection(model) == protection(LabelDPClassifier(adversary="malicious"))
+
+
 def test_a_subclass_keeps_its_own_names():
     model = clone(OwnMembers())
     assert model.set_params(**model.get_params()).flip() == "mirrored"

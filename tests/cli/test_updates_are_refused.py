@@ -8,7 +8,7 @@ import pytest
 from p2p_labeldp import config, experiment
 from p2p_labeldp.cli import main
 from p2p_labeldp.config import sources
-from p2p_labeldp.config.protection import asks_for_updates
+from p2p_labeldp.config.pipelines import asks_for_updates
 from p2p_labeldp.deployment import plan
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment.real_round import deployed_learner, public_round

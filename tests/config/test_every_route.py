@@ -2,6 +2,8 @@
 
 The settings are drawn with a fixed seed, until each command has had every key that can have an effect in it. So a new
 key is tested without a change here, and a new entry point fails until ``support/settings/entries.py`` has it.
+
+A second test draws two values of each protective key, and sends them by two routes into each entry point that releases.
 """
 
 import shutil
@@ -18,13 +20,15 @@ from support.settings.entries import ENTRIES, FILE, PIPE
 from support.settings.stopped_calls import FIELDS, outcome_of, values_of
 
 from p2p_labeldp.common_settings import EPSILON, FLIP, PEERS, QUORUM, SETTINGS
-from p2p_labeldp.config import tolerated_loss, uses
+from p2p_labeldp.config import protection, tolerated_loss, uses
+from p2p_labeldp.config.directions import DIRECTIONS, NEUTRAL, protects_more
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.scopes import SCOPES
 
 SAVED = "saved"
 MINIMUM = "clusters.minimum_size"
 COMMANDS = sorted({(use.command, use.pipeline) for use in uses.ALL})
+RELEASING = [(row, pipeline) for row, pipeline in COMMANDS if ENTRY_POINTS[row].releases]
 CHOSEN = ("clusters.count", "updates.rounds", "updates.sampling_rate", "updates.learning_rate", "updates.budget")
 """The keys that the program chooses from the data, unless they are given."""
 
@@ -64,6 +68,9 @@ def expected_values(entry, route, found):
             defaults.pop(EPSILON.key, None)
         if "clusters.size" in stored | route.typed:
             defaults.pop(MINIMUM, None)
+        if row.releases and "data.csv" in stored:  # a private release keeps what protects more
+            usual = values_of(config_of(without(stored | route.typed, defaults)))
+            defaults = without(defaults, [key for key in defaults if protects_more(key, stored.get(key), usual[key])])
         stored |= defaults
     given = stored | route.typed
     config = config_of(given)
@@ -207,6 +214,80 @@ def test_every_route_gives_the_same_configuration(command, pipeline, seed):
     if found:
         pytest.fail("\n".join(found), pytrace=False)
     assert called == {entry.name for entry in own_entries} != set()
+
+
+def two_routes(entry, use, values, key, pair):
+    """Yields calls that give both values, or only the stronger one in a file, with the weakest that may apply."""
+    weaker, stronger = pair
+    name = NAMES.get(key)
+    engine = {"engine": use.engine} if use.engine and entry.takes("engine") else {}
+    if entry.name == "run()" and "clusters.size" not in values:
+        values = {"clusters.count": 2} | values
+    for first, second in ((stronger, weaker), (weaker, stronger)):
+        # A typed value replaces that of a source, so it may weaken it.
+        yield entry.call(FILE, file=values | {key: first}, settings={key: second}, **engine), second
+        if name:
+            yield entry.call(FILE, file=values | {key: first}, **{name: second}, **engine), second
+
+        data = FILE if entry.takes_source else "frame"
+        typed = {} if entry.takes_source else with_effect(without(values, TABLE), use_of(use, data))
+        typed = without(typed, ["updates.public_table"])
+        twice = {key: first, f"{key} ": second}  # a key is read without its spaces
+        of_load = second if entry.name == "run()" else stronger
+        yield entry.call(data, file=values, settings=typed | twice, **engine), of_load
+        if name:
+            yield entry.call(data, file=values, settings=typed | {key: first}, **{name: second}, **engine), stronger
+    yield entry.call(FILE, file=values | {key: stronger}, **engine), stronger
+
+
+def weakened(entry, use, values, key, pair, called):
+    """Yields the calls whose round has the wrong one of two values. Adds the entry to ``called`` if one has a round."""
+    if key.startswith("data.") and not entry.takes_source:
+        return  # the rows of such a learner have no labels, so none are held out
+    for call, wanted in two_routes(entry, use, values, key, pair):
+        if call is None or (outcome := outcome_of(call)).error:
+            continue
+        called.add(entry.name)
+        applied = outcome.values[key]
+        needs_more_noise = key == "updates.sigma" and applied is None  # for a given central epsilon
+        if not (applied == wanted or protects_more(key, applied, than=wanted) or needs_more_noise):
+            yield f"{key} is {applied!r}, and not {wanted!r}\n    {call}"
+
+
+def releasing(command, pipeline):
+    own_entries = [entry for entry in ENTRIES.values() if entry.command == command and pipeline in entry.pipelines]
+    return [entry for entry in own_entries if ENTRY_POINTS[entry.row].releases]
+
+
+def faults_of_conflicts(command, pipeline, seed, called):
+    for conflict in drawn_settings.in_conflict(command, pipeline, seed):
+        for entry in releasing(command, pipeline):
+            yield from weakened(entry, *conflict, called)
+
+
+@pytest.mark.slow
+@needs("forked peers")
+@pytest.mark.usefixtures("_files")
+@pytest.mark.parametrize("seed", depth.cases(range(3), usual=[0]))
+@pytest.mark.parametrize(("command", "pipeline"), RELEASING)
+def test_of_two_values_the_more_protective_applies_unless_the_weaker_was_typed_for_its_key(command, pipeline, seed):
+    called = set()
+    found = list(faults_of_conflicts(command, pipeline, seed, called))
+    if found:
+        pytest.fail("\n".join(found), pytrace=False)
+    assert called == {entry.name for entry in releasing(command, pipeline)}
+
+
+@pytest.mark.slow
+@needs("forked peers")
+@pytest.mark.usefixtures("_files")
+def test_without_the_comparison_the_weaker_value_would_apply(monkeypatch):
+    monkeypatch.setattr(protection, "applied", lambda resolved: resolved)
+    assert next(faults_of_conflicts("run", "labels", 0, set())).startswith("data.test_share is")
+
+
+def test_every_key_has_a_direction_or_is_neutral():
+    assert sorted([*DIRECTIONS, *NEUTRAL]) == sorted(FIELDS)
 
 
 def test_every_entry_point_has_a_driver():

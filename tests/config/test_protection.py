@@ -1,7 +1,9 @@
 """What the user gave to protect their data is applied, or the call is refused, by whichever route it came."""
 
 import asyncio
+import json
 import os
+import re
 import sys
 import warnings
 from pathlib import Path
@@ -10,8 +12,9 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from p2p_labeldp import ConfigurationError, federate, load, open_round, run, simulate
+from p2p_labeldp import ConfigurationError, federate, load, open_round, release_labels, run, simulate
 from p2p_labeldp.cli import main
+from p2p_labeldp.config.origins import value_of
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.errors import PrivacyWarning
 from p2p_labeldp.experiment import release_check, run_round
@@ -152,10 +155,113 @@ def test_file_for_both_pipelines_still_runs_with_a_warning(capsys):
     assert "only `federate` uses" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("line", ["target_epsilon = 0.5", "flip_probability = 0.45"])
-def test_private_updates_refuse_to_pass_over_the_only_protection_of_a_file(line):
-    with pytest.raises(ConfigurationError, match=r"would run at 2, although you gave mechanism\."):
-        federate(own_file(f"[mechanism]\n{line}"))
+@pytest.mark.parametrize("section", ["[learner]\nmodel = 'naive_bayes'", "[clusters]\ncount = 2"])
+def test_other_sections_do_not_show_that_the_features_are_public(section):
+    with pytest.raises(ConfigurationError, match=r"add mechanism\.target_epsilon to the file"):
+        simulate(own_file(f"{section}\n[updates]\nrounds = 5"), epsilon=1.0)
+
+
+@pytest.mark.parametrize("updates", ["", "[updates]\nrounds = 2"])
+def test_private_updates_refuse_to_pass_over_given_flips(updates):
+    with pytest.raises(ConfigurationError, match=r"would run at 2, although you gave mechanism\.flip"):
+        federate(own_file(f"[mechanism]\nflip_probability = 0.45\n{updates}"))
+
+
+def updates_of(text, warning, **arguments):
+    """Returns the settings of the private updates that a file gives, after the expected warning."""
+    with pytest.warns(UserWarning, match=warning):
+        federate(own_file(f"{text}\n[updates]\nrounds = 2"), **arguments).save("out")
+    return load("out").updates
+
+
+def test_private_updates_take_the_smaller_epsilon_of_labels():
+    assert updates_of("[mechanism]\ntarget_epsilon = 0.3", "take mechanism.target_epsilon=0.3").central_epsilon == 0.3
+
+
+def test_private_updates_keep_their_own_epsilon():
+    assert updates_of("[mechanism]\ntarget_epsilon = 0.3", "has no effect", epsilon=3.0).central_epsilon == 3
+
+
+@pytest.mark.parametrize(("limit", "budget"), [("local_epsilon", 1), ("epsilon", 18)])
+def test_private_updates_keep_to_the_limits_of_a_peer(limit, budget):
+    updates = updates_of(f"[policy]\n{limit} = 1.0", f"policy.{limit}=1 applies")
+    assert 0.999 < updates.epsilon_direction + updates.epsilon_magnitude <= 1
+    assert updates.budget == budget
+
+
+def test_a_limit_lowers_a_given_budget():
+    assert (
+        updates_of("[policy]\nlocal_epsilon = 7", "more than updates.budget=18", settings={"updates.budget": 18}).budget
+        == 7
+    )
+
+
+def test_too_little_noise_gives_way_to_a_given_epsilon():
+    assert updates_of("", "more than updates.sigma=0", epsilon=1.0, settings={"updates.sigma": 0}).sigma is None
+
+
+def test_simulate_keeps_what_protects_more_in_a_file_unless_it_has_a_seed():
+    file = own_file("test_share = 0.0\n[clusters]\ncount = 3\nminimum_size = 40")
+    with pytest.warns(UserWarning, match="of the file applies|3 clusters would be below the minimum size"):
+        result = simulate(file).result
+    assert (result.peers, min(cluster.size for cluster in result.clusters) >= 40) == (100, True)
+    with pytest.warns(UserWarning, match="of the file has no effect"):
+        assert simulate(file, seed=0).result.peers == 80
+
+
+@pytest.mark.parametrize(
+    ("in_file", "typed", "expected"),
+    [
+        ("[mechanism]\ntarget_epsilon = 0.5", "--flip 0.01", {"target_epsilon": 0.5, "flip_probability": None}),
+        ("[mechanism]\ntarget_epsilon = 0.5", "--flip 0.45", {"target_epsilon": None, "flip_probability": 0.45}),
+        ("[mechanism]\nflip_probability = 0.45", "--epsilon 2", {"target_epsilon": None, "flip_probability": 0.45}),
+        ("[mechanism]\nflip_probability = 0.01", "--epsilon 0.5", {"target_epsilon": 0.5, "flip_probability": None}),
+        ("[mechanism]\nflip_probability = 0.45", "--epsilon 2 --mechanism uniform_rr", {"target_epsilon": 2}),
+        ("[mechanism]\ntarget_epsilon = 0.5", "--flip 0.01 --seed 1", {"flip_probability": 0.01}),
+        ("[clusters]\nminimum_size = 40", "--cluster-size 24", {"minimum_size": 40, "size": 40}),
+        ("[clusters]\nminimum_size = 40", "--cluster-size 24 --seed 1", {"minimum_size": 24, "size": 24}),
+    ],
+)
+def test_another_setting_cannot_weaken_a_file(in_file, typed, expected):
+    published(f"run {own_file(in_file)} {typed} --engine population")
+    saved = json.loads(Path("out/config.json").read_text())
+    assert expected.items() <= (saved["mechanism"] | saved["clusters"]).items()
+
+
+@pytest.mark.parametrize(
+    ("in_file", "typed"),
+    [("[mechanism]\ntarget_epsilon = 0.5", "--flip 0.01"), ("[clusters]\nminimum_size = 40", "--cluster-size 24")],
+)
+def test_the_remedy_of_a_restored_value_works(in_file, typed, capsys):
+    line = f"run {own_file(in_file)} {typed} --engine population"
+    assert main(line.split()) == 0
+    [remedy] = re.findall(r"applies, because .*, add (--set \S+)", capsys.readouterr().err)
+    assert main(f"{line} {remedy}".split()) == 0
+    assert "applies, because" not in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("argument", "setting", "key", "expected"),
+    [
+        ({"epsilon": 0.2}, {"mechanism.target_epsilon": 2.0}, "mechanism.target_epsilon", 0.2),
+        ({"epsilon": 0.2}, {"mechanism.flip_probability": 0.01}, "mechanism.target_epsilon", 0.2),
+        ({"adversary": "malicious"}, {"exchange.adversary": "curious"}, "exchange.adversary", "malicious"),
+    ],
+)
+def test_a_real_round_opens_with_the_stronger_of_two_values(frame, monkeypatch, argument, setting, key, expected):
+    with pytest.warns(UserWarning, match="applies, because it protects more"):
+        config = opened(monkeypatch, frame[["age"]], **argument, settings=setting).config
+    assert value_of(config, key) == expected
+
+
+@pytest.mark.parametrize("release", [simulate, release_labels])
+@pytest.mark.filterwarnings("ignore:minimum_size has no effect")
+def test_groups_below_a_given_minimum_are_refused(frame, release):
+    rows = {"X": frame[["age", "income"]], "y": frame.ill, "groups": frame.height > 0}
+    with pytest.raises(ConfigurationError, match="groups are not merged"):
+        release(**rows, minimum_size=60)
+    release(**rows, minimum_size=20)
+    release(**rows, minimum_size=60, seed=0)
 
 
 @pytest.mark.parametrize(

@@ -355,7 +355,7 @@ def test_python_names_arguments_that_replace_a_setting(stops, tmp_path):
         (lambda: p2p_labeldp.simulate(data=file), "mechanism.target_epsilon of the file .* pass epsilon=1.5"),
         (lambda: p2p_labeldp.compare(data=file), "mechanism.target_epsilon of the file .* pass epsilon=1.5"),
         (lambda: p2p_labeldp.measure(epsilon=2, settings={"mechanism.flip_probability": 0.1}), "because epsilon=2"),
-        (lambda: asyncio.run(opened(epsilon=2, settings={"mechanism.target_epsilon": 3})), "epsilon=2 has no effect"),
+        (lambda: asyncio.run(opened(epsilon=2, settings={"mechanism.target_epsilon": 3})), "epsilon=2 applies"),
     ):
         with pytest.warns(UserWarning, match=said), pytest.raises(Checked):
             call()

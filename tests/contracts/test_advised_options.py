@@ -80,10 +80,11 @@ EXCEPTIONS = {
     "it is chosen by the command or function that was called": [
         ("accounting.rule_arguments.", "adversary= pool= rule=", ANYONE),
         ("config.repeats.", "--csv --seed --set data.csv data.label", ANYONE),
-        ("config.resolver.", "--set epsilon= flip=", ANYONE),
+        ("config.conflicts.", "--set", ANYONE),
+        ("config.lost_values.", "--set epsilon= flip=", ANYONE),
         ("experiment.repeat_check._other_table", "--csv --seed", ANYONE),
         ("experiment.early_warnings.", "adversary= cluster_size= epsilon=", "run()"),
-        ("config.scopes.", "--flip --pool --set --shards pool= sizes= updates.budget", ANYONE),
+        ("config.scopes.", "--engine --flip --pool --set --shards engine= pool= sizes= updates.budget", ANYONE),
         ("config.unused_keys._reason", "--engine engine=", ANYONE),
         (
             "user_io.unknown_arguments.",
@@ -101,6 +102,8 @@ EXCEPTIONS = {
     "the caller uses this code, but not this text": [
         ("cli.options.data_source.", "--csv", "join learner look manifest predict"),
         ("config.unused_keys.refuse_saved", "--set", "join predict"),
+        ("data.user_tables.files.", "--separator --sheet", "audit configs verify"),  # for hidden columns
+        ("config.hidden_columns._keep_option", "--keep", "audit configs examples invite predict verify"),
         ("data.user_tables.columns.decimal_signs._by_separator", "--decimal", ANYONE),
         ("data.user_tables.columns.decimal_signs.", "--decimal", "peer shard"),
         ("data.user_tables.columns.number_columns._units", "--leave-out", "peer predict shard"),

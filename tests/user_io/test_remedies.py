@@ -37,7 +37,7 @@ UNMARKED = {
     "config/scopes.py": ["--flip", "--shards"],
     # Only a command takes a saved seed, and the resolver knows whether a command has called it.
     "config/repeats.py": ["--seed", "--csv", "--seed"],
-    "config/resolver.py": ["--set", "--set"],
+    "config/conflicts.py": ["--set", "--set"],
     "experiment/repeat_check.py": ["--csv", "--seed"],
     # Part of the whole command `data fetch`, for which Python has no function.
     "data/datasets/local_files.py": ["--data-dir"],

@@ -126,24 +126,23 @@ def federate(
     if epsilon is not None:
         check_number(epsilon, "epsilon", above=0)
     changes = changes_of(settings, peers=peers, epsilon=epsilon)
+    own_seed = None if given_seed is _SEED else seed_of(given_seed)  # the default is only for bundled data
     own = None
     values = None
     if X is None:
         for name, value in (("y", y), ("public", public)):
             if value is not None:
                 raise ConfigurationError("given without X; add X, or leave it out", field=name)
-        resolved = source.resolved(changes, "federate()", classes=classes)
+        resolved = source.resolved(changes, "federate()", classes=classes, seed=own_seed)
     else:
-        resolved = _settings_for_rows(source, changes, public=public)
+        resolved = _settings_for_rows(source, changes, public=public, seed=own_seed)
         X = without_left_out(X, resolved, label=source.label)
         with renaming_field({"data.leave_out": "public"}):
             public = public and (without_left_out(public[0], resolved), public[1])
     config = resolved.config
     engine = engine if is_given(engine) else repeats.engine_of(resolved) or str(engine)
     engines.named(engine)
-    if config.data.csv is not None:
-        given_seed = None if given_seed is _SEED else given_seed
-    seed = seed_of(given_seed)
+    seed = seed_of(_SEED) if given_seed is _SEED and config.data.csv is None else own_seed
     resolved = resolved._replace(seed=seed)
     check_keys(resolved, Use("federate", "updates", engine))
     if X is not None:
@@ -169,7 +168,7 @@ def federate(
     return replace(model, _origins=resolved.origins_json(prepared.config))
 
 
-def _settings_for_rows(source: DataArguments, changes: list[Change], *, public: Any) -> Resolved:
+def _settings_for_rows(source: DataArguments, changes: list[Change], *, public: Any, seed: int | None) -> Resolved:
     if source.y is None:
         raise ConfigurationError("missing; X needs the label of each row, or name its column with label=", field="y")
     if source.file is not None:
@@ -179,7 +178,8 @@ def _settings_for_rows(source: DataArguments, changes: list[Change], *, public: 
     for key in (change.key for change in changes):
         if key.startswith(("data.", table_split.PUBLIC_TABLE)) and key not in _KEYS_OF_ROWS:
             raise ConfigurationError(f"{key} applies to files; with X, use classes= and public=", field="settings")
-    return resolve(sources.of_values({"data": {"csv": "X", "label": "y"}}), changes, ENTRY_POINTS["federate()"])
+    rows = sources.of_values({"data": {"csv": "X", "label": "y"}})
+    return resolve(rows, changes, ENTRY_POINTS["federate()"], seed=seed)
 
 
 def _with_baselines(prepared: experiment.Prepared) -> Federated:

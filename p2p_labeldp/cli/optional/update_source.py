@@ -73,7 +73,7 @@ def of_learner(source: Subject, say: Callable[[str], None], *, label: str | None
         else:
             rows, reading = public_round.read_features(config, say=say, label=label)
             public = PublicRows.of(reading, rows, (), "public rows")
-        run = public_run.of_public_rows(config, public, given=source.resolved.fixed_updates)
+        run = public_run.of_public_rows(source.resolved, public)
     say(f"note: {public.declaration}")
     say(feature_order(public.reading))
     return run

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
 from p2p_labeldp.cli.output.answers import options_of, refuse_given
-from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON
+from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON, FLIP
 from p2p_labeldp.config import Config, protection, sources
 from p2p_labeldp.config.changes import Change, parsed
 from p2p_labeldp.config.data import TABLE_SUFFIXES
@@ -131,10 +131,17 @@ class Subject:
 
 def warn_of_keys(resolved: Resolved, use: Use, say: Callable[[str], None] | None = None) -> None:
     """Like ``Subject.check_keys``, for settings without data."""
+    say = say or _say
     for warning in protection.check(resolved, use):
-        from p2p_labeldp.reports.terminal import layout  # only now, because a peer starts without it
+        say(f"warning: {warning}")
+    for note in resolved.notes:
+        say(f"note: {note}")
 
-        (say or layout.say)(f"warning: {warning}")
+
+def _say(line: str) -> None:
+    from p2p_labeldp.reports.terminal import layout  # only now, because a peer starts without it
+
+    layout.say(line)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -172,7 +179,7 @@ class TableOptions:
         command: str = "run",
         more: Sequence[Change] = (),
     ) -> Subject:
-        """Checks the options and returns the configuration that they select. Reads no data.
+        """Checks the options and returns the configuration that they select.
 
         ``more`` has the further options of the ``command`` that set a key.
         """
@@ -226,6 +233,26 @@ class TableOptions:
         if self.classes is not None:
             values["classes"] = list(class_lists.names_in(self.classes))
         return {name: values[name] for name in _READING if values[name] not in (None, [])}
+
+
+def with_stronger_noise(subject: Subject, *, has_labels: bool = True) -> Subject:
+    """Decides between a flip probability and an epsilon in a private release. Only if both were given are data read."""
+    keys = (EPSILON.key, FLIP.key)
+    if not subject.resolved.is_private or not any(lost.key in keys for lost in subject.resolved.lost):
+        return subject
+    from p2p_labeldp.cli.output import table_notes  # only now, because these are slow to import
+    from p2p_labeldp.data.user_tables import UnsettledTable
+    from p2p_labeldp.experiment import stronger_noise
+
+    classes = None if has_labels else len(subject.config.data.classes or ())
+    try:
+        with renaming_field(subject.options):
+            resolved = stronger_noise.applied(subject.resolved, classes=classes)
+    except UnsettledTable as exc:
+        raise table_notes.unsettled(exc) from exc
+    others = [override for override in subject.changes if parsed(override).key not in keys]
+    of_noise = [change.override for change in resolved.changes if change.key in keys]
+    return replace(subject, config=resolved.config, changes=[*others, *of_noise], resolved=resolved)
 
 
 def kind_of(mechanism: str | None) -> Kind | None:

@@ -20,7 +20,7 @@ from p2p_labeldp.config import Config, canonical_json, sources, unused_keys
 from p2p_labeldp.config.changes import parsed
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.origins import Origin, with_value
-from p2p_labeldp.config.protection import UPDATES_SUFFIX, not_for_labels
+from p2p_labeldp.config.pipelines import UPDATES_SUFFIX, not_for_labels
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.config.uses import Use
@@ -119,6 +119,7 @@ class CommandSource:
             )
         more = self.settings.changes()
         asked = self.options.subject(self.name, seed=None, overrides=self.overrides, command="learner", more=more)
+        asked = data_source.with_stronger_noise(asked, has_labels=not asked.own)
         if update_source.is_asked_for(asked, self.options) or self.settings.peers is None or not _hurries_people(asked):
             return asked
         waiting = asked.resolved.with_chosen(_JOIN, float(_SECONDS_BY_HAND))

@@ -12,7 +12,7 @@
 - ``public_run``: all that this learner needs; ``signed_run`` compares it with the manifest that it has already signed
 - ``table_split``, ``given_rows``: divide a user's table or arrays into ``public_rows`` and protected rows
 - ``table_comparison``: shows which cells of a table a public one would not match
-- ``table_settings``: settings for a table, from its numbers of rows and features
+- ``table_settings``: settings for a table, from its numbers of rows and features; ``given_limits`` bounds them
 - ``result``: accuracy and guarantees of a seeded run on a built-in data set
 - ``shared_result``, ``advice``: model, verdict and guarantees of any run, in a form that may be shared
 - ``saved_run``, ``statement``: the files of a run, and its signed guarantee

@@ -28,7 +28,7 @@ from p2p_labeldp.engines.processes import fitting
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.events import Event
 from p2p_labeldp.experiment import repeat_check
-from p2p_labeldp.optional.updates import guarantees, masking, table_settings, table_split
+from p2p_labeldp.optional.updates import given_limits, guarantees, masking, table_settings, table_split
 from p2p_labeldp.optional.updates.accounting.epsilon import (
     PeerLedger,
     Rounds,
@@ -244,7 +244,13 @@ def prepare_resolved(
             if resolved.origins[key] in (Origin.DEFAULT, Origin.CHOSEN) and key not in resolved.names:
                 config = with_value(config, key, default_of(key))
                 given -= {name}
-    return prepare(config, engine=engine, seed=resolved.seed, data_directory=data_directory, given=given, own=own)
+    prepared = prepare(config, engine=engine, seed=resolved.seed, data_directory=data_directory, given=given, own=own)
+    if not resolved.is_private:
+        return prepared
+    limited = given_limits.applied(resolved, prepared.config, rows=len(prepared.study), public=prepared.public)
+    if limited == prepared.config:
+        return prepared
+    return prepare(limited, engine=engine, seed=resolved.seed, given=table_settings.NAMES, own=prepared.own)
 
 
 def refuse_masks(config: Config) -> None:

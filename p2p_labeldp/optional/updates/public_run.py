@@ -17,7 +17,7 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network import options
-from p2p_labeldp.optional.updates import experiment, table_settings
+from p2p_labeldp.optional.updates import experiment, given_limits, table_settings
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms
 from p2p_labeldp.optional.updates.protocol.policy import MOST_LOCAL_STEPS, exceeds
 from p2p_labeldp.optional.updates.public_rows import PublicRows
@@ -109,13 +109,15 @@ def of(prepared: experiment.Prepared) -> PublicRun:
     return PublicRun(config=_without_data(prepared.config, len(prepared.study)), public=prepared.public)
 
 
-def of_public_rows(config: Config, public: PublicRows, *, given: frozenset[str]) -> PublicRun:
+def of_public_rows(resolved: Resolved, public: PublicRows) -> PublicRun:
     """Returns a run for ``data.peers`` peers whose rows resemble the public ones, with settings as for a table."""
+    config = resolved.config
     peers = _peers_of(config)
     if config.updates.public_table is not None:
         raise ConfigurationError("given, but the learner's rows are public; leave it out", field="updates.public_table")
-    chosen = table_settings.chosen(config, rows=peers, public=public, given=given)
-    return PublicRun(config=_without_data(chosen, peers), public=public)
+    chosen = table_settings.chosen(config, rows=peers, public=public, given=resolved.fixed_updates)
+    limited = given_limits.applied(resolved, chosen, rows=peers, public=public)
+    return PublicRun(config=_without_data(limited, peers), public=public)
 
 
 def read(file: str) -> PublicRun:

@@ -31,11 +31,14 @@ def chosen(config: Config, *, rows: int, public: PublicRows, given: Collection[s
 
     A key of ``updates`` keeps its value if it is among the ``given`` ones, or differs from its default.
     """
+    updates = for_size(config.updates, rows=rows, dimension=dimension_of(public), given=given)
+    return msgspec.structs.replace(config, updates=updates)
+
+
+def dimension_of(public: PublicRows) -> int:
+    """Returns the number of the model's parameters."""
     classes = len(public.reading.classes)
-    dimension = (len(public.shift) + 1) * (1 if classes == 2 else classes)
-    return msgspec.structs.replace(
-        config, updates=for_size(config.updates, rows=rows, dimension=dimension, given=given)
-    )
+    return (len(public.shift) + 1) * (1 if classes == 2 else classes)
 
 
 def for_size(values: Updates, *, rows: int, dimension: int, given: Collection[str] = ()) -> Updates:

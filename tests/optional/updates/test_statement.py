@@ -11,7 +11,10 @@ from msgspec.structs import replace
 from support.results.verdicts import STRANGER, failures
 from support.rounds.hand_driven_updates import LEARNER, RUN_KEYS
 
-from p2p_labeldp import config
+from p2p_labeldp.config.changes import parsed
+from p2p_labeldp.config.entry_points import ENTRY_POINTS
+from p2p_labeldp.config.resolver import resolve
+from p2p_labeldp.config.sources import WITHOUT_DATA
 from p2p_labeldp.optional.updates import public_run, saved_run, shared_result
 from p2p_labeldp.optional.updates.engines.interface import TrainedModel
 from p2p_labeldp.optional.updates.protocol.manifest import open_federation, sign_manifest
@@ -25,9 +28,9 @@ from p2p_labeldp.results.statement import Engine, content
 def honest_directory(tmp_path_factory):
     """The files of a deployed learner. No guarantee depends on the model, so no round has to be run."""
     settings = ["data.peers=8", "updates.sampling_rate=1", "updates.rounds=2", "updates.budget=1000"]
-    configuration = config.from_mapping({"data": {"name": "any"}}, settings, deployed=True)
+    resolved = resolve(WITHOUT_DATA, map(parsed, settings), ENTRY_POINTS["learner"])
     rows = PublicRows.of_arrays(np.eye(2), None, classes=["a", "b"])
-    run = public_run.of_public_rows(configuration, rows, given=frozenset({"sampling_rate", "rounds", "budget"}))
+    run = public_run.of_public_rows(resolved, rows)
     parameters = run.parameters()
     model = TrainedModel(parameters=(0.0, 0.0, 0.0), cohorts=(8, 8), participations={}, complete=True)
     finished = shared_result.finished(run.config, rows, parameters, model, engine=Engine.DEPLOYMENT, seed=None)

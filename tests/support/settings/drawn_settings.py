@@ -1,10 +1,12 @@
 """Draws valid settings. The keys, their rules and where they have an effect all come from the package."""
 
 import random
+import warnings
 from pathlib import Path
 
 from p2p_labeldp import ConfigurationError
 from p2p_labeldp.config import fields, from_mapping, uses
+from p2p_labeldp.config.directions import DIRECTIONS, Direction, protects_more
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.deployment.plan import id_of
 from p2p_labeldp.experiment import config_checks
@@ -56,6 +58,8 @@ _VALUES = {
 }
 """Values for the keys whose rules admit more than a round on the small tables can use, or which have special cases."""
 
+_ONLY_ON_BUNDLED_DATA = [("updates", "mechanism.tolerated_loss"), ("updates", "mechanism.colluding_share")]
+
 _ONLY_TOGETHER = {
     "topology.path": {"topology.kind": "file"},
     "policy.colluders": {"policy.colluder_epsilon": 20.0},
@@ -75,7 +79,8 @@ def write_files(patch):
 
 def config_of(values):
     """Returns what the values mean if nothing else is given or chosen."""
-    return from_mapping({"data": {"name": "any"}}, as_overrides(values))
+    with warnings.catch_warnings(action="ignore"):  # of values that exclude each other
+        return from_mapping({"data": {"name": "any"}}, as_overrides(values))
 
 
 def with_effect(values, use):
@@ -101,6 +106,30 @@ def covering(command, pipeline, seed):
         missing = [key for key in missing if key not in values]
 
 
+def in_conflict(command, pipeline, seed):
+    """Yields a use with settings of a table, a protective key among them, and two values of it, the weaker one first.
+
+    Every key with a direction is drawn if it can have an effect there. Columns are left out, because they add up.
+    """
+    own_uses = [use for use in uses.ALL if (use.command, use.pipeline) == (command, pipeline)]
+    for key, direction in DIRECTIONS.items():
+        possible = [use for use in own_uses if use in SCOPES[key].uses]
+        if not possible or direction is Direction.MORE_HIDDEN_COLUMNS:
+            continue
+        rng = random.Random(f"{seed} {command} {pipeline} {key}")
+        for _ in range(_ATTEMPTS):
+            use = rng.choice(possible)
+            needed = [key, "mechanism.kind"] if SCOPES[key].lacks(config_of(TABLE), use) else [key]
+            values = _settings(rng, use, TABLE, needed, share=0.1)
+            other = _value(rng, key)
+            if values.get(key, other) != other and _are_valid(values | {key: other}, use):
+                pair = (values.pop(key), other)
+                yield use, values, key, pair if protects_more(key, other, than=pair[0]) else pair[::-1]
+                break
+        else:
+            assert (pipeline, key) in _ONLY_ON_BUNDLED_DATA, f"no valid settings of {command} have two values of {key}"
+
+
 def _data_for(key, rng, use):
     def suits(data):
         return SCOPES[key].includes(config_of(data), use)
@@ -108,14 +137,14 @@ def _data_for(key, rng, use):
     return _IMAGES if suits(_IMAGES) and not any(map(suits, _DATA)) else rng.choice(_DATA)
 
 
-def _settings(rng, use, data, missing):
+def _settings(rng, use, data, missing, share=0.4):
     values = {} if use.command == "audit" else data | {"data.peers": _PEERS}
     if use.pipeline == "updates" and use.command != "federate":
         values["updates.magnitude"] = _value(rng, "updates.magnitude")  # any such key asks for private updates
     if not _are_valid(values, use):
         return {}
     keys = [key for key in FIELDS if use in SCOPES[key].uses and key not in _KEYS_OF_DATA]
-    keys = [key for key in keys if key in missing or rng.random() < 0.4]
+    keys = [key for key in keys if key in missing or rng.random() < share]
     rng.shuffle(keys)
     for key in keys * 2:  # some keys become possible only through another one
         if key in values:

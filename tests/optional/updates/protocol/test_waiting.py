@@ -17,7 +17,10 @@ from support.rounds.hand_driven_updates import (
     signed_opening,
 )
 
-from p2p_labeldp import config
+from p2p_labeldp.config.changes import parsed
+from p2p_labeldp.config.entry_points import ENTRY_POINTS
+from p2p_labeldp.config.resolver import resolve
+from p2p_labeldp.config.sources import WITHOUT_DATA
 from p2p_labeldp.events import Averaged, Outcome
 from p2p_labeldp.optional.updates import public_run
 from p2p_labeldp.optional.updates.public_rows import PublicRows
@@ -170,10 +173,8 @@ def test_a_learner_without_peers_gives_up_after_its_patience(patience, first_rou
 )
 def test_the_configured_patience_is_signed_and_kept(settings, of_peers, of_learner):
     changes = ["data.peers=8", "updates.sampling_rate=1", *settings]
-    chosen = config.from_mapping({"data": {"name": "any"}}, changes, deployed=True)
-    run = public_run.of_public_rows(
-        chosen, PublicRows.of_arrays(np.eye(2), None, classes=["a", "b"]), given=frozenset({"sampling_rate"})
-    )
+    resolved = resolve(WITHOUT_DATA, map(parsed, changes), ENTRY_POINTS["learner"])
+    run = public_run.of_public_rows(resolved, PublicRows.of_arrays(np.eye(2), None, classes=["a", "b"]))
     signed = run.parameters().manifest(run_key=RUN.run_key, opened=0.0)
     assert run.patience == of_learner
     assert (b"patience" in msgspec.msgpack.encode(signed)) == (of_peers != DAY)  # version 0.3.0 cannot read this field

@@ -1,0 +1,116 @@
+"""A column that any route has hidden, as a left-out column or as a label, stays out of a private release."""
+
+import warnings
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from p2p_labeldp import federate, load, run, simulate
+from p2p_labeldp.cli import main
+from p2p_labeldp.experiment.real_round import public_round
+
+pytestmark = [pytest.mark.medium, pytest.mark.filterwarnings("ignore:the (saved run|suggestion)")]
+
+NUMBERS = ["age", "height", "income"]
+
+
+@pytest.fixture(autouse=True)
+def _files(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    rng = np.random.default_rng(0)
+    table = pd.DataFrame(rng.normal(size=(60, 3)).round(3), columns=NUMBERS)
+    for outcome in ("ill", "smoker"):
+        table[outcome] = rng.choice(["no", "yes"], size=60)
+    table.to_csv("t.csv", index=False)
+    table.drop(columns=["ill", "income"]).to_csv("fewer.csv", index=False)
+    text = '[data]\ncsv = "t.csv"\nlabel = "ill"\nleave_out = ["income"]\n[clusters]\ncount = 2\n'
+    Path("mine.toml").write_text(text)
+
+
+def published(line, out="out"):
+    """Returns the columns of the table that a run has saved as features."""
+    assert main(f"run {line} --engine population --out {out}".split()) == 0
+    return [name.partition("=")[0] for name in pd.read_csv(f"{out}/noisy.csv").columns[:-2]]
+
+
+@pytest.mark.parametrize(
+    ("typed", "features"),
+    [
+        ("--label smoker", "age height"),
+        ("--set data.label=smoker", "age height"),
+        ("--label smoker --keep ill", "age height ill"),
+        ("--label smoker --set data.keep=ill", "age height ill"),
+        ("--label ILL", "age height smoker"),
+        ("--set data.leave_out=height", "age smoker"),
+        ("--set data.leave_out=[]", "age height smoker"),
+        ("--set data.leave_out=none", "age height smoker"),
+        ("--set data.leave_out=height --set data.leave_out=none", "age smoker"),
+        ("--set data.leave_out=height --keep income", "age income smoker"),
+        ("--set data.keep=income", "age height smoker"),
+        ("--csv fewer.csv --label smoker --set data.leave_out=[]", "age height"),
+    ],
+)
+def test_hidden_columns_of_a_file_add_up(typed, features):
+    assert published(f"mine.toml {typed}") == features.split()
+
+
+def test_labels_of_saved_runs_stay_hidden_in_every_repeat(capsys):
+    published("t.csv --label ill", "first")
+    capsys.readouterr()
+    assert published("first --label smoker", "second") == NUMBERS
+    assert "note: 'ill' is left out, because it is the label of the saved run; --keep ill" in capsys.readouterr().err
+    assert published("second", "third") == NUMBERS
+    assert published("second --label ill", "fourth") == NUMBERS
+    assert published("second --keep ill", "fifth") == [*NUMBERS, "ill"]
+
+
+def test_a_typed_label_stays_hidden_if_another_replaces_it():
+    assert published("t.csv --label ill --set data.label=smoker") == NUMBERS
+
+
+def test_a_seeded_run_gets_only_warnings(capsys):
+    assert published("mine.toml --label smoker --set data.leave_out=[] --seed 1") == [*NUMBERS, "ill"]
+    said = capsys.readouterr().err
+    assert all(f"warning: {name!r} is no longer hidden" in said for name in ("ill", "income"))
+
+
+@pytest.mark.parametrize("first", ["--leave-out height", "--set data.leave_out=height"])
+def test_an_empty_list_is_not_ignored_in_silence(first, capsys):
+    assert "height" not in published(f"t.csv --label ill {first} --set data.leave_out=[]")
+    assert "data.leave_out=[] has no effect" in capsys.readouterr().err
+
+
+SETTINGS = {"data.label": "smoker", "data.leave_out": ["height"]}
+OVERRIDES = ["data.label=smoker", "data.leave_out=height"]
+
+
+@pytest.mark.parametrize(
+    "release",
+    [
+        lambda: simulate("mine.toml", settings=SETTINGS).reading.features,
+        lambda: federate("mine.toml", settings={**SETTINGS, "updates.rounds": 1}).run.model.reading.features,
+        lambda: run(load("mine.toml", OVERRIDES), engine="population", seed=None).reading.features,
+    ],
+)
+def test_python_keeps_them_hidden_too(release):
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        assert list(release()) == ["age"]
+    said = " ".join(str(one.message) for one in caught)
+    assert all(f"{name!r} is left out" in said for name in ("ill", "income"))
+
+
+def test_python_brings_a_column_back_as_its_warning_says():
+    with pytest.warns(UserWarning, match=r"also set data\.leave_out to \[\]"):
+        assert "income" not in simulate("mine.toml", settings={"data.keep": ["income"]}).reading.features
+    assert "income" in simulate("mine.toml", settings={"data.keep": ["income"], "data.leave_out": []}).reading.features
+
+
+def test_overrides_of_load_add_up():
+    assert load("mine.toml", ["data.leave_out=income", "data.leave_out=age"]).data.leave_out == ("income", "age")
+
+
+def test_a_deployment_gives_its_peers_no_hidden_column():
+    assert main(["deploy", "compose", "mine.toml", "--label", "smoker", "--out", "round"]) == 0
+    assert list(public_round.read("round/round.public.json").reading.features) == ["age", "height"]
