@@ -145,6 +145,12 @@ def _simulated_loss_lines(result: Result) -> list[str]:
 def _simulated_lost_lines(result: Result, conditions: ConditionsResult) -> list[str]:
     if not conditions.lost_clusters:
         return []
+    lost = f"lost clusters: {len(conditions.lost_clusters):,} ({as_ids(conditions.lost_clusters)}); "
+    return [lost + remedy_for_lost_clusters(result, conditions)]
+
+
+def remedy_for_lost_clusters(result: Result, conditions: ConditionsResult) -> str:
+    """Says what would have saved the clusters that a simulated round has lost under these ``conditions``."""
     would = "would probably" if conditions.settings.affect_messages else "would"  # other messages would be lost
     remedy: str = _tolerated_loss_setting(conditions.tolerated_loss_needed) + f" {would} have saved them"
     needs_majority = any(cluster.adversary == "malicious" for cluster in result.clusters)
@@ -154,7 +160,7 @@ def _simulated_lost_lines(result: Result, conditions: ConditionsResult) -> list[
     elif conditions.leaving and result.seed is None:
         more = f"up to {MOST_IF_MALICIOUS}" if needs_majority else "more"
         remedy += f"; choose {more}, because more peers can leave in the next run"
-    return [f"lost clusters: {len(conditions.lost_clusters):,} ({as_ids(conditions.lost_clusters)}); " + remedy]
+    return remedy
 
 
 def _other_remedy(conditions: ConditionsResult, needs_majority: bool) -> str:

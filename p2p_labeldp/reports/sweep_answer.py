@@ -12,7 +12,10 @@ from p2p_labeldp.user_io.wording import counted, rounded_up, shortened
 
 NOT_PRIVATE = "A sweep uses seeds and the true labels, so its results are not private."
 GUARANTEES = ("epsilon", "delta", "local_epsilon")
-_MOST_POINTS = 12  # that fit on one screen with the notes
+LOST_CLUSTERS = "lost-clusters"
+_LINES = 22  # of one screen, without those that name the saved files
+_FEWEST_POINTS = 4  # that are shown in any case
+_MOST_LISTED = 3  # values of one setting in a sentence
 _WIDTH = 80
 _LONGEST_VALUE = 28
 _COLUMNS: dict[str, tuple[str, Callable[[float], str]]] = {
@@ -75,6 +78,43 @@ def cautions(record: Record) -> Iterator[str]:
         yield f"Defaults that also change: {', '.join(dict.fromkeys(names))}."
 
 
+def where(record: Record, points: Sequence[Record]) -> str:
+    """Begins a sentence about some points. It names the values that they have, and counts them if others have these."""
+    everywhere = len(record["means"])
+    if len(points) == everywhere:
+        return "At every point"
+    conditions = []
+    matching = 1
+    for key, values in record["varied"].items():
+        at_points = {point[key] for point in points}
+        present = [value for value in values if value in at_points]
+        words = _in_short(present, values) if len(present) < len(values) else ""
+        conditions += [f"{name_of(key)} {words}"] if words else []
+        matching *= len(present if words else values)
+    named = " and ".join(conditions)
+    if matching == len(points):
+        return f"At {named}"
+    return f"At {len(points):,} of the {matching:,} points" + (f" with {named}" if named else "")
+
+
+def _in_short(some: Sequence[Any], values: Sequence[Any]) -> str:
+    """Names some of a setting's values, as a range if that is possible; empty if they are too many to list."""
+    if len(some) > 2 and all(isinstance(value, int | float) for value in values):
+        low, high = min(some), max(some)
+        if sum(low <= value <= high for value in values) == len(some):
+            return f"{text_of(low)} to {text_of(high)}"
+    return " or ".join(map(text_of, some)) if len(some) <= _MOST_LISTED else ""
+
+
+def _advice(record: Record, entries: Sequence[Record], *, verbose: bool) -> Iterator[str]:
+    for entry in entries:
+        remedy = f"; {entry['remedy']}" if entry["remedy"] else ""
+        yield f"{where(record, entry['points'])}, {entry['problem']}{remedy}."
+        if verbose and len(entry["points"]) < len(record["means"]) and len(record["varied"]) > 1:
+            listed = ("(" + ", ".join(map(text_of, point.values())) + ")" for point in entry["points"])
+            yield f"These points are {', '.join(listed)}."
+
+
 def _span(values: Sequence[Any]) -> str:
     ends = (round(end, 3) if isinstance(end, float) else end for end in (min(values), max(values)))
     return " to ".join(dict.fromkeys(map(text_of, ends)))
@@ -94,8 +134,37 @@ def guarantee(record: Record, *, mark: str) -> Iterator[str]:
 
 def sections(record: Record, *, verbose: bool = False, reader: Reader = str) -> list[layout.TextSection]:
     """Returns the means as a table, with its notes. Without ``verbose``, it has only what fits on one screen."""
+    if verbose:
+        return _sections(record, record["means"], record["advice"], verbose=True, reader=reader)
+    for points, advice in _ever_shorter(record):
+        answer = _sections(record, points, advice, verbose=False, reader=reader)
+        if len(layout.as_text(answer, width=_WIDTH).splitlines()) <= _LINES:
+            break
+    return answer
+
+
+def _ever_shorter(record: Record) -> Iterator[tuple[list[Record], Sequence[Record]]]:
+    """Yields the points and the advice to show. First it leaves out points, and then the least important advice."""
+    advice = record["advice"]
+    for most in range(_LINES, _FEWEST_POINTS - 1, -1):
+        yield _chosen(record, most), advice
+    for entries in range(len(advice) - 1, 0, -1):
+        yield _chosen(record, _FEWEST_POINTS), advice[:entries]
+
+
+def _chosen(record: Record, most: int) -> list[Record]:
+    """Returns up to ``most`` points. As far as possible they have every value of the first setting, like the figure."""
+    means = record["means"]
+    first_values, *_ = record["varied"].values()
+    points_per_value = len(means) // len(first_values)
+    shown_per_value = max(1, most // len(first_values))
+    return [point for index, point in enumerate(means) if index % points_per_value < shown_per_value][:most]
+
+
+def _sections(
+    record: Record, shown: Sequence[Record], advice: Sequence[Record], *, verbose: bool, reader: Reader
+) -> list[layout.TextSection]:
     means, varied = record["means"], record["varied"]
-    shown = means if verbose else means[:_MOST_POINTS]
     columns = [[name_of(key), *(text_of(point[key]) for point in shown)] for key in varied]
     if False in values_of(shown, "epsilon_proved"):
         columns.append(["", *("*" * (point["epsilon_proved"] is False) for point in shown)])
@@ -110,9 +179,12 @@ def sections(record: Record, *, verbose: bool = False, reader: Reader = str) -> 
     headings, *rows = zip(*columns, strict=True)
     table = layout.TextTable(rows, headings, sides="<" * len(varied))
     rest = [] if is_whole else [Wording("--verbose", python=".means") + f" has all columns of all {len(means)} points."]
+    if len(advice) < len(record["advice"]):
+        rest.append(Wording("--verbose", python=".advice") + " has more advice.")
     notes = " ".join(map(reader, [*rest, *_explanations(record), *guarantee(record, mark="*"), NOT_PRIVATE]))
     heading = f"{title(record)}, means of {counted(record['trials'], 'trial')}"
-    return [layout.TextSection("", [heading, table]), layout.TextSection("", [*cautions(record), notes])]
+    remarks = list(filter(None, [*_advice(record, advice, verbose=verbose), " ".join(cautions(record)), notes]))
+    return [layout.TextSection("", [heading, table]), layout.TextSection("", remarks)]
 
 
 def _explanations(record: Record) -> Iterator[str]:

@@ -177,4 +177,7 @@ def _caption(record: Record, lines: int) -> Iterator[str]:
         yield f"Only the first {_MOST_LINES} of {lines:,} lines are drawn."
     if errors := values_of(record["rows"], "error"):
         yield f"{len(errors)} of {len(record['rows'])} runs could not start, and are left out."
+    for entry in record["advice"]:
+        if entry["code"] == sweep_answer.LOST_CLUSTERS and entry["settings"]:  # the tolerated loss explains a cliff
+            yield f"{sweep_answer.where(record, entry['points'])}, {entry['problem']}."
     yield from (*sweep_answer.cautions(record), sweep_answer.NOT_PRIVATE)

@@ -100,6 +100,7 @@ EXCEPTIONS = {
         ("optional.updates.masking.checked", "--engine engine=", DEPLOYING),
     ],
     "the caller uses this code, but not this text": [
+        ("reports.result_warnings.", "--adversary --cluster-size --epsilon --set", "sweep()"),  # only their values
         ("cli.options.data_source.", "--csv", "join learner look manifest predict"),
         ("config.unused_keys.refuse_saved", "--set", "join predict"),
         ("data.user_tables.files.", "--separator --sheet", "audit configs verify"),  # for hidden columns

@@ -4,4 +4,5 @@
 - ``plan``: checks all points, and says which saved runs belong to them
 - ``order``: orders the runs so that they can share their work, and divides them among workers
 - ``runs``: runs what is missing, makes a row of each run, and writes the files
+- ``advice``: passes on what ``run`` would advise
 """

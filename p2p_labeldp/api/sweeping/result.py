@@ -26,6 +26,8 @@ class Sweep(Tabular):
         trials: Number of seeds at each point.
         changing_defaults: The values of each setting that was not given, but differs between the points.
         rows: One dictionary for each run, with the columns of ``runs.csv``.
+        advice: What ``run`` would advise, once for all runs. Each dictionary has a ``code``, the ``points`` that it
+            applies to, the ``problem`` and the ``remedy`` in words, and the ``settings`` that would help.
 
     Example:
         >>> from p2p_labeldp import sweep
@@ -40,6 +42,7 @@ class Sweep(Tabular):
     trials: int
     changing_defaults: dict[str, list[Any]]
     rows: list[dict[str, Any]]
+    advice: Sequence[dict[str, Any]] = ()
 
     @cached_property
     def means(self) -> list[dict[str, Any]]:
@@ -71,7 +74,7 @@ class Sweep(Tabular):
 
 def plain(done: Sweep) -> dict[str, Any]:
     """Returns a sweep as a dictionary for JSON output. Infinities are still floats."""
-    return {"warning": sweep_answer.NOT_PRIVATE, **vars(done), "means": done.means}
+    return {"warning": sweep_answer.NOT_PRIVATE, **vars(done), "advice": done.advice, "means": done.means}
 
 
 def _averaged(rows: Sequence[dict[str, Any]], *, has_auc: bool) -> dict[str, list[float | None]]:

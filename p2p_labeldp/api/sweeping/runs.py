@@ -18,7 +18,8 @@ import msgspec
 from p2p_labeldp import experiment
 from p2p_labeldp.api import row_file
 from p2p_labeldp.api.chosen_data import data_name
-from p2p_labeldp.api.sweeping import order
+from p2p_labeldp.api.sweeping import advice, order
+from p2p_labeldp.api.sweeping.advice import Advice
 from p2p_labeldp.api.sweeping.order import Task
 from p2p_labeldp.api.sweeping.plan import Plan
 from p2p_labeldp.api.sweeping.result import Sweep
@@ -48,6 +49,7 @@ class Outcome(msgspec.Struct):
     defaults: dict[str, Any] = {}
     warnings: list[str] = []
     error: str | None = None
+    advice: list[Advice] = []
 
 
 def run_all(
@@ -69,7 +71,7 @@ def run_all(
             for number, outcome in enumerate(chain.from_iterable(new), start=1):
                 known[outcome.digest, outcome.seed] = outcome
                 if descriptor is not None and outcome.error is None:  # an error can pass, as a lack of memory does
-                    line = json.dumps(msgspec.structs.asdict(outcome)) + "\n"
+                    line = json.dumps(msgspec.to_builtins(outcome)) + "\n"
                     row_file.append(descriptor, line.encode(), name=SAVED)
                 if on_run is not None:
                     on_run(number, len(missing))
@@ -124,7 +126,15 @@ def _collected(plan: Plan, runs: Sequence[tuple[Point, Outcome]]) -> Sweep:
     defaults = dict(_changing_defaults([outcome for outcome in finished if outcome.seed == finished[0].seed]))
     clocks = grid.varied.get("network.clock", [grid.first.config.network.clock])
     clock = " or ".join(map(str, clocks)) if engines.named(plan.engine).has_processes else "simulated"
-    return Sweep(data, plan.engine, clock, grid.varied, len(grid.seeds), defaults, rows)
+    return Sweep(data, plan.engine, clock, grid.varied, len(grid.seeds), defaults, rows, _advice(plan, runs))
+
+
+def _advice(plan: Plan, runs: Sequence[tuple[Point, Outcome]]) -> list[dict[str, Any]]:
+    by_point: dict[Point, list[Advice]] = {}
+    for point, outcome in runs:
+        if outcome.error is None:
+            by_point.setdefault(point, []).extend(outcome.advice)
+    return advice.of_sweep(plan.grid, by_point)
 
 
 def _changing_defaults(points: Sequence[Outcome]) -> Iterator[tuple[str, list[Any]]]:
@@ -162,14 +172,15 @@ def run_one(plan: Plan, task: Task) -> Outcome:
     try:
         with printing_warnings(warnings.append), thread_pools().limit(limits=1):  # threads could change the rounding
             prepared = _prepare(plan, resolved, warnings)
-            # The warnings of weak privacy have other numbers in each run, and the answer shows those numbers anyway.
+            # The warnings of weak privacy have other numbers in each run, so `advice` passes them on.
             done = run_experiment.prepare_and_run(
                 lambda engine: prepared, resolved, engine=plan.engine, warn=False, needs_all_views=False
             )
     except (ConfigurationError, ClusterTooSmall) as exc:
         return Outcome(digest, seed, error=str(exc))
     defaults = _defaults(prepared, done, {*resolved.given, *plan.grid.varied})
-    return Outcome(digest, seed, _figures(done), defaults, list(map(resolved.entry.reader, warnings)))
+    due = advice.of_run(done.result, done.config.mechanism.tolerated_loss)
+    return Outcome(digest, seed, _figures(done), defaults, list(map(resolved.entry.reader, warnings)), advice=due)
 
 
 def _prepare(plan: Plan, resolved: Resolved, warnings: list[str]) -> PreparedRun:

@@ -246,9 +246,13 @@ def test_users_text_stays_text(typed):
 
 @pytest.mark.processes
 @pytest.mark.slow
-def test_two_jobs_give_the_same_rows():
+def test_two_jobs_give_the_same_rows_and_advice():
     arguments = {"label": "ill", "vary": {"loss": [0, 0.2]}, "settings": SMALL, "trials": 2}
-    assert sweep("t.csv", jobs=2, **arguments).rows == sweep("t.csv", **arguments).rows
+    assert sweep("t.csv", jobs=2, **arguments) == sweep("t.csv", **arguments)
+    arguments |= {"vary": {"conditions.leaving": [0, 0.4], "peers": [40, 80]}, "engine": "population"}
+    arguments["settings"] = {"clusters.size": 20}
+    in_batches = sweep("t.csv", jobs=2, **arguments)
+    assert (in_batches, len(in_batches.advice)) == (sweep("t.csv", **arguments), 1)
 
 
 @pytest.mark.processes
