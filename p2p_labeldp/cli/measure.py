@@ -10,6 +10,7 @@ from pathlib import Path
 
 import typer
 
+from p2p_labeldp.accounting import remaining_pool
 from p2p_labeldp.api import measuring
 from p2p_labeldp.api.chosen_data import data_name
 from p2p_labeldp.api.measuring import (
@@ -21,6 +22,7 @@ from p2p_labeldp.api.measuring import (
     saved_rows,
     short_answer,
     size_choice,
+    suggested_run,
 )
 from p2p_labeldp.api.measuring.row import Row, plain
 from p2p_labeldp.cli.options import data_source, size_sweep
@@ -30,6 +32,7 @@ from p2p_labeldp.config import unused_keys
 from p2p_labeldp.config.changes import as_options
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engines
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results.rounding import places_up
 
@@ -92,6 +95,7 @@ def _settings(options: MeasureOptions) -> MeasureSettings:
         peers=peer_plan.default_peers(options.engine, trials) if options.peers is None else options.peers,
         mechanism=options.mechanism,
         steps=options.steps if "steps" in options.given else defaults.steps,
+        keeps_tolerated_loss=suggested_run.TOLERATED_LOSS in options.source.resolved.given,
     )
 
 
@@ -163,6 +167,8 @@ def _saved(options: MeasureOptions, *, has_figure: bool) -> str:
 def _show_json(rows: Sequence[Row], saved: str, *, quiet: bool) -> None:
     for failure in captions.failures(rows):
         layout.say(f"warning: the measurement failed {failure}")
+    for finding in captions.missing_models(rows):
+        layout.say(f"warning: no model {finding}")
     for caveat in captions.caveats(rows):
         layout.say(f"warning: no check failed {caveat}")
     if not quiet:
@@ -193,19 +199,48 @@ def _next(options: MeasureOptions, settings: MeasureSettings, rows: Sequence[Row
     if settings.code is not None or any(row.verdict == "fail" for row in rows):
         return []
     chosen, _ = size_choice.choose(rows)
-    size = ["--cluster-size", str(chosen.cluster_size)]
     commands = []
-    if settings.resamples:
-        words = ["plan", *size, "--epsilon", _epsilon_to_plan(settings, chosen), "--adversary", "malicious"]
-        words += ["--classes", str(chosen.classes)] if chosen.classes > 2 else []
-        commands.append(next_commands.NextCommand("plan the noise of a real round", words))
+    if plan := _plan_words(settings, chosen):
+        commands.append(next_commands.NextCommand("plan the noise of a real round", plan))
     if chosen.accuracy is not None:
-        engine = "virtual" if settings.config.conditions.leaving else "population"  # only peers can leave
-        words = [*run_command.of_data(options.source, options.table), *size]
-        words += run_command.settings(options.source, settings.config, engine=engine, without="clusters.")
-        words += [] if settings.mechanism is None else ["--mechanism", settings.config.mechanism.kind]
-        commands.append(next_commands.NextCommand("run with such clusters", [*words, "--engine", engine]))
+        commands.append(next_commands.NextCommand("run with such clusters", _run_words(options, settings, chosen)))
     return commands
+
+
+def _plan_words(settings: MeasureSettings, row: Row) -> list[str]:
+    """Returns the ``plan`` of a real round with such clusters; nothing if that command has no plan for them."""
+    if not settings.resamples:
+        return []
+    words = ["plan", "--cluster-size", str(row.cluster_size), "--epsilon", _epsilon_to_plan(settings, row)]
+    words += ["--adversary", "malicious"]
+    words += ["--classes", str(row.classes)] if row.classes > 2 else []
+    if leaving := settings.config.conditions.leaving:
+        try:
+            remaining_pool.tolerated_loss_for(row.cluster_size, leaving, majority=True)
+        except ConfigurationError:
+            return []
+        words += ["--leaving", str(leaving)]
+    return words
+
+
+def _run_words(options: MeasureOptions, settings: MeasureSettings, row: Row) -> list[str]:
+    """Returns the ``run`` that plays the first of the rounds behind the accuracy of a row."""
+    source = options.source
+    engine = suggested_run.ENGINE
+    replaced = ["clusters.count", "clusters.size", "clusters.minimum_size"]
+    own_words = []
+    if settings.mechanism is not None:
+        replaced.append("mechanism.kind")
+        own_words += ["--mechanism", settings.config.mechanism.kind]
+    if row.tolerated_loss is not None:
+        replaced.append(suggested_run.TOLERATED_LOSS)
+        own_words += ["--set", f"{suggested_run.TOLERATED_LOSS}={row.tolerated_loss}"]
+    has_seed_anyway = settings.seed == 0 and not source.has_table and source.resolved.source.saved is None
+    if not has_seed_anyway:
+        own_words += ["--seed", str(settings.seed)]
+    words = [*run_command.of_data(source, options.table), "--cluster-size", str(row.cluster_size)]
+    words += run_command.settings(source, settings.config, engine=engine, without=tuple(replaced))
+    return [*words, *own_words, "--engine", engine]
 
 
 def _epsilon_to_plan(settings: MeasureSettings, row: Row) -> str:

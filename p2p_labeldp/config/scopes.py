@@ -92,6 +92,11 @@ def _has_images(config: Config) -> bool:
     return config.data.name in IMAGE_SETS
 
 
+def _plans_for_losses(config: Config) -> bool:
+    """Returns whether the tolerated loss decides the flips of resampling, or which of its clusters report."""
+    return config.resamples and (config.mechanism.target_epsilon is not None or config.conditions.leaving > 0)
+
+
 SUMS = ("masked_counts", "masked_feature_sums")
 _TABLE = Need("a table in a file", lambda config, _: config.data.csv is not None)
 _COLUMNS = Need("a table", lambda config, _: config.data.csv is not None or config.data.name in ROWS_IN_PYTHON)
@@ -165,7 +170,11 @@ SCOPES: dict[str, Scope] = {
                 lambda config, _: config.resamples or config.mechanism.kind in SUMS,
                 _RUN | _LEARNER | _DEPLOY,
             ),
-            _kinds("masked_counts")._replace(among=_MEASURE),
+            Need(
+                "`masked_counts`, or resampling with a target epsilon or `conditions.leaving`",
+                lambda config, _: config.mechanism.kind == "masked_counts" or _plans_for_losses(config),
+                _MEASURE,
+            ),
             _MASKS,
         ),
         instead=("conditions.leaving",),

@@ -41,7 +41,7 @@ def test_directory_gets_rows_table_and_figure_and_the_table_is_printed(capsys, t
         rows = list(csv.DictReader(file))
     kept = [json.loads(line) for line in (tmp_path / "new" / "one" / "measure.jsonl").read_text().splitlines()]
     for row in kept:
-        del row["accuracy_runs"], row["split_sizes"]
+        del row["accuracy_runs"], row["split_sizes"], row["runs_without_model"], row["lost_cluster_share"]
     assert [{key: "" if value is None else str(value) for key, value in row.items()} for row in kept] == rows
 
 

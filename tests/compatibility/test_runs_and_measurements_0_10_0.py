@@ -46,9 +46,9 @@ def test_saved_rows_keep_their_small_clusters_their_caveat_and_all_other_values(
         assert json.loads(line).items() <= json.loads(to_line(row)).items()
 
 
-@pytest.mark.medium
-@pytest.mark.usefixtures("without_figure_files")
-def test_the_default_command_reuses_its_rows(capsys, monkeypatch):
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
+def test_the_default_command_reuses_the_audits_of_its_rows(capsys, monkeypatch):
     monkeypatch.setattr("p2p_labeldp.api.measuring.one_size._cluster_audit", lambda *_: pytest.fail("measured again"))
     rows = json_output(capsys, "measure breast-cancer --out default-measure")["rows"]
     assert [(row["version"], row["trials"]) for row in rows] == [("0.10.0", 1_000_000)] * 8

@@ -59,6 +59,7 @@ EXCEPTIONS = {
         ("optional.nodes.node_checks.build_codec", "tag=", ANYONE),
     ],
     "it is part of the next command": [
+        ("cli.measure._plan_words", "--leaving", "measure"),
         ("cli.output.next_commands.with_kubernetes", "--for --ignore-errors --tail --timeout", "deploy"),
         ("cli.output.next_commands._publishing", "--build-arg", "deploy"),
         ("data.datasets.local_files._how_to_get", "--data-dir", ANYONE),

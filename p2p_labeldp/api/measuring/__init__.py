@@ -4,7 +4,7 @@
 - ``peer_plan``: the rule, the number and the time of the rounds of real peers
 - ``small_clusters``: further rounds of real peers, in which rare cases are frequent
 - ``cluster_audit``: runs the rounds of one cluster and measures its epsilon
-- ``model_quality``: trains and tests the models of one cluster size
+- ``suggested_run``: the settings of the rounds behind the accuracy; ``model_quality``: trains and tests their models
 - ``settings``: the settings of a measurement, and their checks
 - ``one_size``: measures one cluster size
 - ``saved_rows``: the file from which an interrupted sweep continues

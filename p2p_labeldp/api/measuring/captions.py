@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator, Sequence
 
-from p2p_labeldp.api.measuring import peer_plan
+from p2p_labeldp.api.measuring import model_quality, peer_plan
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.reports import failed_checks, measurements
 
@@ -40,6 +40,17 @@ def failures(rows: Sequence[Row]) -> list[str]:
     failed = [row for row in rows if row.verdict == "fail"]
     findings = sizes_by_text(failed, lambda row: failed_checks.main_finding((row.failed or "").split()))
     return [f"at {where}: {finding}" for finding, where in findings]
+
+
+def missing_models(rows: Sequence[Row]) -> list[str]:
+    """Returns each finding of runs without a model, as in ``at size 8, in 2 of 5 runs: too many peers left``."""
+    findings = []
+    without_model = [row for row in rows if row.runs_without_model]
+    for reason, where in sizes_by_text(without_model, lambda row: row.no_accuracy):
+        counts = sorted({row.runs_without_model or 0 for row in without_model if row.no_accuracy == reason})
+        runs = f"{counts[0]} to {counts[-1]}" if len(counts) > 1 else counts[0]
+        findings.append(f"at {where}, in {runs} of {model_quality.ACCURACY_ROUNDS} runs: {reason}")
+    return findings
 
 
 def caveats(rows: Sequence[Row]) -> list[str]:

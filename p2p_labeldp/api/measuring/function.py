@@ -13,7 +13,14 @@ from p2p_labeldp.api import array_warnings, measuring, own_mechanism
 from p2p_labeldp.api.arguments import Default, DefaultText, check_keys, own_errors, warn_of_unused
 from p2p_labeldp.api.chosen_data import Frame, data_arguments, data_name
 from p2p_labeldp.api.common_arguments import changes_of, one_value
-from p2p_labeldp.api.measuring import MeasureSettings, peer_plan, printed_tables, result_files, saved_rows
+from p2p_labeldp.api.measuring import (
+    MeasureSettings,
+    peer_plan,
+    printed_tables,
+    result_files,
+    saved_rows,
+    suggested_run,
+)
 from p2p_labeldp.api.measuring.result import MeasureResult
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS
@@ -65,7 +72,8 @@ def measure(
     lower bound, but no estimate, and there is no AUC.
 
     The epsilon is that of a cluster in which all members take part, or of one pool. For the guarantee of a roster, use
-    ``account`` with ``adversary``.
+    ``account`` with ``adversary``. The accuracy is the mean of five runs of ``simulate`` with that ``cluster_size`` and
+    the seeds from ``seed`` on. If one of them gives no model, the size has no accuracy.
 
     Args:
         X: Features, shape (n, d), an array or a frame. Without ``y``, the first argument is taken as ``data``.
@@ -90,7 +98,8 @@ def measure(
         adversary: The rule that real peers run, ``malicious`` or ``curious``. Default: as in ``audit``.
         model: The model to train, as in ``simulate``. Default: as ``data`` says, otherwise ``logistic_regression``.
         settings: Values of the configuration by their keys: ``{"data.peers": 200}``. With ``conditions.leaving``,
-            this fraction of each cluster is missing from its pool.
+            this fraction of the audited cluster is missing from its pool, and peers leave the runs at random. Unless
+            ``mechanism.tolerated_loss`` is given, the runs have that of ``plan --leaving``.
         jobs: Number of sizes that are measured at the same time, each in a process.
         out: Directory for rows, table and figure, from which an interrupted call continues. Not with a class or
             object as ``mechanism``.
@@ -130,6 +139,7 @@ def measure(
         engine=engine,
         peers=peer_plan.default_peers(engine, given_trials) if peers is None else peers,
         mechanism=mechanism,
+        keeps_tolerated_loss=suggested_run.TOLERATED_LOSS in resolved.given,
     )
     if steps not in (0, STEPS) and engine_table.named(engine).has_peers:
         warn_of_unused("with real peers, whose rounds are only counted; leave it out", steps=steps)

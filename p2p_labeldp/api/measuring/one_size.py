@@ -22,15 +22,16 @@ from p2p_labeldp.accounting.planning import RosterPlan, roster_delta
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import roster_views, views
 from p2p_labeldp.api import own_mechanism
-from p2p_labeldp.api.measuring import model_quality
+from p2p_labeldp.api.measuring import model_quality, suggested_run
 from p2p_labeldp.api.measuring.cluster_audit import LEAST_TRIALS_OF_PEERS as LEAST_TRIALS_OF_PEERS
 from p2p_labeldp.api.measuring.cluster_audit import ClusterAudit, silent
-from p2p_labeldp.api.measuring.row import Row
-from p2p_labeldp.api.measuring.settings import POPULATION, MeasureSettings, planned_flip
+from p2p_labeldp.api.measuring.row import OF_MODELS, Row
+from p2p_labeldp.api.measuring.settings import POPULATION as POPULATION
 from p2p_labeldp.api.measuring.settings import TRIALS as TRIALS
+from p2p_labeldp.api.measuring.settings import MeasureSettings, planned_flip
 from p2p_labeldp.auditing.mechanism import Mechanism as OwnMechanism
 from p2p_labeldp.auditing.observations import Array
-from p2p_labeldp.config import Clusters, Conditions, Mechanism, Network, Policy, Topology, config_hash
+from p2p_labeldp.config import config_hash
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
 from p2p_labeldp.engines.peer_source import NetworkSource, unwatched
@@ -59,7 +60,7 @@ def measure(
     with nullcontext() if question.code is None else own_mechanism.blaming(question.code):
         record = _of_resampling(question, audit, playing) if question.resamples else _of_stated(question, audit)
     engine, peers, mechanism = question.measured
-    record |= _accuracy(question, size, record.get("flip_probability"), audit.progress)
+    record |= _of_models(question, size, record.get("flip_probability"), audit.progress)
     record |= {"cluster_size": size, "trials": audit.trials, "engine": engine, "peers": peers}
     record["small_clusters"] = audit.small_clusters
     record |= {"config_hash": config_hash(question.config), "seed": question.seed, "version": __version__}
@@ -71,6 +72,13 @@ def measure(
     }
     values: dict[str, Any] = {name: record.get(name) for name in Row.__struct_fields__}
     return Row(**values)
+
+
+def with_new_accuracy(settings: MeasureSettings, row: Row, progress: Callable[[str], None] = silent) -> Row:
+    """Returns a saved row with its own audit, and with the models that these settings give."""
+    size = row.cluster_size
+    record = _of_models(settings, size, row.flip_probability, lambda text: progress(f"size {size}: {text}"))
+    return msgspec.structs.replace(row, **{name: record.get(name) for name in OF_MODELS})
 
 
 def claimed_flip(question: MeasureSettings, size: int) -> float:
@@ -149,6 +157,18 @@ def _of_stated(settings: MeasureSettings, audit: ClusterAudit) -> dict[str, Any]
     return record | {"local_epsilon": local, "counted": audit.trials, "steps": audit.steps}
 
 
+def _of_models(settings: MeasureSettings, size: int, flip: float | None, show: Callable[[str], None]) -> dict[str, Any]:
+    """Returns the fields ``OF_MODELS`` that have a value. Only a user's mechanism needs the audited ``flip``."""
+    loss = settings.tolerated_loss_at(size)
+    record: dict[str, Any] = {"tolerated_loss": loss, "runs_without_model": 0}
+    record |= _accuracy(settings, size, flip, show)
+    if record["runs_without_model"]:
+        assert loss is not None  # all peers report unless some leave
+        remedy = suggested_run.remedy_for_losses(settings.config, size, loss)
+        record["no_accuracy"] = f"too many peers left, so that none reported; {remedy}"
+    return record
+
+
 def _accuracy(settings: MeasureSettings, size: int, flip: float | None, show: Callable[[str], None]) -> dict[str, Any]:
     """Returns the fields of ``Row`` about accuracy and AUC, or the reason why there are none."""
     if not settings.accuracy:
@@ -164,15 +184,7 @@ def _accuracy(settings: MeasureSettings, size: int, flip: float | None, show: Ca
         return {"no_accuracy": f"peers refuse a cluster below policy.minimum_size, {config.policy.minimum_size}"}
     if not len(split.test_labels):
         return {"no_accuracy": "no rows are held out to test a model; set data.test_share above 0"}
-    sized = msgspec.structs.replace(
-        config,
-        clusters=Clusters(size=size, minimum_size=size, pixels=config.clusters.pixels),
-        conditions=Conditions(),
-        network=Network(),
-        topology=Topology(),
-        policy=Policy(minimum_size=config.policy.minimum_size),
-        mechanism=config.mechanism if flip is None else Mechanism(flip_probability=flip),
-    )
+    sized = suggested_run.config_for(config, size, settings.tolerated_loss_at(size))
     clusterings: list[Clustering] = []
 
     def prepare(seed: int) -> experiment.PreparedRun:
@@ -181,7 +193,9 @@ def _accuracy(settings: MeasureSettings, size: int, flip: float | None, show: Ca
         if clusterings and config.data.name in IMAGE_SETS:  # their split is fixed, so a seed only shuffles the rows
             features = experiment.split_of(config, seed=seed, table=table).train_features
             known = fitted_clusters.kept(clusterings[0], features, sized.clusters)
-        prepared = experiment.prepare(sized, engine=POPULATION, seed=seed, table=table, kind=kind, clustered=known)
+        prepared = experiment.prepare(
+            sized, engine=suggested_run.ENGINE, seed=seed, table=table, kind=kind, clustered=known
+        )
         clusterings.append(Clustering.from_payload(prepared.parameters.clustering))
         return prepared
 
@@ -190,7 +204,6 @@ def _accuracy(settings: MeasureSettings, size: int, flip: float | None, show: Ca
         lambda seed: _release(settings, size, flip, seed),
         seed=settings.seed,
         baselines=settings.baselines,
-        leaving=config.conditions.leaving,
     )
 
 

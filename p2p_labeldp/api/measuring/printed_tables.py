@@ -35,6 +35,7 @@ COLUMNS = {
     "verdict": "verdict",
     "pool": "pool",
     "at most": "epsilon",
+    "tolerated": "tolerated_loss",
     "median size": "accuracy_cluster_size",
     "accuracy, 95 % interval": "accuracy_interval",
     "AUC": "auc",
@@ -48,13 +49,17 @@ _BOUNDED = ("size", "flip", "delta", "at most", "at least", "conforms")
 _SPREAD = ("size", "median size", "accuracy, 95 % interval")
 _AUC = ("AUC", "AUC, 95 % interval", "non-private AUC")
 _STATED = ("size", "delta", "stated", "at least", "verdict")
+_FEW_LOST_CLUSTERS = 0.05
+"""A planned tolerated loss loses one cluster in a hundred, so a share up to this one is not worth a note."""
 _MOST_OF_EQUAL_PARTS = 1.5
 """Equal clusters have at most this multiple of the size. That happens with two, if the rows are too few for three."""
 
 
 def text(rows: Sequence[Row], *, resamples: bool) -> str:
     """Returns any failure, the tables and the notes. Only a mechanism that ``resamples`` has an estimate."""
-    failures = [layout.TextSection("", [f"Failed {failure}."]) for failure in captions.failures(rows)]
+    findings = [f"Failed {failure}." for failure in captions.failures(rows)]
+    findings += [f"No model {finding}." for finding in captions.missing_models(rows)]
+    failures = [layout.TextSection("", [finding]) for finding in findings]
     return layout.as_text([*failures, *sections(rows, resamples=resamples)])
 
 
@@ -82,6 +87,8 @@ def _columns_of_tables(rows: Sequence[Row], *, resamples: bool) -> list[tuple[st
         layouts[1] += ("rule",)
     if any(row.pool for row in rows):
         layouts[0] = ("size", "pool", *layouts[0][1:])
+    if rows[0].tolerated_loss is not None:
+        layouts[1] += ("tolerated",)
     if any(row.accuracy_low is not None for row in rows):
         layouts.append(_SPREAD + _AUC * any(row.auc is not None for row in rows))
     return layouts
@@ -111,6 +118,8 @@ def notes(rows: Sequence[Row]) -> Iterator[str]:
         yield "'1 colluder' is a member that follows the protocol; against a malicious member only 'local' holds"
     if any(row.pool for row in rows):
         yield f"pool: the members that stay; {measurements.POOL}"
+    if rows[0].tolerated_loss is not None:
+        yield "tolerated: the tolerated loss of the runs behind the accuracy, whose peers leave at random"
     if any(row.accuracy_low is not None for row in rows):
         yield f"accuracy: mean of {ACCURACY_ROUNDS} runs with arrays, in clusters of at least this size"
     if constants := [row.accuracy_majority for row in rows if row.accuracy_majority is not None]:
@@ -119,6 +128,7 @@ def notes(rows: Sequence[Row]) -> Iterator[str]:
     if reason:
         yield reason
     yield from larger_clusters(rows)
+    yield from lost_clusters(rows)
     for method in dict.fromkeys(row.learner_method for row in rows if row.learner_method):
         yield f"the models were trained with the method {method}"
     if warning := unconverged(rows):
@@ -147,11 +157,21 @@ def larger_clusters(rows: Sequence[Row]) -> list[str]:
     return [f"{where}: {finding}" for finding, where in captions.sizes_by_text(rows, about_clusters)]
 
 
+def lost_clusters(rows: Sequence[Row]) -> list[str]:
+    """Returns a finding if the accuracy of some sizes comes from runs that lost many clusters."""
+    lossy = [row for row in rows if (row.lost_cluster_share or 0) > _FEW_LOST_CLUSTERS]
+    if not lossy:
+        return []
+    largest = max(row.lost_cluster_share or 0 for row in lossy)
+    share = f"{'up to ' if len(lossy) > 1 else ''}{100 * largest:.0f} %"
+    return [f"{captions.sizes(lossy)}: {share} of the clusters sent no report"]
+
+
 def missing_figures(rows: Sequence[Row]) -> Iterator[str]:
-    """Yields why some sizes have no interval or no accuracy."""
+    """Yields why some sizes have no interval or no accuracy. Runs without a model are named before all figures."""
     for reason, where in captions.sizes_by_text(rows, lambda row: row.no_interval):
         yield f"{where}: no interval: {reason}"
-    for reason, where in captions.sizes_by_text(rows, lambda row: row.no_accuracy):
+    for reason, where in captions.sizes_by_text(rows, lambda row: None if row.runs_without_model else row.no_accuracy):
         yield f"{where}: no accuracy: {reason}"
 
 
@@ -179,6 +199,8 @@ def _cell(row: Row, name: str) -> str:
         return digits_up(value)
     if name in ("flip_probability", "accuracy_cluster_size"):
         return f"{value:.5g}"
+    if name == "tolerated_loss":
+        return f"{value:.2f}" if value == round(value, 2) else f"{value:.5g}"
     if name == "epsilon_lower":
         return places_down(value)
     return f"{value:.3f}" if name.startswith(("accuracy", "auc", "epsilon_measured")) else places_up(value)

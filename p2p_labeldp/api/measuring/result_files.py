@@ -131,6 +131,8 @@ def _bands(rows: Sequence[Row]) -> list[plots.Band]:
 
 def _failures(rows: Sequence[Row]) -> list[str]:
     failed = [f"FAILED {failure}" for failure in captions.failures(rows)]
+    if without_model := [row for row in rows if row.runs_without_model]:
+        failed.append(f"Runs gave no model at {captions.sizes(without_model)}, because too many peers left.")
     unclear = [row for row in rows if row.caveat]
     return [*failed, f"The audit is unclear at {captions.sizes(unclear)}."] if unclear else failed
 

@@ -8,7 +8,15 @@ import msgspec
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.results import json_text
 
-_ONLY_SAVED = ("table", "accuracy_runs", "split_sizes")  # the fields that only measure.jsonl has
+_ONLY_SAVED = ("table", "accuracy_runs", "split_sizes", "runs_without_model", "lost_cluster_share")
+"""The fields that only ``measure.jsonl`` has."""
+OF_MODELS = (
+    *("accuracy", "accuracy_low", "accuracy_high", "accuracy_non_private", "accuracy_majority", "accuracy_runs"),
+    *("auc", "auc_low", "auc_high", "auc_non_private"),
+    *("accuracy_cluster_size", "single_cluster_runs", "split_sizes", "tolerated_loss", "lost_cluster_share"),
+    *("learner_method", "converged", "no_accuracy", "runs_without_model"),
+)
+"""The fields that come from the runs behind the accuracy, and not from the audit."""
 
 
 class Row(msgspec.Struct, frozen=True, kw_only=True):
@@ -67,8 +75,9 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     least_p_value: float | None
     """Smallest p-value of the conformance tests."""
     accuracy: float | None
-    """Mean accuracy on held-out rows, with flip probability f and the clusters of ``clusters.size`` = s; null if the
-    data has fewer than s rows. Its rounds are computed with arrays, whatever ``engine`` is."""
+    """Mean accuracy on held-out rows of five runs with ``clusters.size`` = s, whose seeds count up from ``seed``. They
+    are those of ``run`` on the population engine, whatever ``engine`` is, so with a target epsilon each cluster has the
+    flips that ``run`` plans for it. Null if the data has fewer than s rows, or if one of the runs gave no model."""
     accuracy_non_private: float | None
     """Accuracy of a model trained on the true labels."""
     accuracy_cluster_size: float | None
@@ -79,7 +88,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     seed: int
     """Seed of all random choices."""
     version: str
-    """Version of this package."""
+    """Version of this package that ran the audit."""
     epsilon_measured: float | None = None
     """Estimate of epsilon at ``delta``; not a guarantee."""
     epsilon_measured_low: float | None = None
@@ -138,6 +147,13 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """Accuracy of each run, for paired comparisons of sizes; null in rows of versions before 0.11.0."""
     split_sizes: tuple[int, int] | None = None
     """Numbers of training rows and of held-out rows in each of these runs."""
+    tolerated_loss: float | None = None
+    """With ``conditions.leaving``, the ``mechanism.tolerated_loss`` of these runs: the given one, or else that of
+    ``plan --leaving`` for this size. Null if no peer leaves."""
+    runs_without_model: int | None = None
+    """Number of these runs in which no peer reported; null in rows of versions before 0.12.0."""
+    lost_cluster_share: float | None = None
+    """Fraction of their clusters that sent no report; null without an accuracy."""
 
 
 def columns(row: Row) -> dict[str, Any]:
@@ -152,7 +168,7 @@ def plain(row: Row) -> dict[str, Any]:
 
 def to_line(row: Row) -> str:
     """Returns the row as a line of JSON, with a line break. A NaN raises ``ValueError``."""
-    only_saved = {name: getattr(row, name) for name in _ONLY_SAVED if getattr(row, name)}
+    only_saved = {name: getattr(row, name) for name in _ONLY_SAVED if getattr(row, name) is not None}
     return json.dumps(plain(row) | only_saved, allow_nan=False) + "\n"
 
 

@@ -1,7 +1,8 @@
 """The rows that ``measure`` has saved in its ``row_file``.
 
 Rows of other configurations, tables, rules, seeds, numbers of trials or steps, and versions stay there and are ignored,
-with the exceptions of ``MeasureSettings.accepts_audit_of``.
+with the exceptions of ``MeasureSettings.accepts_audit_of``. If only the accuracy of a row came from other rounds, its
+audit is kept.
 """
 
 from collections.abc import Iterator
@@ -35,9 +36,16 @@ class SavedRows:
 
     def answers(self, question: MeasureSettings) -> dict[int, Row]:
         """Returns the rows that were measured with these settings, by cluster size."""
+        return {row.cluster_size: row for row in self._audited(question) if question.accepts_accuracy_of(row)}
+
+    def audits(self, settings: MeasureSettings) -> dict[int, Row]:
+        """Like ``answers``, but also with the rows whose accuracy has to be measured again."""
+        return {row.cluster_size: row for row in self._audited(settings)}
+
+    def _audited(self, question: MeasureSettings) -> list[Row]:
         wanted = (*question.measured, config_hash(question.config), question.seed, question.confidence)
-        return {
-            row.cluster_size: row
+        return [
+            row
             for row in self._rows
             if (row.engine, row.peers, row.mechanism, row.config_hash, row.seed, row.confidence) == wanted
             and row.table == question.table_digest
@@ -45,7 +53,7 @@ class SavedRows:
             and question.accepts_audit_of(row)
             and row.small_clusters == question.small_clusters_at(row.cluster_size)
             and row.steps == (question.steps if row.peers is None else 0)
-        }
+        ]
 
 
 def _foreign_files(directory: Path) -> list[str]:

@@ -13,20 +13,20 @@ from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import own_mechanism
-from p2p_labeldp.api.measuring import model_quality, peer_plan
+from p2p_labeldp.api.measuring import model_quality, peer_plan, suggested_run
 from p2p_labeldp.api.measuring.cluster_audit import RELEASES
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.own_mechanism import Code
 from p2p_labeldp.auditing import pools
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE
-from p2p_labeldp.config import Config, unused_keys
+from p2p_labeldp.config import Config, tolerated_loss, unused_keys
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.engines.peer_source import MAX_PEERS, PEERS, NetworkSource
-from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
+from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field, warn_caller
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import config_checks
 from p2p_labeldp.mechanisms import resampling
@@ -46,7 +46,7 @@ class MeasureSettings:
 
     Args:
         config: Configuration with the data, the model, and the flip probability or target epsilon. Its cluster settings
-            are ignored. With ``conditions.leaving``, this fraction of each cluster is missing from its pool.
+            are ignored. With ``conditions.leaving``, this fraction of the audited cluster is missing from its pool.
         trials: Number of audited rounds of a cluster. Default: ``TRIALS``, and for built-in resampling fewer above 64
             members; with the engines ``virtual`` and ``processes``, as many clusters as an interval needs, in whole
             rounds; for other mechanisms than resampling, 20,000.
@@ -58,6 +58,7 @@ class MeasureSettings:
         mechanism: A key in place of ``mechanism.kind``, or a user's class, object, ``module:name`` or ``file.py:name``.
         table: A user's table, in place of the configuration's data.
         steps: Length of umbrella sampling; 0 turns it off. Real peers do not need it.
+        keeps_tolerated_loss: Whether the user gave the tolerated loss of ``config``, even if that is the default.
 
     Raises:
         ConfigurationError: A number is out of range, or the configuration cannot be measured.
@@ -73,6 +74,7 @@ class MeasureSettings:
     mechanism: str | object | None = None
     table: UserTable | None = None
     steps: int = STEPS
+    keeps_tolerated_loss: bool = False
     code: Code | None = field(init=False, default=None, repr=False)
     """A user's mechanism, with the text of its file for other processes."""
     kind: Kind | None = field(init=False, default=None, repr=False)
@@ -119,6 +121,9 @@ class MeasureSettings:
                     f"{self.code} has {own.classes} classes; use the audit command", field="mechanism"
                 )
             object.__setattr__(self, "resamples", own_mechanism.flips(own))
+            if self.keeps_tolerated_loss and self.config.mechanism.target_epsilon is not None:
+                unused = f"{suggested_run.TOLERATED_LOSS} has no effect on a mechanism of your own; leave it out"
+                warn_caller([unused], UserWarning)
         elif self.has_peers:
             NetworkSource(engine=self.engine, cluster_size=2, flip_probability=0.25, seed=0, peers=self.peers)
         randomness.check_seed(self.seed)
@@ -161,8 +166,17 @@ class MeasureSettings:
 
     def pool_at(self, size: int) -> int | None:
         """Returns the number of members that stay in the pool of a cluster of this size; None if all do."""
-        pool = model_quality.pool_size(size, self.config.conditions.leaving)
+        pool = _pool_size(size, self.config.conditions.leaving)
         return None if pool == size else pool
+
+    def tolerated_loss_at(self, size: int) -> float | None:
+        """Returns the tolerated loss of the runs behind the accuracy of this size; None if no peer leaves."""
+        if not self.config.conditions.leaving:
+            return None
+        configured = self.config.mechanism.tolerated_loss
+        if self.keeps_tolerated_loss or configured != tolerated_loss.default_for(self.config):
+            return configured
+        return suggested_run.planned_tolerated_loss(self.config, size)
 
     @property
     def fixed_epsilon(self) -> float | None:
@@ -213,6 +227,12 @@ class MeasureSettings:
         has_full_trials = self.trials is None and row.trials == TRIALS
         return has_full_trials or row.trials == self.trials_at(row.cluster_size)
 
+    def accepts_accuracy_of(self, row: Row) -> bool:
+        """Returns whether the accuracy of a saved row comes from the rounds that its suggested run plays."""
+        if row.runs_without_model is None:  # versions before 0.12.0 trained with the flips and the pool of the audit
+            return self.fixed_epsilon is None and not self.config.conditions.leaving
+        return row.tolerated_loss == self.tolerated_loss_at(row.cluster_size)
+
     def small_clusters_at(self, size: int) -> int:
         """Returns how many small clusters of real peers run after the trials of this size."""
         return self.plan_at(size).small_clusters if self.has_peers else 0
@@ -251,10 +271,15 @@ class MeasureSettings:
         return size
 
 
+def _pool_size(size: int, leaving: float) -> int:
+    """Returns how many of the audited cluster's members stay if the share ``leaving`` of them leave; at least one."""
+    return max(1, round(size * (1 - leaving)))
+
+
 def planned_flip(config: Config, size: int, classes: int = 2) -> float:
     """Returns the given flip probability, or the smallest that meets the target at delta = 1/s^2.
 
-    ``tolerated_loss`` is ignored, because the measured rounds lose exactly the members of ``conditions.leaving``. The
+    ``tolerated_loss`` is ignored, because the audited rounds lose exactly the members of ``conditions.leaving``. The
     plan is that of a roster which tolerates this loss and no more. A run tolerates more, so it flips slightly more.
     """
     configured_flip = config.mechanism.flip_probability
@@ -262,7 +287,7 @@ def planned_flip(config: Config, size: int, classes: int = 2) -> float:
     if configured_flip is not None:
         return configured_flip
     assert target is not None  # a configuration has one of the two
-    if (pool := model_quality.pool_size(size, config.conditions.leaving)) < size:
+    if (pool := _pool_size(size, config.conditions.leaving)) < size:
         return least_roster_flip(
             size, pool, target, roster_delta(size), rule=Rule.CURIOUS
         )  # the same for both learners

@@ -26,11 +26,12 @@ def sections(rows: Sequence[Row], *, resamples: bool, data: str = "", more: str 
     ``data`` names the rows behind the accuracy, and ``more`` is a sentence on how to get the other figures.
     """
     columns = _columns(rows, resamples=resamples)
-    figures: list[Part] = [_introduction(rows, has_flips="flip" in columns), printed_tables.table(rows, columns)]
+    figures: list[Part] = [_introduction(rows), printed_tables.table(rows, columns)]
     if comparison := " ".join([*_comparison(rows, data), more]).strip():
         figures.append(comparison)
-    if larger := printed_tables.larger_clusters([row for row in rows if not row.single_cluster_runs]):
-        figures.append(layout.Bullets(larger))
+    larger = printed_tables.larger_clusters([row for row in rows if not row.single_cluster_runs])
+    if remarks := [*larger, *printed_tables.lost_clusters(rows)]:
+        figures.append(layout.Bullets(remarks))
     return with_verdict(rows, [TextSection("Privacy", figures)])
 
 
@@ -42,10 +43,15 @@ def one_line(row: Row, *, resamples: bool) -> str:
 
 
 def with_verdict(rows: Sequence[Row], figures: Sequence[TextSection]) -> list[TextSection]:
-    """Adds the verdict to the sections with the figures. A failure comes first, because it makes them invalid."""
+    """Adds the verdict to the sections with the figures. A failure comes first, because it makes them invalid.
+
+    Runs without a model come before the figures too, so that a passed audit is not taken for a round that works.
+    """
+    warnings = [Marked(Tone.WARNING, "No model", f"{finding}.") for finding in captions.missing_models(rows)]
+    about_models = [TextSection("Runs", warnings)] if warnings else []
     if any(row.verdict == "fail" for row in rows):
-        return [verdict(rows), *figures]
-    return [*figures, verdict(rows)]
+        return [verdict(rows), *about_models, *figures]
+    return [*about_models, *figures, verdict(rows)]
 
 
 def verdict(rows: Sequence[Row]) -> TextSection:
@@ -74,7 +80,8 @@ def _basis(rows: Sequence[Row]) -> Iterator[str]:
 
 def _columns(rows: Sequence[Row], *, resamples: bool) -> list[str]:
     columns = ["size", "pool"] if any(row.pool for row in rows) else ["size"]
-    if len({row.flip_probability for row in rows}) > 1:
+    has_leavers = rows[0].tolerated_loss is not None  # the runs then flip more than the audited pool
+    if len({row.flip_probability for row in rows}) > 1 and not has_leavers:
         columns.append("flip")
     if not resamples:
         epsilons = ["stated", "at least"]
@@ -84,21 +91,24 @@ def _columns(rows: Sequence[Row], *, resamples: bool) -> list[str]:
         epsilons = ["exact", "at least"]
     else:
         epsilons = ["exact", "measured", "interval"]
-    return [*columns, "delta", *(captions.heading(rows, head) for head in epsilons), "accuracy"]
+    of_runs = ["tolerated", "accuracy"] if has_leavers else ["accuracy"]
+    return [*columns, "delta", *(captions.heading(rows, head) for head in epsilons), *of_runs]
 
 
-def _introduction(rows: Sequence[Row], *, has_flips: bool) -> str:
+def _introduction(rows: Sequence[Row]) -> str:
     first = rows[0]
     if first.claim:
         return f"The mechanism's epsilon is {first.claim}; a lower bound can only refute it."
     if first.flip_probability is None:
         return "The mechanism's stated epsilon, and the lower bound that an attack reaches. The features are public."
-    flip = "" if has_flips else f" (flip {first.flip_probability:.5g})"
+    has_one_flip = len({row.flip_probability for row in rows}) == 1
+    flip = f" (flip {first.flip_probability:.5g})" if has_one_flip else ""
     who = f", if all peers take part{flip}"
     if any(row.pool for row in rows):
-        who = f"{flip}. A pool of a cluster's members stays; {measurements.POOL}"
+        who = f"{flip}, in the pool of the members that stay; a roster's guarantee covers all pools that it allows"
+    of_runs = "" if first.tolerated_loss is None else " The runs have the tolerated loss shown."
     meaning = "Epsilon limits what a learner that follows the protocol learns about one label"
-    return f"{meaning}{who}. The features are public."
+    return f"{meaning}{who}.{of_runs} The features are public."
 
 
 def _comparison(rows: Sequence[Row], data: str) -> Iterator[str]:

@@ -1,13 +1,13 @@
 """Measures many cluster sizes, in local processes or on a Dask cluster."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing
 from functools import partial
 
 from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.api.measuring import peer_plan
 from p2p_labeldp.api.measuring.cluster_audit import silent
-from p2p_labeldp.api.measuring.one_size import measure
+from p2p_labeldp.api.measuring.one_size import Playing, measure, with_new_accuracy
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.measuring.saved_rows import SavedRows
 from p2p_labeldp.api.measuring.settings import MeasureSettings
@@ -67,12 +67,15 @@ def sweep(
     wanted = check(question, sizes=sizes, jobs=jobs, dask=dask)
     known = kept.answers(question)
     missing = [size for size in wanted if size not in known]  # the smallest is quickest, so a first row comes early
+    audited = kept.audits(question)
     if question.has_peers:
-        peer_plan.announce([question.plan_at(size) for size in missing])
+        peer_plan.announce([question.plan_at(size) for size in missing if size not in audited])
     here = dask is None and min(jobs, len(missing)) <= 1  # the callbacks cannot go to another process
     if not here:
         missing.reverse()  # the longest first, so that no worker is left alone with it at the end
-    work = (lambda size: measure(question, size, playing, progress)) if here else partial(measure, question)
+    work = partial(_row_of, question, audited)
+    if here:
+        work = partial(work, playing=playing, progress=progress)
     with closing(tasks.results(work, missing, jobs=jobs, dask=dask, ordered=False)) as rows:
         try:
             for row in rows:
@@ -81,6 +84,18 @@ def sweep(
         except tasks.WorkerDied as exc:
             raise TransportError(str(exc) + _AFTER_DEAD_WORKER) from exc
     return finished(question, sizes=wanted, kept=kept)
+
+
+def _row_of(
+    settings: MeasureSettings,
+    audited: Mapping[int, Row],
+    size: int,
+    playing: Playing = unwatched,
+    progress: Callable[[str], None] = silent,
+) -> Row:
+    if size in audited:
+        return with_new_accuracy(settings, audited[size], progress)
+    return measure(settings, size, playing, progress)
 
 
 def finished(question: MeasureSettings, *, sizes: Sequence[int], kept: SavedRows) -> list[Row]:

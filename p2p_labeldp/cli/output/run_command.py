@@ -4,6 +4,7 @@ from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.output.next_commands import as_argument
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.changes import as_options, parsed
+from p2p_labeldp.config.origins import default_of
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.user_tables.ready_command import reading_options
@@ -18,14 +19,19 @@ def of_data(source: data_source.Subject, table: data_source.TableOptions) -> lis
     return ["run", *named, "--label", str(table.label), *reading_options(table.choices())]
 
 
-def settings(source: data_source.Subject, config: Config, *, engine: str, without: str) -> list[str]:
+def settings(source: data_source.Subject, config: Config, *, engine: str, without: str | tuple[str, ...]) -> list[str]:
     """Returns the user's settings that have an effect on a run of ``config``.
 
-    Those whose key begins with ``without`` are left out.
+    Those whose key begins with ``without`` are left out. A value of their file that the run would refuse is taken back.
     """
+    use = Use("run", engine=engine)
     used = []
     for setting in source.changes:
         key = parsed(setting).key
-        if not key.startswith(without) and SCOPES[key].includes(config, Use("run", engine=engine)):
+        if not key.startswith(without) and SCOPES[key].includes(config, use):
             used.append(setting)
+    for key, scope in SCOPES.items():
+        is_in_file = source.resolved.source.get(key) not in (None, default_of(key))
+        if is_in_file and use in scope.refused and not scope.includes(config, use):
+            used.append(f"{key}=none")
     return as_options(used)

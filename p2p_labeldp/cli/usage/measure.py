@@ -35,8 +35,9 @@ For each cluster size, the result has these figures, and --verbose prints all:
 
 The data are those of a configuration, or your own TABLE with --label and the other table options of `run`. The accuracy
 is computed from the true labels, so only measure data that you may see. With more than two classes, epsilon gets an
-upper and a lower bound, but no estimate. With --set conditions.leaving=0.25, a quarter of each cluster leaves, and
-epsilon and accuracy are those of the members that remain.
+upper and a lower bound, but no estimate. With --set conditions.leaving=0.25, epsilon is that of the three quarters
+of a cluster that remain. The accuracy is that of the suggested `run`, whose peers leave at random. Unless you set
+mechanism.tolerated_loss, it has that of `plan --leaving`.
 
 By default the rounds are computed with arrays, and no peer runs. The outcomes that determine epsilon are too rare to
 occur in plain rounds, so the estimate steers the random draws towards them and corrects for that (umbrella sampling).

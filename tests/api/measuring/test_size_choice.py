@@ -12,6 +12,7 @@ from p2p_labeldp.api.measuring import model_quality
 from p2p_labeldp.api.measuring.row import from_line, plain, to_line
 from p2p_labeldp.api.measuring.size_choice import choose
 from p2p_labeldp.cli import main
+from p2p_labeldp.experiment import run_round
 
 STORED = Path(__file__).parents[2] / "compatibility/stored-0.10.0/measure/measure.jsonl"
 OLD = from_line(STORED.read_bytes().splitlines()[0])
@@ -72,13 +73,13 @@ def test_the_runs_are_saved_but_are_no_columns():
 @pytest.mark.parametrize("data", [("iris",), (np.random.default_rng(0).random((60, 2)), np.arange(60) % 2)])
 def test_the_runs_of_all_sizes_hold_out_the_same_rows(monkeypatch, data):
     splits = []
-    reports = model_quality._reports
+    play = run_round.play
 
-    def recorded(prepared, leaving):
+    def recorded(prepared, progress):
         splits.append(prepared.split.test_features.tobytes())
-        return reports(prepared, leaving)
+        return play(prepared, progress)
 
-    monkeypatch.setattr(model_quality, "_reports", recorded)
+    monkeypatch.setattr(run_round, "play", recorded)
     measure(*data, sizes=[8, 16], trials=100, steps=0)
     assert splits[:2] == splits[2:]
     assert splits[0] != splits[1]
