@@ -14,15 +14,13 @@ import numpy as np
 
 from p2p_labeldp import experiment
 from p2p_labeldp.api.comparing.confidence_interval import interval
-from p2p_labeldp.data.datasets.split import constant_accuracy
+from p2p_labeldp.data.datasets.split import Split, constant_accuracy
 from p2p_labeldp.experiment import PreparedRun, run_round, training
-from p2p_labeldp.learning import convergence
+from p2p_labeldp.learning import convergence, erm
 from p2p_labeldp.results import risk_figures
 
 ACCURACY_ROUNDS = 5
 """Number of runs whose accuracy is averaged. Each has its own seed, and so its own split, clusters and flips."""
-Baselines = dict[int, tuple[dict[str, float], bool]]
-"""For each seed, the scores of the model that is trained on the true labels, and whether its fit converged."""
 
 
 def measured(
@@ -30,7 +28,6 @@ def measured(
     release: Callable[[int], experiment.Release | None],
     *,
     seed: int,
-    baselines: Baselines,
 ) -> dict[str, Any]:
     """Returns the fields of ``Row`` about the models: their accuracy and AUC, their method, and whether they converged.
 
@@ -39,7 +36,6 @@ def measured(
     Args:
         prepare: Returns the round of a seed, for the population engine.
         release: Returns a user's mechanism for a seed, or None if the engine runs the round.
-        baselines: Those that are known already. The missing ones are added.
     """
     trials = []
     sizes = []
@@ -61,12 +57,7 @@ def measured(
             if runs_without_model:
                 continue  # the further runs are only counted
             model = training.fit(prepared, noisy)
-            if own_seed not in baselines:
-                with convergence.watched() as true_fit:
-                    baselines[own_seed] = (_scores(prepared, training.non_private_model(prepared)), true_fit.converged)
-            true_scores, has_converged = baselines[own_seed]
-            fits.converged &= has_converged
-            trials.append((_scores(prepared, model), true_scores))
+            trials.append((_scores(prepared.split, model), training.non_private_scores(prepared, _scores)))
             constants.append(constant_accuracy(prepared.split.test_labels))
             sizes += prepared.sizes.tolist()
             lost_clusters += len(prepared.sizes) - len(np.unique(noisy.clusters))
@@ -93,10 +84,9 @@ def _summary(name: str, pairs: Sequence[tuple[float, float]], prepared: Prepared
     return {name: float(np.mean(private)), f"{name}_low": low, f"{name}_high": high, f"{name}_non_private": fmean(true)}
 
 
-def _scores(prepared: PreparedRun, model: Any) -> dict[str, float]:
+def _scores(split: Split, model: Any) -> dict[str, float]:
     """Returns the accuracy, and the AUC if there are two classes and the held-out rows have both."""
-    split = prepared.split
-    scores = {"accuracy": training.held_out_accuracy(prepared, model)}
+    scores = {"accuracy": erm.accuracy(model, split.test_features, split.test_labels)}
     if len(split.label_space) == 2 and np.ptp(split.test_labels):
         scores["auc"] = risk_figures.auc(training.scores(model, split.test_features), split.test_labels == 1)
     return scores

@@ -7,6 +7,7 @@ Each size has its own round numbers or seeds, so sizes share no random choices.
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import math
 from collections.abc import Callable
 from contextlib import nullcontext
@@ -32,10 +33,11 @@ from p2p_labeldp.api.measuring.settings import MeasureSettings, planned_flip
 from p2p_labeldp.auditing.mechanism import Mechanism as OwnMechanism
 from p2p_labeldp.auditing.observations import Array
 from p2p_labeldp.config import config_hash
-from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.data.clustering import Clustered, Clustering, Ids
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
+from p2p_labeldp.data.datasets.split import image_order
 from p2p_labeldp.engines.peer_source import NetworkSource, unwatched
-from p2p_labeldp.experiment import fitted_clusters
+from p2p_labeldp.experiment import shared_work
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
 from p2p_labeldp.results import central_mechanisms
@@ -161,7 +163,8 @@ def _of_models(settings: MeasureSettings, size: int, flip: float | None, show: C
     """Returns the fields ``OF_MODELS`` that have a value. Only a user's mechanism needs the audited ``flip``."""
     loss = settings.tolerated_loss_at(size)
     record: dict[str, Any] = {"tolerated_loss": loss, "runs_without_model": 0}
-    record |= _accuracy(settings, size, flip, show)
+    with shared_work.sharing():
+        record |= _accuracy(settings, size, flip, show)
     if record["runs_without_model"]:
         assert loss is not None  # all peers report unless some leave
         remedy = suggested_run.remedy_for_losses(settings.config, size, loss)
@@ -176,35 +179,42 @@ def _accuracy(settings: MeasureSettings, size: int, flip: float | None, show: Ca
     config = settings.config
     table = settings.table
     kind = settings.kind
-    split = experiment.split_of(config, seed=settings.seed, table=table)
-    peers = len(split.train_labels)
+    peers, held_out = _count_rows(settings)
     if size > peers:
         return {"no_accuracy": f"the data have only {peers:,} rows for training, too few for one such cluster"}
     if size < config.policy.minimum_size:
         return {"no_accuracy": f"peers refuse a cluster below policy.minimum_size, {config.policy.minimum_size}"}
-    if not len(split.test_labels):
+    if not held_out:
         return {"no_accuracy": "no rows are held out to test a model; set data.test_share above 0"}
     sized = suggested_run.config_for(config, size, settings.tolerated_loss_at(size))
-    clusterings: list[Clustering] = []
+    has_whole_image_set = config.data.name in IMAGE_SETS and config.data.peers is None
+    image_clusters: Clustered | None = None  # in the order of the published files
+    run_numbers = itertools.count(1)
 
     def prepare(seed: int) -> experiment.PreparedRun:
-        show(f"training the models, run {len(clusterings) + 1} of {model_quality.ACCURACY_ROUNDS}")
-        known = None
-        if clusterings and config.data.name in IMAGE_SETS:  # their split is fixed, so a seed only shuffles the rows
-            features = experiment.split_of(config, seed=seed, table=table).train_features
-            known = fitted_clusters.kept(clusterings[0], features, sized.clusters)
+        nonlocal image_clusters
+        show(f"training the models, run {next(run_numbers)} of {model_quality.ACCURACY_ROUNDS}")
+        known = None if image_clusters is None else _reordered(image_clusters, image_order(peers, seed))
         prepared = experiment.prepare(
             sized, engine=suggested_run.ENGINE, seed=seed, table=table, kind=kind, clustered=known
         )
-        clusterings.append(Clustering.from_payload(prepared.parameters.clustering))
+        if has_whole_image_set and known is None:  # its split is fixed, so another seed only shuffles the rows
+            clustering = Clustering.from_payload(prepared.parameters.clustering)
+            fitted = Clustered(clustering=clustering, clusters=prepared.clusters)
+            image_clusters = _reordered(fitted, np.argsort(image_order(peers, seed)))
         return prepared
 
-    return model_quality.measured(
-        prepare,
-        lambda seed: _release(settings, size, flip, seed),
-        seed=settings.seed,
-        baselines=settings.baselines,
-    )
+    return model_quality.measured(prepare, lambda seed: _release(settings, size, flip, seed), seed=settings.seed)
+
+
+def _count_rows(settings: MeasureSettings) -> tuple[int, int]:
+    """Returns the numbers of training rows and of held-out rows."""
+    split = experiment.split_of(settings.config, seed=settings.seed, table=settings.table)
+    return len(split.train_labels), len(split.test_labels)
+
+
+def _reordered(clustered: Clustered, order: Ids) -> Clustered:
+    return Clustered(clustering=clustered.clustering, clusters=clustered.clusters[order])
 
 
 def _release(settings: MeasureSettings, size: int, flip: float | None, seed: int) -> experiment.Release | None:

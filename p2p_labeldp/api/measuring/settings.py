@@ -13,7 +13,7 @@ from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import own_mechanism
-from p2p_labeldp.api.measuring import model_quality, peer_plan, suggested_run
+from p2p_labeldp.api.measuring import peer_plan, suggested_run
 from p2p_labeldp.api.measuring.cluster_audit import RELEASES
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.own_mechanism import Code
@@ -85,8 +85,6 @@ class MeasureSettings:
     """Number of classes of the data."""
     table_digest: str | None = field(init=False, default=None, repr=False)
     """Identifies the features and labels of a user's table, so that saved rows of another table are not reused."""
-    baselines: model_quality.Baselines = field(init=False, default_factory=dict, repr=False, compare=False)
-    """The results on true labels so far. They do not depend on the clusters, so all sizes share them."""
 
     def __post_init__(self) -> None:
         kind, code = own_mechanism.audited(self.config.mechanism.kind if self.mechanism is None else self.mechanism)

@@ -14,6 +14,7 @@ from p2p_labeldp.api.measuring.settings import MeasureSettings
 from p2p_labeldp.engines import table, tasks
 from p2p_labeldp.engines.peer_source import unwatched
 from p2p_labeldp.errors import ConfigurationError, TransportError
+from p2p_labeldp.experiment import shared_work
 from p2p_labeldp.user_io.remedies import remedy, with_options
 
 _AFTER_DEAD_WORKER = remedy(
@@ -49,7 +50,8 @@ def sweep(
 ) -> list[Row]:
     """Measures each cluster size that has no saved result yet. Returns one row per size, smallest first.
 
-    The rows do not depend on ``jobs``, because each size has its own randomness.
+    The rows do not depend on ``jobs``, because each size has its own randomness. Sizes that are measured in this
+    process share the models without privacy.
 
     Args:
         question: Settings of the measurement.
@@ -76,7 +78,7 @@ def sweep(
     work = partial(_row_of, question, audited)
     if here:
         work = partial(work, playing=playing, progress=progress)
-    with closing(tasks.results(work, missing, jobs=jobs, dask=dask, ordered=False)) as rows:
+    with shared_work.sharing(), closing(tasks.results(work, missing, jobs=jobs, dask=dask, ordered=False)) as rows:
         try:
             for row in rows:
                 kept.append(row)

@@ -82,10 +82,9 @@ def load(
     check_test_share(test_share)
     if peers is not None and peers < 2:
         raise ConfigurationError(f"{peers!r} given; at least 2 are needed", field="data.peers")
-    # RandomState, not Generator: NumPy never changes its streams, so a seed always gives the same split.
-    random = np.random.RandomState(randomness.generator_seed(seed, Stream.DATA, 0))
     if name in IMAGE_SETS:
-        return _of_images(read_images(name, directory=directory, verify=verify), name, random, peers)
+        return _of_images(read_images(name, directory=directory, verify=verify), name, seed, peers)
+    random = _generator(seed)
     features, labels = SOURCES[name].rows(random, _rows_for(peers or SYNTHETIC_PEERS, test_share))
     order = random.permutation(len(labels))
     held_out = math.ceil(len(labels) * test_share)
@@ -107,10 +106,20 @@ def load(
     )
 
 
-def _of_images(images: Images, name: str, random: np.random.RandomState, peers: int | None) -> Split:
+def _generator(seed: int) -> np.random.RandomState:
+    # RandomState, not Generator: NumPy never changes its streams, so a seed always gives the same split.
+    return np.random.RandomState(randomness.generator_seed(seed, Stream.DATA, 0))
+
+
+def image_order(count: int, seed: int) -> npt.NDArray[np.int64]:
+    """Returns which of an image set's ``count`` training rows each peer gets in a run with this seed."""
+    return _generator(seed).permutation(count)
+
+
+def _of_images(images: Images, name: str, seed: int, peers: int | None) -> Split:
     available = len(images.train_labels)
     _check_peers(peers, available, name)
-    train = random.permutation(available)[:peers]
+    train = image_order(available, seed)[:peers]
     return Split(
         train_features=images.train_pixels[train] / 255.0,
         train_labels=images.train_labels[train],

@@ -1,12 +1,12 @@
 """A measurement runs fewer plain rounds in large clusters, and fits only once what its sizes or runs share."""
 
-from dataclasses import replace
 from unittest.mock import Mock
 
 import pytest
+from sklearn.exceptions import ConvergenceWarning
 from support.bugs import planted_faults
 
-from p2p_labeldp import config
+from p2p_labeldp import config, measure
 from p2p_labeldp.api.measuring import MeasureSettings, one_size
 from p2p_labeldp.experiment import fitted_clusters, training
 from p2p_labeldp.learning import convergence
@@ -36,12 +36,13 @@ def test_all_sizes_share_the_models_on_true_labels_and_their_convergence(monkeyp
     fit = training.non_private_model
     unconverged = Mock(side_effect=lambda prepared: convergence.report() or fit(prepared))
     monkeypatch.setattr(training, "non_private_model", unconverged)
-    shared = settings(trials=20)
-    one_size.measure(shared, 100)
-    row = one_size.measure(shared, 200)
+    arguments = {"flip": 0.1, "trials": 20, "steps": 0}
+    with pytest.warns(ConvergenceWarning):
+        _, row = measure(sizes=[100, 200], **arguments).rows
     assert unconverged.call_count == 2
     assert row.converged is False
-    assert row == one_size.measure(replace(shared), 200)
+    with pytest.warns(ConvergenceWarning):
+        assert measure(sizes=[200], **arguments).rows == (row,)
     assert unconverged.call_count == 4
 
 
@@ -54,5 +55,6 @@ def test_the_runs_of_an_image_set_share_their_clusters_and_are_counted(tiny, mon
     assert fit.call_count == 1
     assert shown[-2:] == [f"size 8: training the models, run {number} of 2" for number in (1, 2)]
 
-    monkeypatch.setattr(fitted_clusters, "kept", lambda *_: None)
+    monkeypatch.setattr(one_size, "IMAGE_SETS", ())
     assert one_size.measure(settings("mnist", trials=20), 8) == row
+    assert fit.call_count == 3
