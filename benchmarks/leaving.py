@@ -53,9 +53,11 @@ def many_peers(_given: argparse.Namespace) -> bool:
 
 def estimate(_given: argparse.Namespace) -> bool:
     ratios = []
-    for adversary, size, leaving in itertools.product(("curious", "malicious"), (10, 80), (0.1, 0.4)):
+    for adversary, size, leaving in itertools.product(("curious", "malicious"), (10, 40), (0.1, 0.4)):
         settings = [f"exchange.adversary={adversary}", f"clusters.size={size}", f"conditions.leaving={leaving}"]
-        prepared = experiment.prepare(load("breast-cancer", settings), engine="virtual", seed=0)
+        config = load("breast-cancer", settings)
+        experiment.accuracy(config, seed=0)  # plans the noise, which takes as long on every engine and is then cached
+        prepared = experiment.prepare(config, engine="virtual", seed=0)
         began = time.process_time()
         run_round.play(prepared, run_round.NoProgress())
         seconds = time.process_time() - began

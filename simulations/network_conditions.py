@@ -2,8 +2,9 @@
 
     python simulations/network_conditions.py [--quick]
 
-The 455 peers of ``breast-cancer`` run on the virtual engine at epsilon 1, against a curious learner. If peers leave,
-the default tolerated loss is compared with that of a round in which all are expected to stay, and with that of
+The 455 peers of ``breast-cancer`` run at epsilon 1, against a curious learner. Lost messages need the virtual engine.
+Peers that leave run as arrays on the engine ``population``, which gives the same reports and accuracy. There, the
+default tolerated loss is compared with that of a round in which all are expected to stay, and with that of
 ``plan --leaving`` for the smallest allowed cluster. Each planned value runs with every share of peers that leave.
 
 Gossip is measured by the share of the peers that knew their whole cluster when the rosters were signed, and by the
@@ -105,7 +106,8 @@ def main() -> int:
     # The runs are not saved, because the claims must be checked anew after a change of the code.
     lossy = sweep(DEMO, vary={LOSS: losses, DELAY: list(DELAYS)}, trials=1, seed=SEED)
     simulation.save_figure(lossy.figure())
-    leaving = sweep(DEMO, vary={LEAVING: shares, "mechanism.tolerated_loss": tolerated}, trials=1, seed=SEED)
+    dropouts = {LEAVING: shares, "mechanism.tolerated_loss": tolerated}
+    leaving = sweep(DEMO, vary=dropouts, engine="population", trials=1, seed=SEED)
     replace(simulation, name="network_conditions_leaving").save_figure(leaving.figure())
 
     series = {name: [row for row in lossy.rows if row[DELAY] == delay] for delay, name in DELAYS.items()}

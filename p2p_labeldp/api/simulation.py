@@ -115,7 +115,8 @@ def simulate(
             it suits, and ``plain`` for a built-in data set. ``result.learner`` names the method that was used, and says
             whether the fit converged.
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``. If it is not given,
-            a bad network runs on ``virtual``.
+            a round with ``conditions`` runs on ``virtual``. If peers only leave, ``population`` gives the same reports
+            much sooner, but no ``messages``.
         seed: With a number or a NumPy generator, the round is repeatable and not private. None uses randomness of the
             operating system.
         random_state: Another name of ``seed``.

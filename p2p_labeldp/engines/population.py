@@ -1,6 +1,7 @@
 """Engine ``population``: computes a round for all peers at once with NumPy arrays, without messages.
 
-``play`` accepts any clusters and returns every flip and selection. Tests compare the other engines with it.
+``play`` accepts any clusters and returns every flip and selection. Tests compare the other engines with it, and
+``population_pools`` finds out from it who reports if peers leave.
 ``count_ones`` needs equal, contiguous clusters and returns only each cluster's number of reports with label 1, which is
 all that the learner can distinguish. Its memory is constant, so it is used for audits and for 10^7 peers and more.
 

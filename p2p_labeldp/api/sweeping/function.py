@@ -45,7 +45,8 @@ def sweep(
         settings: Fixed values of the configuration by their keys: ``{"data.peers": 60}``.
         trials: Number of runs of each combination.
         seed: Seed of the first trial. Each further trial takes the next number.
-        engine: As for ``simulate``. Default: ``population``, or ``virtual`` if a setting needs messages.
+        engine: As for ``simulate``. Default: ``population``, or ``virtual`` if a setting needs messages or peers
+            leave. If they only leave, ``population`` gives the same reports much sooner.
         jobs: Number of local worker processes.
         dask: Address of a Dask scheduler, whose workers run the rounds instead. They get your table with its labels.
         out: Directory for ``runs.csv`` and the figure. A run that is saved there is not repeated.

@@ -42,7 +42,8 @@ Without --engine, a table with more than 1,500 training rows runs on the populat
 setting needs it. Peers that do not fit into the free memory share processes. A note says so in both cases.
 
 --loss simulates a network that loses messages. For other faults, --set the keys of `conditions`: delay, leaving,
-outage_share, outage_seconds, regions and region_delay. `--engine virtual` simulates them faster.
+outage_share, outage_seconds, regions and region_delay. `--engine virtual` simulates them faster. If peers only leave,
+`--engine population` gives the same reports much faster still, but counts no messages.
 
 Examples:
 

@@ -32,7 +32,7 @@ Examples:
     p2p-labeldp sweep breast-cancer --peers 60 --vary loss=0,0.2,0.4 --out lossy
     p2p-labeldp sweep iris --vary cluster-size=10,20,40 --vary epsilon=0.5,2
 """
-_ENGINE_HELP = "Default: population, or virtual if a setting needs messages."
+_ENGINE_HELP = "Default: population, or virtual if peers leave or a setting needs messages."
 
 
 @dataclass(frozen=True, kw_only=True)
