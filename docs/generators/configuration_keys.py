@@ -87,8 +87,9 @@ applies, and a warning says so. These are the directions:
 - **A smaller `--cluster-size` is raised** to the minimum size of a file. Groups are never merged, so those below a
   given minimum are refused.
 - **Private updates keep to what you gave for labels.** Without an ε of their own, they take a smaller
-  `mechanism.target_epsilon`, and refuse a flip probability. `policy.epsilon` and `policy.local_epsilon` limit their
-  reports and their budget. An `updates.sigma` that is too small for a given ε is raised.
+  `mechanism.target_epsilon`, and refuse a flip probability. `policy.epsilon` and `policy.local_epsilon` lower the ε of
+  a report and the budget, except in `deploy`, whose peers enforce these limits. An `updates.sigma` that is too small
+  for a given ε is raised.
 - **A round of labels publishes the features**, so it refuses keys of `[updates]`, unless they stand in a file that also
   has `mechanism.target_epsilon` or a flip probability.
 
@@ -101,7 +102,7 @@ above, and warn of a column that is no longer hidden.
 _DIRECTIONS = {
     Direction.SMALLER: "a smaller value",
     Direction.LARGER: "a larger value, or true",
-    Direction.STRONGER_ADVERSARY: "`malicious`",
+    Direction.STRONGER_ADVERSARY: "a malicious learner",
     Direction.MORE_HIDDEN_COLUMNS: "more hidden columns",
 }
 

@@ -12,15 +12,17 @@ from p2p_labeldp.config import directions
 from p2p_labeldp.config.changes import Change
 from p2p_labeldp.config.origins import value_of, with_value
 from p2p_labeldp.config.resolved import Resolved
+from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.sources import Source
 from p2p_labeldp.config.updates import Updates
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
 
 UPDATES_SUFFIX = ".updates.json"
 """End of the name of the file that ``deploy`` writes for the learner of private updates."""
 CENTRAL_EPSILON = "updates.central_epsilon"
 LIMITS = ("policy.epsilon", "policy.local_epsilon")
-"""The limits of a peer that private updates keep to. ``optional.updates.given_limits`` applies them."""
+"""The limits of a peer in private updates. Where no peer gets them, ``optional.updates.given_limits`` applies them."""
 
 _COUNTERPARTS = {EPSILON.key: CENTRAL_EPSILON, "mechanism.delta": "updates.delta"}
 _NO_UPDATES = (
@@ -39,7 +41,9 @@ def carried_to_updates(resolved: Resolved) -> Resolved:
     """Gives private updates the values that the user gave for labels, where they protect more than a default."""
     if resolved.source.is_plan:  # its peers have their limits already
         return resolved
-    resolved = resolved._replace(carried=frozenset(resolved.given.intersection(LIMITS)))
+    use = Use(resolved.entry.command, "updates")
+    unenforced = [key for key in LIMITS if key in resolved.given and use not in SCOPES[key].uses]
+    resolved = resolved._replace(carried=frozenset(unenforced))
     for key, counterpart in _COUNTERPARTS.items():
         value = value_of(resolved.config, key)
         default = value_of(resolved.config, counterpart)

@@ -168,7 +168,7 @@ def test_the_verdict_on_a_poor_model_names_the_groups_and_a_notebook_no_option()
 @pytest.mark.parametrize("name", ["clusters", "minimum_size"])
 def test_the_arguments_of_k_means_have_no_effect(name):
     with pytest.warns(UserWarning, match=f"{name} has no effect beside groups"):
-        check_clusters(simulate(X=X, y=Y, groups=GROUPS, **{name: 20}))
+        check_clusters(simulate(X=X, y=Y, groups=GROUPS, **{name: 3}))
 
 
 @pytest.mark.parametrize(

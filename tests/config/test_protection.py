@@ -182,7 +182,7 @@ def test_private_updates_keep_their_own_epsilon():
     assert updates_of("[mechanism]\ntarget_epsilon = 0.3", "has no effect", epsilon=3.0).central_epsilon == 3
 
 
-@pytest.mark.parametrize(("limit", "budget"), [("local_epsilon", 1), ("epsilon", 18)])
+@pytest.mark.parametrize(("limit", "budget"), [("local_epsilon", 1), ("epsilon", 3)])
 def test_private_updates_keep_to_the_limits_of_a_peer(limit, budget):
     updates = updates_of(f"[policy]\n{limit} = 1.0", f"policy.{limit}=1 applies")
     assert 0.999 < updates.epsilon_direction + updates.epsilon_magnitude <= 1

@@ -9,7 +9,8 @@ import math
 import msgspec
 
 from p2p_labeldp.config import Config, Updates
-from p2p_labeldp.config.pipelines import CENTRAL_EPSILON
+from p2p_labeldp.config.origins import value_of
+from p2p_labeldp.config.pipelines import CENTRAL_EPSILON, LIMITS
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.errors import ConfigurationError, warn_caller
 from p2p_labeldp.optional.updates import guarantees, table_settings
@@ -24,19 +25,23 @@ def applied(resolved: Resolved, config: Config, *, rows: int, public: PublicRows
     if not resolved.is_private:
         return config
     updates = config.updates
-    policy = config.policy
-    updates = _with_smaller_reports(updates, "policy.epsilon", policy.epsilon)
-    updates = _with_smaller_reports(updates, "policy.local_epsilon", policy.local_epsilon)
-    updates = _with_smaller_budget(updates, policy.local_epsilon, is_given="updates.budget" in resolved.given)
+    has_budget = "updates.budget" in resolved.given
+    limits = {key: value_of(config, key) for key in LIMITS if key in resolved.carried}
+    for key, limit in limits.items():
+        updates = _with_smaller_reports(updates, key, limit, keeps_budget=has_budget)
+    updates = _with_smaller_budget(updates, limits.get("policy.local_epsilon"), is_given=has_budget)
     if CENTRAL_EPSILON in resolved.given:
         updates = _with_needed_noise(updates, rows=rows, dimension=table_settings.dimension_of(public))
     return msgspec.structs.replace(config, updates=updates)
 
 
-def _with_smaller_reports(updates: Updates, key: str, limit: float | None) -> Updates:
-    """Lowers both parts of a report's epsilon by one factor, so that their sum is within the limit."""
+def _with_smaller_reports(updates: Updates, key: str, limit: float, *, keeps_budget: bool) -> Updates:
+    """Lowers both parts of a report's epsilon by one factor, so that their sum is within the limit.
+
+    A budget that the program has chosen pays for a number of reports, so it falls by that factor too.
+    """
     of_report = updates.epsilon_direction + updates.epsilon_magnitude
-    if limit is None or not exceeds(of_report, limit):
+    if not exceeds(of_report, limit):
         return updates
     direction = _rounded_down(updates.epsilon_direction * limit / of_report)
     magnitude = _rounded_down(updates.epsilon_magnitude * limit / of_report)
@@ -46,7 +51,10 @@ def _with_smaller_reports(updates: Updates, key: str, limit: float | None) -> Up
         f"{key}={limit:g} applies, so one report has that epsilon, and not {of_report:g}; to divide it yourself, set"
         " updates.epsilon_direction and updates.epsilon_magnitude"
     )
-    return msgspec.structs.replace(updates, epsilon_direction=direction, epsilon_magnitude=magnitude)
+    budget = updates.budget
+    if budget is not None and not keeps_budget:
+        budget = round(budget * limit / of_report, 6)
+    return msgspec.structs.replace(updates, epsilon_direction=direction, epsilon_magnitude=magnitude, budget=budget)
 
 
 def _rounded_down(epsilon: float) -> float:
