@@ -30,7 +30,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.data import given_clusters
 from p2p_labeldp.data.clustering import Floats, Ids, standardise
-from p2p_labeldp.data.user_tables import UserTable
+from p2p_labeldp.data.user_tables import UserTable, second_header
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.columns.feature_columns import named_as_index
 from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, may_be_identifier
@@ -110,6 +110,7 @@ def warn_of_table(table: UserTable | None, *, names: bool) -> None:
         [*about_table(table), *about_several_rows(table.notes if table else ()), *(about_names(table) if names else ())]
     )
     findings = table.findings if table else ()
+    warn(second_header.warnings_among(findings), UserWarning)
     warn([*left_out_warnings(findings), *unlabelled_warnings(findings)], UserWarning)
 
 

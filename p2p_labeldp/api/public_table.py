@@ -13,8 +13,8 @@ from msgspec.structs import replace
 
 from p2p_labeldp.api import array_warnings
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.data.user_tables import Choices, TableReading, vector_advice
-from p2p_labeldp.data.user_tables.choices import READ
+from p2p_labeldp.data.user_tables import Choices, TableReading, second_header, vector_advice
+from p2p_labeldp.data.user_tables.choices import READ, SECOND_HEADER
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats, NumberColumn
 from p2p_labeldp.data.user_tables.disclosure import published_cells
 from p2p_labeldp.data.user_tables.findings import FIELD, left_out_warnings
@@ -70,14 +70,16 @@ def read(features: Any, label_space: LabelSpace) -> PublicTable:
 def _of_frame(frame: Any, label_space: LabelSpace) -> PublicTable:
     if not len(frame):
         raise ConfigurationError(_NO_ROWS, field=_FIELD)
-    choices = Choices(decimal=".", read=category_options(frame))
+    choices = Choices(decimal=".", read=category_options(frame), keep=(SECOND_HEADER,))
+    texts = rows_of(frame)
     with renaming_field({FIELD: _FIELD, READ: _FIELD}):
-        inspection = look_at(rows_of(frame), label=None, choices=choices)
+        inspection = look_at(texts, label=None, choices=choices)
         rows, reading = public_round.extract_features(inspection, choices, classes=label_space.classes)
+    about_header = second_header.warnings_among(second_header.about_frame(texts))
     return PublicTable(
         rows=rows,
         reading=reading,
-        warnings=left_out_warnings(inspection.findings),
+        warnings=[*about_header, *left_out_warnings(inspection.findings)],
         privacy_warnings=[*public_round.label_warnings(reading), *_about_personal_cells(reading, rows)],
     )
 

@@ -147,6 +147,11 @@ def parse(text: str, file: Path) -> SavedSettings:
     is_real = engine == _DEPLOYMENT
     values = _without_defaults(tree, result, given, had_real_peers=is_real)
     _find_files(values, file)
+    # Private updates must not be steered by a protected row, unless a seed has made all rows public.
+    if result is not None and (result.pipeline == "labels" or result.seed is not None):
+        from p2p_labeldp.legacy.saved_tables import keep_second_header  # legacy: up to 0.11.0, it was a person
+
+        keep_second_header(values, result.versions)
     engine = None if is_real else engine
     return SavedSettings(
         file=file, values=values, result=result, engine=engine, origins=origins, had_real_peers=is_real

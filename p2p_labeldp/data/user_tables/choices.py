@@ -23,6 +23,8 @@ HIDDEN_ROWS = "hidden rows"
 """Stands for the hidden rows of a workbook in ``--leave-out`` and ``--keep``."""
 UNLABELLED_ROWS = "rows without a label"
 """Stands for these rows in ``--leave-out``."""
+SECOND_HEADER = "second header"
+"""Stands in ``--keep`` for a first row that looks like a further line of the header."""
 KINDS = ("number", "category")
 _FORMS = "COLUMN:TEXT=READING, COLUMN:number or COLUMN:category"
 
@@ -40,6 +42,7 @@ class Choices:
             the rows without a label before the columns are examined.
         keep: Columns that are features though they look like identifiers or have many missing values. ``*`` as above.
             ``HIDDEN_ROWS`` here or in ``leave_out`` says whether the hidden rows of a workbook take part.
+            ``SECOND_HEADER`` here says that the first row is a person.
         read: Replacements for cell texts, and column types: ``COLUMN:TEXT=REPLACEMENT``, ``COLUMN:TEXT=`` for a missing
             value, ``COLUMN:number`` or ``COLUMN:category``.
         sheet: Sheet of a workbook, by name.
@@ -101,7 +104,7 @@ def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
     """Returns the columns that match ``names``. ``*`` matches any characters, unless it is part of a column's name."""
     matches: set[str] = set()
     for name in names:
-        means_rows = name == HIDDEN_ROWS or (name == UNLABELLED_ROWS and key == "data.leave_out")
+        means_rows = name in (HIDDEN_ROWS, UNLABELLED_ROWS if key == "data.leave_out" else SECOND_HEADER)
         if means_rows and name not in rows.names:
             continue
         alike = _matching(name, rows) if "*" in name and not rows.find(name) else []

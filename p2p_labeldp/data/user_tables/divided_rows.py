@@ -130,7 +130,7 @@ def _of_body(body: Body, *, label: str, choices: Choices, share: float, words: W
 def _check_header(body: Body, held_out: list[Record], label: str) -> None:
     """Raises an error if the line that names the label is a person's row. The error neither quotes nor locates it."""
     cells = table_layout.texts_of([*body.above, body.header, *held_out])
-    place = table_layout.checked_header_place(cells, len(body.above), len(body.header), None)
+    place = table_layout.checked_header_place(cells, len(body.above), len(body.header), label, look_below=False)
     if place == len(body.above):
         return
     if place is not None:

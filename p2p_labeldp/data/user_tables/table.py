@@ -14,7 +14,7 @@ import numpy.typing as npt
 from p2p_labeldp import randomness
 from p2p_labeldp.data.datasets.split import Split, check_test_share
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.data.user_tables import unused_readings, vector_advice
+from p2p_labeldp.data.user_tables import second_header, unused_readings, vector_advice
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.choices import (
     READ,
@@ -184,9 +184,10 @@ def look(path: str | Path, *, label: str | None = None, choices: Choices | None 
 def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
     """Examines a table that is already in memory; see ``look``."""
     chosen, hidden = chosen_rows(rows, choices)
+    chosen, about_header = second_header.without_second_header(chosen, choices)
     if len(chosen) == 1:
         raise table_error(f"the table has 1 row; {MIN_ROWS} or more are needed")
-    notes = [*(Finding(text=note, saved=_LAYOUT, kind="layout") for note in rows.notes), *hidden]
+    notes = [*(Finding(text=note, saved=_LAYOUT, kind="layout") for note in rows.notes), *hidden, *about_header]
     if label is None:
         features = feature_columns.examine(chosen, label="", choices=choices)
         findings = (*notes, *features.findings)
@@ -287,7 +288,8 @@ def from_arrays(
             labelled_table = replace(rows, names=[*rows.names, label], columns=[*rows.columns, Cells.of(cells)])
             label_column.refuse_row_as_names(labelled_table, label=label)
             choices = Choices(classes=classes, decimal=".", read=category_options(features))
-            return _require_settled_table(_examine(rows, Cells.of(cells), label=label, choices=choices))
+            notes = second_header.about_frame(labelled_table)
+            return _require_settled_table(_examine(rows, Cells.of(cells), label=label, choices=choices, notes=notes))
         indices, label_space, findings = label_column.settled(cells, name="y", classes=classes)
     if not (np.abs(table) < MAX_NUMBER).all():
         raise ConfigurationError("a value is missing or infinite; fill it in, or give a data frame", field="X")

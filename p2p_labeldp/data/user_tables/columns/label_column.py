@@ -85,7 +85,8 @@ def refuse_row_as_names(rows: Rows, *, label: str) -> None:
     stems = [re.sub(r"(?<=\D)[ .]\d+$", "", name) for name in rows.names]  # a second 'yes' has become 'yes.1'
     line = [stem if rows.find(stem) else name for stem, name in zip(stems, rows.names, strict=True)]
     sample = {*range(min(SAMPLE, len(rows))), *same_class[:SAMPLE]}
-    evidence = evidence_of(line, [[column[row] for column in rows.columns] for row in sample])
+    below = [[column[row] for column in rows.columns] for row in sample]
+    evidence = evidence_of(line, below, label_place=rows.names.index(label))
     if evidence.is_row and evidence.values > 1:
         raise table_error(NO_HEADER)
 

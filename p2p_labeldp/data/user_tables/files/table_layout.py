@@ -96,7 +96,7 @@ def header_of(
     compared_lines = max(2 * MOST_ABOVE, _COMPARED_CELLS // max(width, 1))
     cells = texts_of(record for _, record in records[:compared_lines])
     if place is None:
-        place = _header_place(cells[: MOST_ABOVE + 1], width, label)
+        place = _header_place(cells, width, label)
     checked_place = checked_header_place(cells, place, width, label)
     if checked_place is not None:
         place = checked_place
@@ -125,35 +125,48 @@ def texts_of(records: Iterable[Record]) -> list[list[str]]:
     return [[" ".join(_text(cell).split()) for cell in record] for record in records]
 
 
-def checked_header_place(cells: list[list[str]], place: int, width: int, known: Known) -> int | None:
+def checked_header_place(
+    cells: list[list[str]], place: int, width: int, known: Known, *, look_below: bool = True
+) -> int | None:
     """Returns ``place`` if that line can be the header, otherwise the place of the true one, or None without any.
 
-    The search by name finds the wrong line if the user gives a class in place of the label's column.
+    The search by name finds the wrong line if the user gives a class in place of the label's column. The true header
+    is then above it, or below it if a title has that class. Without ``look_below``, only lines above are considered.
     """
     line = cells[place]
     has_all_names = known and not isinstance(known, str) and names_found(line, known) == len(known)
     if has_all_names or width < 2:
         return place
-    own = _evidence(cells, place)
+    own = _evidence(cells, place, known)
     # A title can name a class too, as in "Result:,positive,,".
     lacks_names = any(sum(map(bool, row[1:])) > sum(map(bool, line[1:])) for row in cells if len(row) == len(line))
-    may_be_title = isinstance(known, str) and lacks_names and sum(names_found(row, known) for row in cells) > 2
+    may_be_title = (
+        look_below and isinstance(known, str) and lacks_names and sum(names_found(row, known) for row in cells) > 2
+    )
     other_lines = cells[:MOST_ABOVE] if may_be_title else cells[:place]
     others = {i: _evidence(cells, i) for i, other in enumerate(other_lines) if _can_be_header(other, width, first=True)}
     better = [i for i, other in others.items() if other.names > own.names and not other.is_row]
     is_below_row = any(other.is_row for i, other in others.items() if i < place)
+    if own.names_by_numbers and not (own.is_row or is_below_row or may_be_title):
+        return place  # a title would win the vote, because it has words above all columns
     is_doubtful = own.possible_values >= own.names or may_be_title or not _can_be_header(line, width, first=True)
     if better and is_doubtful:
         return max(better, key=lambda i: others[i].names)
     return None if own.is_row or (is_below_row and is_doubtful) else place
 
 
-def _evidence(cells: list[list[str]], place: int) -> Evidence:
+def _evidence(cells: list[list[str]], place: int, known: Known = None) -> Evidence:
     """Compares a line with the rows below it, which can begin with a row name or end with a separator."""
     width = len(cells[place])
     below = [row for row in cells[place + 1 :] if len(row) in (width, width + 1)]
     has_row_names = any(row[-1] for row in below if len(row) > width)
-    return evidence_of(cells[place], [row[-width:] if has_row_names else row[:width] for row in below])
+    rows = [row[-width:] if has_row_names else row[:width] for row in below]
+    return evidence_of(cells[place], rows, label_place=_label_place(cells[place], known))
+
+
+def _label_place(line: list[str], known: Known) -> int | None:
+    name = PrintedColumns(line).find(known) if isinstance(known, str) else None
+    return None if name is None else line.index(name)
 
 
 def names_found(record: Record, known: Known) -> int:
@@ -168,7 +181,11 @@ def names_found(record: Record, known: Known) -> int:
 def _header_place(cells: list[list[str]], width: int, known: Known) -> int:
     hits = [names_found(names, known) if len(names) > 1 else 0 for names in cells[:MOST_ABOVE]]
     best = [i for i, count in enumerate(hits) if count == max(hits)]
-    likely = (i for i in best if _can_be_header(cells[i], width, first=i == best[0]))
+    first_wide = next((i for i in best if _can_be_header(cells[i], width, first=True)), best[0])
+    may_have_numbers = {best[0]}
+    if first_wide != best[0] and _is_named_by_numbers(cells, first_wide, known):
+        may_have_numbers.add(first_wide)
+    likely = (i for i in best if _can_be_header(cells[i], width, first=i in may_have_numbers))
     first = next(likely, best[0])
     filled = sum(map(bool, cells[first][1:])) + 1  # a column of row numbers often has no name
     for later in likely if filled < width else ():
@@ -176,6 +193,11 @@ def _header_place(cells: list[list[str]], width: int, known: Known) -> int:
         if sum(map(bool, cells[later])) > filled and (max(hits) or (later <= first + 2 and above_numbers)):
             return later
     return first
+
+
+def _is_named_by_numbers(cells: list[list[str]], place: int, known: Known) -> bool:
+    evidence = _evidence(cells, place, known)
+    return evidence.names_by_numbers and not evidence.is_row
 
 
 def _can_be_header(names: list[str], width: int, *, first: bool) -> bool:

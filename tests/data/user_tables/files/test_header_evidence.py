@@ -15,6 +15,7 @@ VALUES = {
     "person": [first + second + third for first in "BDFGHKLMNPRST" for second in "aeiou" for third in "bdfgklmnprst"],
     "age": range(20, 90),
     "weight": [i / 10 for i in range(500, 900)],
+    "score": range(1, 6),
     "ward": ["east", "west"],
     "ill": ["yes", "no"],
     "fever": ["yes", "no"],
@@ -140,3 +141,59 @@ def test_an_unusual_header_is_read_also_below_a_title_and_if_it_is_repeated(writ
         path = write(*titles, header, *rows_of(columns), header, *rows_of(columns, 20))
         assert user_tables.look(path, label=names[-1]).rows.names == names
         assert read_privately(path, label=names[-1]).protected.names == names
+
+
+NUMBERS_AS_NAMES = [
+    ("code,86.3921,52.0299,75.9324,ill", "code,weight,weight,weight,ill"),
+    ("86.3,52.1,75.9,60.4,ill", "weight,weight,weight,weight,ill"),
+    ("86.3,52.1,75.9,died", "weight,weight,weight,died"),
+    ("code,86.3,52.1,75.9,smoker", "code,weight,weight,weight,smoker"),
+    ("code,86.3,52.1,ill", "code,weight,weight,ill"),
+    ("1.1,1.2,ill", "score,score,ill"),
+    ("age,1.8,1.9,1.10,1.11,2.1,ill", "age,score,score,score,score,score,ill"),
+    ("age,0.5,1,2,0.5,1,2,ill", "age,score,score,score,score,score,score,ill"),
+    ("72,31,55,ill", "age,age,age,ill"),
+]
+
+
+def written_names(rows):
+    """Returns the names without the number that a repeated one gets."""
+    return [name.removesuffix(" 2") for name in rows.names]
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(("header", "columns"), NUMBERS_AS_NAMES)
+def test_numbers_in_any_order_are_names_beside_a_clear_name_also_below_a_full_title(write, header, columns):
+    names = header.split(",")
+    full_title = ",".join(f"Part {letter}" for letter in "ABCDEFGH"[: len(names)])
+    for titles in ([], ["Survey" + "," * header.count(",")], [full_title]):
+        path = write(*titles, header, *rows_of(columns))
+        rows = user_tables.look(path, label=names[-1]).rows
+        assert (written_names(rows), len(rows)) == (names, 60)
+        assert written_names(read_privately(path, label=names[-1]).protected) == names
+
+
+@pytest.mark.parametrize(("header", "columns"), NUMBERS_AS_NAMES)
+def test_numbers_are_names_before_a_label_is_chosen(write, header, columns):
+    for titles in ([], ["Survey" + "," * header.count(",")]):
+        rows = user_tables.read(write(*titles, header, *rows_of(columns)))
+        assert (written_names(rows), len(rows)) == (header.split(","), 60)
+
+
+def test_a_table_of_features_alone_can_have_numbers_as_names(write):
+    path = write("code,86.3,52.1,75.9", *rows_of("code,weight,weight,weight"))
+    assert user_tables.read(path).names == ["code", "86.3", "52.1", "75.9"]
+
+
+@pytest.mark.parametrize("value", ["1", "70.5"])
+@pytest.mark.parametrize("header", [[], ["ward,before,during,after,died"]])
+def test_a_rare_category_does_not_make_a_row_the_header_if_the_label_is_a_value(write, header, value):
+    path = write(*header, "north,70.5,61.2,88.1,1", *rows_of("ward,weight,weight,weight,died"))
+    for read in (user_tables.look, read_privately):
+        assert ("the columns are ward" if header else "add a header line") in refusal(read, path, value)
+
+
+def test_a_rare_class_below_other_rows_is_no_header(write):
+    columns = "weight,weight,weight,ill"
+    path = write("before,during,after,ill", *rows_of(columns, 3), "70.5,61.2,88.1,perhaps", *rows_of(columns))
+    assert "a value of 'ill'" in refusal(user_tables.look, path, "perhaps")
