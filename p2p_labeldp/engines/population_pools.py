@@ -55,10 +55,10 @@ class PooledRound:
         """Counts the peers by their outcome. A peer that has left has failed, as on the other engines."""
         counts = {
             Outcome.REPORTED: len(self.reporters),
-            Outcome.ABSTAINED: np.count_nonzero(self.abstentions),
-            Outcome.FAILED: np.count_nonzero(self.left),
+            Outcome.ABSTAINED: int(np.count_nonzero(self.abstentions)),
+            Outcome.FAILED: int(np.count_nonzero(self.left)),
         }
-        return {outcome.value: int(count) for outcome, count in counts.items() if count}
+        return {outcome.value: count for outcome, count in counts.items() if count}
 
     def count_abstentions(self, *, only_spent: bool = False) -> dict[str, int]:
         """Counts the abstaining peers by reason. The most frequent comes first, or that of the earlier peer."""
