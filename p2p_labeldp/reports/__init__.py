@@ -5,7 +5,7 @@
 - ``dashboard``: the live page of a running round
 - ``plots``: figures for papers
 - ``curve_lines``, ``curves_plot``: the lines of a comparison at several epsilons, and their figure
-- ``sweep_answer``, ``sweep_plot``: the printed means of a sweep, and their figure
+- ``sweep_answer``, ``sweep_plot``: the printed means and advice of a sweep, and its figure
 - ``adversary_view``: what a party, or a coalition, saw of a round
 - ``summary``: whether the model is of use, and how the round went, in the words that all of them show
 - ``run_differences``: the settings and costs that tell several runs apart

@@ -1,4 +1,4 @@
-"""The printed means of a sweep, and the words that its figure shares. A ``record`` is what ``--json`` prints."""
+"""The printed answer of a sweep, and the words that its figure shares. A ``record`` is what ``--json`` prints."""
 
 import math
 from collections.abc import Callable, Iterator, Sequence
@@ -110,7 +110,7 @@ def _advice(record: Record, entries: Sequence[Record], *, verbose: bool) -> Iter
     for entry in entries:
         remedy = f"; {entry['remedy']}" if entry["remedy"] else ""
         yield f"{where(record, entry['points'])}, {entry['problem']}{remedy}."
-        if verbose and len(entry["points"]) < len(record["means"]) and len(record["varied"]) > 1:
+        if verbose and 1 < len(entry["points"]) < len(record["means"]) and len(record["varied"]) > 1:
             listed = ("(" + ", ".join(map(text_of, point.values())) + ")" for point in entry["points"])
             yield f"These points are {', '.join(listed)}."
 

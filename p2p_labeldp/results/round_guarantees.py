@@ -168,13 +168,19 @@ def plan_for_permutation(
 
 
 def _plan(roster: CollectedRoster, num_classes: int) -> RosterPlan:
+    rule = Rule.of(roster.adversary)
+    return _plan_with(roster.size, roster.holding_minimum, roster.flip_probability, num_classes, rule)
+
+
+@lru_cache(maxsize=1024, typed=True)  # most rosters of a round are alike, and a plan checks its fields when it is made
+def _plan_with(size: int, holding_minimum: int, flip_probability: float, num_classes: int, rule: Rule) -> RosterPlan:
     return RosterPlan(
-        size=roster.size,
-        delta=planning.roster_delta(roster.size),
-        holding_minimum=roster.holding_minimum,
-        flip_probability=roster.flip_probability,
+        size=size,
+        delta=planning.roster_delta(size),
+        holding_minimum=holding_minimum,
+        flip_probability=flip_probability,
         num_classes=num_classes,
-    ).under(Rule.of(roster.adversary))
+    ).under(rule)
 
 
 @lru_cache(maxsize=4)
