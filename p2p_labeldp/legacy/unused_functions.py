@@ -8,7 +8,7 @@ import asyncio
 import dataclasses
 import json
 import reprlib
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
@@ -16,6 +16,7 @@ from typing import Any
 
 import msgspec
 import numpy as np
+import numpy.typing as npt
 
 from p2p_labeldp.api import own_mechanism
 from p2p_labeldp.api.arguments import dotted_settings
@@ -39,9 +40,10 @@ from p2p_labeldp.data.user_tables.files.csv_reader import parse
 from p2p_labeldp.data.user_tables.files.file_kinds import content
 from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.engines import population
 from p2p_labeldp.engines.peer_source import unwatched
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Event
+from p2p_labeldp.events import Ended, Event, Outcome, Reason
 from p2p_labeldp.experiment import PreparedRun, Progress, Run, config_checks, default_count, preparation
 from p2p_labeldp.experiment.real_round.deployed_learner import lead
 from p2p_labeldp.experiment.real_round.learner_start import with_signed_defaults
@@ -302,3 +304,14 @@ def _as_text(key: str, value: object) -> str:
         raise ConfigurationError(
             f"{reprlib.repr(value)} given for {key}; a number, a text, a path or a list is needed", field="settings"
         ) from exc
+
+
+def population_events(played: population.Round, taking_part: npt.NDArray[np.bool_]) -> Iterator[Event]:
+    """Yields the events of a run that was pickled up to version 0.11.0, whose pickle names this function."""
+    for event in played.events():
+        # The selected member is in the same cluster, so both ends of an answer take part or neither does.
+        assert isinstance(event.peer, int)
+        if taking_part[event.peer]:
+            yield event
+        elif isinstance(event, Ended):
+            yield Ended(peer=event.peer, outcome=Outcome.ABSTAINED, reason=Reason.CLUSTER_TOO_SMALL)
