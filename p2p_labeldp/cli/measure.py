@@ -203,7 +203,9 @@ def _next(options: MeasureOptions, settings: MeasureSettings, rows: Sequence[Row
     if plan := _plan_words(settings, chosen):
         commands.append(next_commands.NextCommand("plan the noise of a real round", plan))
     if chosen.accuracy is not None:
-        commands.append(next_commands.NextCommand("run with such clusters", _run_words(options, settings, chosen)))
+        # The seed makes it a run behind the accuracy, but it also takes all privacy from a user's labels.
+        purpose = "try such clusters without privacy" if options.source.has_table else "run with such clusters"
+        commands.append(next_commands.NextCommand(purpose, _run_words(options, settings, chosen)))
     return commands
 
 
