@@ -82,7 +82,7 @@ def check_labels(resolved: Resolved) -> list[str]:
     if resolved.is_private and not _serves_both(resolved):
         remedy = "remove these settings if those are public"
         if resolved.source.text and not _has_typed_updates(resolved):
-            remedy += f", or then add {EPSILON.key} to the file"
+            remedy = f"if those are public, remove these settings or add {EPSILON.key} to the file"
         raise ConfigurationError(f"given, but {_NO_UPDATES}; {remedy}", field="updates")
     return [_NO_UPDATES]
 

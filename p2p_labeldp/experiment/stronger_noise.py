@@ -62,6 +62,8 @@ def _protects_more(
     noise = {FLIP.key: mechanism.flip_probability, EPSILON.key: mechanism.target_epsilon, lost.key: lost.value}
     with_flip = _with_noise(resolved.config, FLIP.key, noise[FLIP.key])
     sizes, classes = _sizes_and_classes(resolved._replace(config=with_flip), engine, table, classes)
+    if lost.key == FLIP.key and lost.value > (classes - 1) / classes:  # no round can have it, so it stays replaced
+        return False
     is_malicious = resolved.entry.deployed or with_flip.exchange.mail
     adversary = with_flip.exchange.adversary or ("malicious" if is_malicious else "curious")
     plans = planning.plan_rosters(

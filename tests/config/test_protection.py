@@ -215,6 +215,7 @@ def test_simulate_keeps_what_protects_more_in_a_file_unless_it_has_a_seed():
         ("[mechanism]\ntarget_epsilon = 0.5", "--flip 0.01", {"target_epsilon": 0.5, "flip_probability": None}),
         ("[mechanism]\ntarget_epsilon = 0.5", "--flip 0.45", {"target_epsilon": None, "flip_probability": 0.45}),
         ("[mechanism]\nflip_probability = 0.45", "--epsilon 2", {"target_epsilon": None, "flip_probability": 0.45}),
+        ("[mechanism]\nflip_probability = 0.9", "--epsilon 2", {"target_epsilon": 2, "flip_probability": None}),
         ("[mechanism]\nflip_probability = 0.01", "--epsilon 0.5", {"target_epsilon": 0.5, "flip_probability": None}),
         ("[mechanism]\nflip_probability = 0.45", "--epsilon 2 --mechanism uniform_rr", {"target_epsilon": 2}),
         ("[mechanism]\ntarget_epsilon = 0.5", "--flip 0.01 --seed 1", {"flip_probability": 0.01}),
