@@ -105,6 +105,7 @@ EXCEPTIONS = {
         ("cli.options.data_source.", "--csv", "join learner look manifest predict"),
         ("config.unused_keys.refuse_saved", "--set", "join predict"),
         ("data.user_tables.files.", "--separator --sheet", "audit configs verify"),  # for hidden columns
+        ("data.user_tables.second_header.", "--keep", "configs predict"),  # for the table of an earlier run
         ("config.hidden_columns._keep_option", "--keep", "audit configs examples invite predict verify"),
         ("data.user_tables.columns.decimal_signs._by_separator", "--decimal", ANYONE),
         ("data.user_tables.columns.decimal_signs.", "--decimal", "peer shard"),
