@@ -2,7 +2,7 @@
 
 import asyncio
 import json
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import closing
 from pathlib import Path
 
@@ -230,9 +230,13 @@ def test_the_commands_peer_and_learner_with_a_public_table(capsys):
     own = f"peer own.json --updates --key own.key --classes no,yes --learner {address} --max-local-epsilon 6"
     with ThreadPoolExecutor() as threads, pytest.MonkeyPatch.context() as patch:
         patch.setattr("p2p_labeldp.runtime.sockets.stop_signals._SIGNALS", [])  # only the main thread may handle them
-        others = threads.submit(main, f"{leading} {settings}".split()), threads.submit(asyncio.run, peer(0, address))
+        leader = threads.submit(main, f"{leading} {settings}".split())
+        # The peers would wait for a day for a learner that has failed to start.
+        while not Path("learner.key.state").exists():
+            assert not wait([leader], timeout=0.02).done, f"status {leader.result()}: {capsys.readouterr().err}"
+        other = threads.submit(asyncio.run, peer(0, address))
         assert main([*own.split(), "--exit-status"]) == 0
-        assert (others[0].result(), others[1].result().outcome) == (0, "reported")
+        assert (leader.result(), other.result().outcome) == (0, "reported")
     said = capsys.readouterr().err
     assert "local epsilon 6 for one report and at most 6 for the run" in said
     assert "the run is over. The spent epsilon is shown only on a terminal" in said
