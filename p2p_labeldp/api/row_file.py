@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from p2p_labeldp.errors import ConfigurationError, refusing_path
+from p2p_labeldp.results import output_files
 from p2p_labeldp.user_io import durable_files
 
 Row = TypeVar("Row")
@@ -51,8 +52,13 @@ def opened(
 
 
 def append(descriptor: int, line: bytes, *, name: str) -> None:
-    """Appends a line to the open file of this name, and flushes it to disk."""
-    written = os.write(descriptor, line)
-    if written != len(line):  # a full disk; the rest of the line is dropped when the file is next opened
-        raise OSError(f"{name}: {written} of {len(line)} bytes could be written")
-    durable_files.flush(descriptor)
+    """Appends a line to the open file of this name, and flushes it to disk.
+
+    Raises:
+        OSError: The disk is full, for example. What was written of the line is dropped when the file is next opened.
+    """
+    with output_files.explaining_failure(name):
+        while line:  # a full disk takes a part of the line, and only the next attempt gets the reason
+            written = os.write(descriptor, line)
+            line = line[written:]
+        durable_files.flush(descriptor)

@@ -15,6 +15,7 @@
 - ``versions``: the software that made a result
 - ``saved_model``: the fitted model of a user's table, and scores of new rows
 - ``spreadsheet_text``: escapes text that a spreadsheet would run as a formula
+- ``output_files``: replaces the table of a sweep or a measurement, completely or not at all
 - ``statement``: the signed guarantee of a run, and its verification
 - ``epsilon_scale``: which epsilon is strong or weak; ``rounding``: upper bounds, always rounded up
 """

@@ -25,10 +25,18 @@ def as_texts(cells: Iterable[str]) -> list[str]:
 
 
 def as_csv(records: Sequence[Mapping[str, object]]) -> str:
-    """Returns a CSV file with one line for each record. All have the same keys, which give the header."""
+    """Returns a CSV file with one line for each record. The header has all their keys, in the order of appearance.
+
+    Each cell stands under its key, whatever the order within its record. It is empty if the record lacks that key.
+    """
+    columns = list(dict.fromkeys(key for record in records for key in record))
     text = io.StringIO()
     writer = csv.writer(text, lineterminator="\n")
-    writer.writerow(records[0])
+    writer.writerow(map(_cell, columns))
     for record in records:
-        writer.writerow(as_text(printable(cell)) if isinstance(cell, str) else cell for cell in record.values())
+        writer.writerow(_cell(record.get(column)) for column in columns)
     return text.getvalue()
+
+
+def _cell(value: object) -> object:
+    return as_text(printable(value)) if isinstance(value, str) else value

@@ -32,7 +32,7 @@ from p2p_labeldp.engines import tasks
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, check_integer, printing_warnings, warn_caller
 from p2p_labeldp.experiment import PreparedRun, Run, default_count, quicker_engine, run_experiment, shared_work
 from p2p_labeldp.reports import losses, plots, privacy_answer
-from p2p_labeldp.results.spreadsheet_text import as_csv
+from p2p_labeldp.results import output_files
 from p2p_labeldp.user_io.wording import counted
 
 SAVED = "sweep.jsonl"
@@ -146,11 +146,9 @@ def _changing_defaults(points: Sequence[Outcome]) -> Iterator[tuple[str, list[An
 
 def _write(done: Sweep, directory: Path, *, other_runs: int) -> None:
     """Writes the table and the figure, each completely or not at all."""
+    output_files.write_csv(directory / TABLE, done.rows)
     for name in FIGURES:  # an old figure must not stay beside a new table
         (directory / name).unlink(missing_ok=True)
-    unfinished = directory / f".{TABLE}.partial"
-    unfinished.write_bytes(as_csv(done.rows).encode())
-    unfinished.replace(directory / TABLE)
     with plots.warning_of_failure(f"but {TABLE} has its numbers"):
         plots.save(done.figure(), directory / FIGURES[0], without="pdf")
     if other_runs > 0:
