@@ -57,10 +57,10 @@ from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
 
 from p2p_labeldp import config, experiment
-from p2p_labeldp.config.tolerated_loss import IF_PEERS_LEAVE
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import UserTable
+from p2p_labeldp.defaults import LOSS_IF_PEERS_LEAVE
 from p2p_labeldp.experiment import suggested_clusters
 from p2p_labeldp.learning.erm import l2_penalty
 
@@ -118,7 +118,7 @@ def one_round(table: UserTable, mechanism: str, seed: int) -> tuple[Split, Any]:
         "clusters": {"count": 1 if mechanism == FLIPPING else count, "minimum_size": CLUSTER_SIZE},
     }
     if mechanism == "resampling":
-        settings["mechanism"]["tolerated_loss"] = IF_PEERS_LEAVE
+        settings["mechanism"]["tolerated_loss"] = LOSS_IF_PEERS_LEAVE
         settings["exchange"] = {"adversary": "malicious"}
     return split, experiment.run(config.from_mapping(settings), engine="population", seed=seed, table=table)
 

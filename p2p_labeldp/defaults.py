@@ -6,6 +6,12 @@ DEFAULT_MINIMUM_SIZE = 3
 DIALOGUE_MINIMUM_SIZE = 8
 """Smallest cluster that the dialogue accepts by itself. It is small enough for a seminar, and its delta is 1/64."""
 
+LOSS_IF_ALL_STAY = 0.05
+"""Tolerated loss of a local run, whose peers all stay. Up to version 0.2.0 it was the default of every round."""
+
+LOSS_IF_PEERS_LEAVE = 0.25
+"""Tolerated loss of resampling where peers can leave. ``config.tolerated_loss`` chooses between the two."""
+
 AUDIT_CONFIDENCE = 0.99
 """Default confidence. At 0.95, one in forty audits of a perfectly private mechanism would give a bound above 0."""
 

@@ -34,8 +34,8 @@ from lib import push_pull
 from lib.frame import Simulation, legend_below
 from p2p_labeldp import config, experiment, sweep
 from p2p_labeldp.accounting.remaining_pool import tolerated_loss_for
-from p2p_labeldp.config.tolerated_loss import IF_ALL_STAY, IF_PEERS_LEAVE
 from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.defaults import LOSS_IF_ALL_STAY, LOSS_IF_PEERS_LEAVE
 from p2p_labeldp.protocol.learner.gossip_survey import MAX_PERIODS
 
 DEMO = "breast-cancer"
@@ -101,7 +101,7 @@ def main() -> int:
     """Runs the rounds, writes the table and the figures, and checks the claims."""
     simulation = Simulation.from_command_line(__file__, __doc__, quick="two points of each curve")
     losses, shares = (LOSSES[:2], LEAVING_SHARES[::3]) if simulation.quick else (LOSSES, LEAVING_SHARES)
-    tolerated = sorted({IF_ALL_STAY, IF_PEERS_LEAVE, *map(planned_loss, shares)})
+    tolerated = sorted({LOSS_IF_ALL_STAY, LOSS_IF_PEERS_LEAVE, *map(planned_loss, shares)})
 
     # The runs are not saved, because the claims must be checked anew after a change of the code.
     lossy = sweep(DEMO, vary={LOSS: losses, DELAY: list(DELAYS)}, trials=1, seed=SEED)

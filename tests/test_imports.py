@@ -2,6 +2,8 @@
 
 import subprocess
 import sys
+import tomllib
+from pathlib import Path
 
 import pytest
 
@@ -50,6 +52,16 @@ def test_a_round_of_labels_loads_no_optional_part():
 def test_a_protocol_of_your_own_loads_nothing_of_the_label_protocol():
     loaded = loaded_by("from p2p_labeldp import Node, run_nodes; import p2p_labeldp.api.optional.node_processes")
     assert not loaded & {".accounting", ".protocol.messages", ".protocol.peer", ".protocol.stored_events"}
+
+
+def test_the_stateless_modules_keep_their_contract_with_the_packages_around_them():
+    """Python also runs the ``__init__`` of each package above a module, which the import linter does not follow."""
+    project = tomllib.loads((Path(__file__).parents[1] / "pyproject.toml").read_text(encoding="utf-8"))
+    contracts = project["tool"]["importlinter"]["contracts"]
+    (contract,) = (contract for contract in contracts if contract["name"].startswith("the stateless modules"))
+    loaded = loaded_by(f"import {', '.join(contract['source_modules'])}")
+    assert ".protocol.roster" in loaded
+    assert not loaded & {name.removeprefix("p2p_labeldp") for name in contract["forbidden_modules"]}
 
 
 def test_a_deployed_peer_loads_no_optional_part_and_nothing_that_reads_whole_tables():

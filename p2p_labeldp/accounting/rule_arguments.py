@@ -13,7 +13,7 @@ from collections.abc import Callable
 from typing import Any, ParamSpec, TypeVar
 
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.config.tolerated_loss import IF_ALL_STAY, IF_PEERS_LEAVE
+from p2p_labeldp.defaults import LOSS_IF_ALL_STAY, LOSS_IF_PEERS_LEAVE
 from p2p_labeldp.errors import ConfigurationError, warn_caller
 
 P = ParamSpec("P")
@@ -82,7 +82,7 @@ def resolve_tolerated_loss(rule: Rule, tolerated_loss: float | None) -> float | 
                 field="tolerated_loss",
             )
         return None
-    usual = IF_PEERS_LEAVE if rule is Rule.MALICIOUS else IF_ALL_STAY
+    usual = LOSS_IF_PEERS_LEAVE if rule is Rule.MALICIOUS else LOSS_IF_ALL_STAY
     return usual if tolerated_loss is None else tolerated_loss
 
 

@@ -18,6 +18,7 @@ from p2p_labeldp.network.options import peer_id
 from p2p_labeldp.protocol import flip_limits
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
+from p2p_labeldp.protocol.peer import sent_limits
 from p2p_labeldp.protocol.peer.colluder_warning import colluder_warning
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy, disagreement
@@ -116,7 +117,7 @@ def _objection_to_size(opened: OpenedManifest, policy: Policy, size: int, advers
     flip = plan.flip_probability
     target = opened.manifest.target_epsilon
     if target is not None:  # the peer will tell the learner its limits
-        limits = flip_limits.derive_from_policy(policy, Ledger(), "", num_classes=plan.num_classes)
+        limits = sent_limits.derive_from_policy(policy, Ledger(), "", num_classes=plan.num_classes)
         flip = flip_limits.choose_flip_probability(plan, target, [limits])
     return policy.against_roster(
         size=size,

@@ -5,6 +5,7 @@ from typing import Annotated
 import msgspec
 
 from p2p_labeldp.config.fields import MechanismKey, Real, Section, Truth, Whole
+from p2p_labeldp.defaults import LOSS_IF_ALL_STAY
 from p2p_labeldp.errors import ConfigurationError
 
 
@@ -35,7 +36,7 @@ class Mechanism(Section, frozen=True, kw_only=True):
     The delta that goes with this epsilon depends on the mechanism. docs/optional/mechanisms.md#overview lists it.
     """
 
-    tolerated_loss: Annotated[float, Real(at_least=0, below=1)] = 0.05
+    tolerated_loss: Annotated[float, Real(at_least=0, below=1)] = LOSS_IF_ALL_STAY
     """Fraction of a cluster's members that may drop out of a round. A larger fraction needs more noise; see
     docs/guide/deploy.md#if-peers-leave. The default is small because the peers of a simulation all stay. With
     ``resampling``, the default is 0.25 where peers can leave: in a deployment, and if ``conditions.leaving`` is set.

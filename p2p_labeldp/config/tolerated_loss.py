@@ -11,12 +11,10 @@ whether the user gave one.
 
 from numbers import Real
 
-from p2p_labeldp.config.sections import Config, Mechanism
+from p2p_labeldp.config.sections import Config
+from p2p_labeldp.defaults import LOSS_IF_ALL_STAY, LOSS_IF_PEERS_LEAVE
 from p2p_labeldp.errors import warn_caller
 
-IF_ALL_STAY = Mechanism().tolerated_loss
-"""Default of a local run. Up to version 0.2.0 it was the default of every round."""
-IF_PEERS_LEAVE = 0.25
 MOST_IF_MALICIOUS = 0.5
 """Against a malicious learner, more than half of the members must stay to vote for the pool. A larger tolerated loss
 plans the noise for smaller pools, but a cluster from which so many have left never gets its certificate."""
@@ -28,7 +26,7 @@ _WASTED_NOISE = (
 
 def default_for(config: Config, *, deployed: bool = False) -> float:
     """Returns the tolerated loss for a configuration that gives none. ``deployed`` means a round of real parties."""
-    return IF_PEERS_LEAVE if config.resamples and (deployed or config.conditions.leaving) else IF_ALL_STAY
+    return LOSS_IF_PEERS_LEAVE if config.resamples and (deployed or config.conditions.leaving) else LOSS_IF_ALL_STAY
 
 
 def wastes_noise(loss: object, adversary: str | None) -> bool:

@@ -14,13 +14,14 @@ from typing import TypeAlias
 import msgspec
 import numpy as np
 
-from p2p_labeldp.config import Config, tolerated_loss
+from p2p_labeldp.config import Config
 from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.column_description import quote_list
 from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
+from p2p_labeldp.defaults import LOSS_IF_ALL_STAY, LOSS_IF_PEERS_LEAVE
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.experiment import preparation
 from p2p_labeldp.experiment.preparation import PreparedRun
@@ -68,7 +69,7 @@ def _with_unsorted_rows(
 
 def _with_earlier_loss(planned: PreparedRun, signed: Manifest, say: Callable[[str], None]) -> PreparedRun:
     """Returns the round with the ``signed`` tolerated loss, if that is the default of version 0.2.0."""
-    change = tolerated_loss.IF_ALL_STAY, tolerated_loss.IF_PEERS_LEAVE
+    change = LOSS_IF_ALL_STAY, LOSS_IF_PEERS_LEAVE
     if not planned.config.resamples or (signed.tolerated_loss, planned.study.terms.tolerated_loss) != change:
         return planned
     loss = signed.tolerated_loss

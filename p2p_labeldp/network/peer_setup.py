@@ -14,11 +14,11 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.protocol import flip_limits, report, roster
+from p2p_labeldp.protocol import report, roster
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, STATE_BYTES, FlipLimits, GetManifest
 from p2p_labeldp.protocol.parties import load_summing_peer
-from p2p_labeldp.protocol.peer import restart
+from p2p_labeldp.protocol.peer import restart, sent_limits
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.policy import Policy
@@ -132,7 +132,7 @@ class PeerSetup:
         if self.is_local:
             policy = replace(policy, trust_learner=True)
         ledger = Ledger() if self.store is None else self.store.ledger()
-        return flip_limits.derive_from_policy(policy, ledger, self.example.label_id, num_classes=len(self.label_space))
+        return sent_limits.derive_from_policy(policy, ledger, self.example.label_id, num_classes=len(self.label_space))
 
     @property
     def spent(self) -> bool:

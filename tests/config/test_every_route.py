@@ -20,10 +20,11 @@ from support.settings.entries import ENTRIES, FILE, PIPE
 from support.settings.stopped_calls import FIELDS, outcome_of, values_of
 
 from p2p_labeldp.common_settings import EPSILON, FLIP, PEERS, QUORUM, SETTINGS
-from p2p_labeldp.config import protection, tolerated_loss, uses
+from p2p_labeldp.config import protection, uses
 from p2p_labeldp.config.directions import DIRECTIONS, NEUTRAL, protects_more
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.scopes import SCOPES
+from p2p_labeldp.defaults import LOSS_IF_PEERS_LEAVE
 
 SAVED = "saved"
 MINIMUM = "clusters.minimum_size"
@@ -76,7 +77,7 @@ def expected_values(entry, route, found):
     config = config_of(given)
     values = values_of(config)
     if row.deployed and config.resamples and "mechanism.tolerated_loss" not in given:
-        values["mechanism.tolerated_loss"] = tolerated_loss.IF_PEERS_LEAVE
+        values["mechanism.tolerated_loss"] = LOSS_IF_PEERS_LEAVE
     relays = config.exchange.mail and entry.name != "load()"  # `load` prepares no round
     if (row.deployed or relays or entry.command == "audit") and "exchange.adversary" not in given:
         values["exchange.adversary"] = "malicious"

@@ -20,6 +20,7 @@ from p2p_labeldp.network import options
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol import flip_limits, wire
 from p2p_labeldp.protocol.messages import FlipLimits, GetManifest
+from p2p_labeldp.protocol.peer import sent_limits
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.stored_events import Introduced
@@ -149,11 +150,11 @@ def test_rosters_that_all_versions_calculate_alike_ignore_limits():
 
 def test_a_label_that_is_released_again_keeps_its_flip_probability():
     ledger = Ledger([release(flip_probability=earlier_flip())], another_roster=True)
-    assert chosen_flip(flip_limits.derive_from_policy(Policy(), ledger, "1", num_classes=10)) == earlier_flip()
+    assert chosen_flip(sent_limits.derive_from_policy(Policy(), ledger, "1", num_classes=10)) == earlier_flip()
 
 
 def test_a_budget_is_a_limit_on_the_local_epsilon():
-    limits = flip_limits.derive_from_policy(Policy(local_epsilon=3.0), Ledger(budget=1.5), "1", num_classes=10)
+    limits = sent_limits.derive_from_policy(Policy(local_epsilon=3.0), Ledger(budget=1.5), "1", num_classes=10)
     assert 1.4999 < local_epsilon(limits.least_flip, 10) <= 1.5
 
 
@@ -189,12 +190,12 @@ def test_a_limit_on_colluders_that_no_allowed_flip_meets_raises_no_flips(limit):
     policy = Policy(colluders=1, colluder_epsilon=limit)
     roster = {"size": SIZE, "holding_minimum": MIN_POOL_SIZE, "num_classes": 10, "adversary": "malicious"}
     assert policy.against_roster(flip_probability=earlier_flip(), **roster) is not None
-    assert chosen_flip(flip_limits.derive_from_policy(policy, Ledger(), "label", num_classes=10)) == min_flip()
+    assert chosen_flip(sent_limits.derive_from_policy(policy, Ledger(), "label", num_classes=10)) == min_flip()
 
 
 def test_a_limit_with_no_colluders_is_a_limit_against_the_learner():
     policy = Policy(epsilon=2.0, colluders=0, colluder_epsilon=1.0)
-    limits = flip_limits.derive_from_policy(policy, Ledger(), "label", num_classes=10)
+    limits = sent_limits.derive_from_policy(policy, Ledger(), "label", num_classes=10)
     assert limits.epsilon == 1.0
     assert limits.colluder_epsilon is None
     assert chosen_flip(limits) == min_flip()

@@ -5,6 +5,7 @@ arguments, so that you can read it alone. Most parts get an ``Outbox`` for timer
 ``context``, and the deadlines (``timeouts``). Those that may change the peer's state also get its ``phase``, or a
 function that ends the round. Only ``resampling`` uses the label.
 
+    sent_limits.py             tells the learner beforehand which flip probabilities the peer accepts
     joining.py                 connects the next five parts, which lead to a roster
     own_record.py              signs the record by which others know the peer
     join_phase.py              finds the members, and requests the roster
