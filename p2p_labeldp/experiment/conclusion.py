@@ -21,6 +21,7 @@ from p2p_labeldp.experiment.single_cluster import estimate_shares
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.results import adversaries, gossip_spread
 from p2p_labeldp.results.class_shares import ClassShare
+from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.results.result import Accuracy, NoisyReports, Result
 from p2p_labeldp.results.turnout import Turnout
 from p2p_labeldp.results.verdict import Verdict
@@ -100,7 +101,7 @@ def _verdict(
     prepared: PreparedRun, model: Any, noisy: NoisyReports, guarantees: Guarantees, *, is_deployed: bool
 ) -> Verdict | None:
     """Judges the model on the held-out rows. A deployed learner does so only where the AUC decides."""
-    if is_deployed and not training.is_judged_by_auc(prepared):
+    if is_deployed and training.leading_score_of(prepared) is not Score.AUC:
         return None
     stated_flips = {cluster.id: cluster.flip_probability or 0.0 for cluster in guarantees["clusters"]}
     flips = (noisy.flips or {}) if is_deployed else stated_flips

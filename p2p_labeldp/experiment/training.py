@@ -38,6 +38,7 @@ from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.mechanisms.no_privacy import NoPrivacy
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
+from p2p_labeldp.results.leading_score import Score, leading_score
 from p2p_labeldp.results.result import Accuracy, LearnerResult, NoisyReports
 from p2p_labeldp.results.risk_figures import RiskFigures, figures_of
 from p2p_labeldp.results.verdict import Verdict, other_mechanisms, verdict_of, with_given_groups
@@ -304,15 +305,16 @@ def _keys_refused_with(prepared: PreparedRun, kind: kinds.Kind) -> list[str]:
     return unused_keys.refused_keys(config, Use("run", engine=engine))
 
 
-def is_judged_by_auc(prepared: PreparedRun) -> bool:
-    """Returns whether the verdict rests on the AUC. For a table this does not depend on the method."""
+def leading_score_of(prepared: PreparedRun) -> Score:
+    """Returns the score on which the verdict of a run rests."""
     split = prepared.split
-    return len(split.label_space) == 2 and (has_risks(prepared) or split.name == user_tables.NAME)
+    is_built_in = split.name != user_tables.NAME
+    return leading_score(has_auc=len(split.label_space) == 2, is_built_in=is_built_in, method=choose_method(prepared))
 
 
 def _risk_figures(prepared: PreparedRun, model: Any) -> RiskFigures | None:
     split = prepared.split
-    if not is_judged_by_auc(prepared) or np.ptp(split.test_labels) == 0:
+    if leading_score_of(prepared) is not Score.AUC or np.ptp(split.test_labels) == 0:
         return None
     calibration = getattr(model, "calibration_", Calibration())
     return figures_of(

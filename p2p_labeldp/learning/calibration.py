@@ -18,7 +18,7 @@ _SLOPE_PRIOR = 4.0
 _WIDE_PRIOR = 100.0
 """Variances of the slope of a standardised score. Counts of clusters that are nearly pure fit any large slope, so they
 need the narrow prior. Sums of features determine the slope, and a narrow prior would make clear cases look doubtful."""
-_RARE = 0.2  # estimated share of a class below which a threshold of 1/2 would miss most of its rows
+RARE_SHARE = 0.2  # estimated share of a class below which a threshold of 1/2 would miss most of its rows
 _SPECIFICITY = 0.9  # share of the other class that is expected to stay below the threshold of a rare class
 
 
@@ -73,9 +73,9 @@ def score_of_shares(shares: Floats) -> Floats:
 
 def case_and_threshold(probabilities: Floats) -> tuple[int, float]:
     """Returns the class to flag and its threshold, from calibrated probabilities of the training rows, shape (n, 2)."""
-    case = int(probabilities[:, 0].mean() >= _RARE)
+    case = int(probabilities[:, 0].mean() >= RARE_SHARE)
     risks = np.sort(probabilities[:, case])
-    if risks.mean() >= _RARE:
+    if risks.mean() >= RARE_SHARE:
         return case, 0.5
     others = np.cumsum(1 - risks)  # expected number of rows of the other class up to each risk
     # The margin keeps rows with equal features together, however their scores are rounded.

@@ -7,6 +7,7 @@
 - ``worst_cluster``: the largest epsilon of many rosters; ``peer_guarantee``: what holds for the label of one peer
 - ``privacy_curves``: delta by epsilon, and epsilon by cluster size
 - ``verdict``: whether the trained model is useful; ``risk_figures``: AUC and calibration for two classes
+- ``leading_score``: which score judges a model in every command, and when its accuracy would mislead
 - ``class_shares``: the share of each class, which is all that a single cluster shows
 - ``adversaries``: their names and order, also in a study among sites, and what each rule of resampling may claim
 - ``gossip_spread``: how many peers knew their whole cluster when the rosters were signed

@@ -1,0 +1,37 @@
+"""Which score judges a model, and when its accuracy would mislead."""
+
+import numpy as np
+import pytest
+
+from p2p_labeldp.learning.calibration import case_and_threshold
+from p2p_labeldp.results.leading_score import Score, flags_rare_cases, leading_score
+
+
+@pytest.mark.parametrize(
+    ("has_auc", "is_built_in", "method", "expected"),
+    [
+        (True, False, None, Score.AUC),
+        (True, False, "plain", Score.AUC),
+        (True, True, "risk", Score.AUC),
+        (True, True, None, Score.ACCURACY),
+        (True, True, "means", Score.ACCURACY),
+        (False, False, "risk", Score.ACCURACY),
+    ],
+)
+def test_auc_judges_two_classes_unless_they_are_trained_as_in_the_paper(has_auc, is_built_in, method, expected):
+    assert leading_score(has_auc=has_auc, is_built_in=is_built_in, method=method) is expected
+
+
+def test_model_that_knows_nothing_has_the_constant_accuracy_and_half_the_auc():
+    assert [score.without_knowledge(0.9) for score in (Score.ACCURACY, Score.AUC)] == [0.9, 0.5]
+
+
+@pytest.mark.parametrize("share", [0.03, 0.19, 0.21, 0.5])
+def test_rare_cases_are_flagged_where_the_model_lowers_its_threshold(share):
+    _, threshold = case_and_threshold(np.tile([1 - share, share], (100, 1)))
+    assert flags_rare_cases(Score.AUC, constant_accuracy=1 - share) == (threshold < 0.5)
+
+
+def test_model_without_risks_flags_no_rare_cases():
+    assert not flags_rare_cases(Score.AUC, constant_accuracy=0.97, method="plain")
+    assert not flags_rare_cases(Score.ACCURACY, constant_accuracy=0.97)
