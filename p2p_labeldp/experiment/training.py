@@ -40,7 +40,7 @@ from p2p_labeldp.mechanisms.no_privacy import NoPrivacy
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.results.leading_score import Score, leading_score
 from p2p_labeldp.results.result import Accuracy, LearnerResult, NoisyReports
-from p2p_labeldp.results.risk_figures import RiskFigures, figures_of
+from p2p_labeldp.results.risk_figures import RiskFigures, auc, figures_of
 from p2p_labeldp.results.verdict import Verdict, other_mechanisms, verdict_of, with_given_groups
 
 
@@ -214,25 +214,46 @@ def _label_sums(noisy: NoisyReports, mechanism: object) -> LabelSums | None:
 
 
 def held_out_accuracy(prepared: PreparedRun, model: Any) -> float:
-    return _accuracy_on(prepared.split, model)
+    return erm.accuracy(model, prepared.split.test_features, prepared.split.test_labels)
 
 
-def _accuracy_on(split: Split, model: Any) -> float:
-    return erm.accuracy(model, split.test_features, split.test_labels)
+def has_auc(split: Split) -> bool:
+    """Returns whether there are two classes, and the held-out rows have both."""
+    return len(split.label_space) == 2 and len(np.unique(split.test_labels)) == 2
+
+
+def held_out_auc(split: Split, model: Any) -> float | None:
+    """Returns the AUC, not rounded; None if these rows have none."""
+    return auc(scores(model, split.test_features), split.test_labels == 1) if has_auc(split) else None
+
+
+def _accuracy_and_auc(split: Split, model: Any) -> tuple[float, float | None]:
+    return erm.accuracy(model, split.test_features, split.test_labels), held_out_auc(split, model)
 
 
 def accuracy_of(prepared: PreparedRun, model: Any) -> Accuracy:
-    held_out = len(prepared.split.test_labels)
+    split = prepared.split
+    held_out = len(split.test_labels)
     private = held_out_accuracy(prepared, model) if held_out and model is not None else None
-    # A result without a seed can be shared, so it must not use peers' true labels.
-    with_baselines = held_out > 0 and prepared.local_round.seed is not None
-    non_private, majority = baseline_accuracies(prepared) if with_baselines else (None, None)
-    return Accuracy(private=private, non_private=non_private, majority=majority, held_out=held_out)
+    # A result without a seed can be shared, so it must not use peers' true labels, nor have all digits of its AUC.
+    if not held_out or prepared.local_round.seed is None:
+        return Accuracy(private=private, non_private=None, majority=None, held_out=held_out)
+    non_private, auc_non_private = non_private_scores(prepared, _accuracy_and_auc)
+    auc_leads = leading_score_of(prepared) is Score.AUC
+    return Accuracy(
+        private=private,
+        non_private=non_private,
+        majority=constant_accuracy(split.test_labels),
+        held_out=held_out,
+        auc=held_out_auc(split, model) if auc_leads and model is not None else None,
+        auc_non_private=auc_non_private if auc_leads else None,
+    )
 
 
 def baseline_accuracies(prepared: PreparedRun) -> tuple[float, float]:
     """Returns the accuracy of training on true labels, which is not private, and that of the best constant."""
-    return non_private_scores(prepared, _accuracy_on), constant_accuracy(prepared.split.test_labels)
+    non_private, _ = non_private_scores(prepared, _accuracy_and_auc)
+    return non_private, constant_accuracy(prepared.split.test_labels)
 
 
 def non_private_scores(prepared: PreparedRun, score: Callable[[Split, Any], Scores]) -> Scores:
@@ -314,7 +335,7 @@ def leading_score_of(prepared: PreparedRun) -> Score:
 
 def _risk_figures(prepared: PreparedRun, model: Any) -> RiskFigures | None:
     split = prepared.split
-    if leading_score_of(prepared) is not Score.AUC or np.ptp(split.test_labels) == 0:
+    if leading_score_of(prepared) is not Score.AUC or not has_auc(split):
         return None
     calibration = getattr(model, "calibration_", Calibration())
     return figures_of(

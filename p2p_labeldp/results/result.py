@@ -93,7 +93,7 @@ class ViewResult(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
 
 class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """Share of held-out rows whose label a model predicts.
+    """Share of held-out rows whose label a model predicts, with its baselines.
 
     Example:
         >>> from p2p_labeldp import load, run
@@ -110,6 +110,10 @@ class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Accuracy of always predicting the most frequent class of the held-out rows; null if ``non_private`` is."""
     held_out: int | None = None
     """Number of held-out rows."""
+    auc: float | None = None
+    """AUC of the model trained on the reports, not rounded. Only a seeded run that is judged by its AUC has it."""
+    auc_non_private: float | None = None
+    """AUC of the same model trained on true labels, in such a run."""
 
 
 class LearnerResult(msgspec.Struct, frozen=True, kw_only=True):

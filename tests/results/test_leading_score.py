@@ -3,6 +3,7 @@
 import numpy as np
 import pytest
 
+from p2p_labeldp import simulate
 from p2p_labeldp.learning.calibration import case_and_threshold
 from p2p_labeldp.results.leading_score import Score, flags_rare_cases, leading_score
 
@@ -35,3 +36,19 @@ def test_rare_cases_are_flagged_where_the_model_lowers_its_threshold(share):
 def test_model_without_risks_flags_no_rare_cases():
     assert not flags_rare_cases(Score.AUC, constant_accuracy=0.97, method="plain")
     assert not flags_rare_cases(Score.ACCURACY, constant_accuracy=0.97)
+
+
+def table_with(shares, rows=400):
+    """Returns features and labels, which have these shares. The first feature tells the classes apart."""
+    rng = np.random.default_rng(0)
+    labels = rng.permutation(np.repeat(np.arange(len(shares)), np.round(rows * np.array(shares)).astype(int)))
+    return rng.normal(size=(rows, 2)) + np.outer(labels, [3, 0]), labels
+
+
+@pytest.mark.medium
+def test_only_a_seeded_run_has_all_digits_of_its_auc_and_the_auc_without_privacy():
+    X, y = table_with([0.5, 0.5])
+    seeded, private = (simulate(X, y, engine="population", clusters=8, seed=seed).result for seed in (0, None))
+    assert round(seeded.accuracy.auc, 2) == seeded.verdict.risk.auc.value != seeded.accuracy.auc
+    assert seeded.accuracy.auc_non_private > 0.9
+    assert private.accuracy.auc is private.accuracy.auc_non_private is None
