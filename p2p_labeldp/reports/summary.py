@@ -7,8 +7,10 @@ import math
 
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.results import gossip_spread
+from p2p_labeldp.results.leading_score import Score, flags_rare_cases, leading_score
 from p2p_labeldp.results.result import Result, infer_engine
 from p2p_labeldp.results.turnout import count_stranded
+from p2p_labeldp.results.verdict import Verdict
 from p2p_labeldp.user_io.remedies import Reader, Wording
 
 
@@ -53,6 +55,18 @@ def usefulness(result: Result, reader: Reader = str) -> str:
             return reader("The learner has no labels to test the model; " + tested + " on a table that has them.")
         return "The model was not tested, because no rows were held out."
     return "No model was trained: there were no reports."
+
+
+def leading(result: Result) -> Score:
+    """Returns the score that judges the model of a run."""
+    return leading_score(has_auc=result.verdict is not None and result.verdict.risk is not None)
+
+
+def has_misleading_accuracy(result: Result) -> bool:
+    """Returns whether the model flags rare cases, so that even a good one is less accurate than a constant."""
+    constant = None if result.verdict is None else result.verdict.constant_accuracy
+    method = None if result.learner is None else result.learner.method
+    return flags_rare_cases(leading(result), constant_accuracy=constant, method=method)
 
 
 def shares(result: Result) -> list[str]:
@@ -102,15 +116,20 @@ def risk_lines(result: Result) -> list[tuple[str, str]]:
     """Returns the name and value of each figure of a model for two classes; nothing for another model."""
     if result.verdict is None or (risk := result.verdict.risk) is None:
         return []
-    case, other = sorted(result.verdict.classes, key=lambda one: one.label != risk.case)
     lines = [("AUC", str(risk.auc))]
     if risk.observed_to_expected is not None:
         lines.append(("observed / expected", str(risk.observed_to_expected)))
         lines.append(("calibration slope", str(risk.slope or "the held-out rows do not show it")))
     else:
         lines.append(("calibration", "none: with the method plain, scores are not risks"))
-    flagged = f"{case.found} of {case.rows} {case.label!r}, {other.rows - other.found} of {other.rows} {other.label!r}"
-    return [*lines, (f"flagged above {100 * risk.threshold:g} %", flagged)]
+    return [*lines, (f"flagged above {100 * risk.threshold:g} %", ", ".join(flagged(result.verdict, risk.case)))]
+
+
+def flagged(verdict: Verdict, case: str) -> tuple[str, str]:
+    """States how many held-out rows the model takes for ``case``: of that class, and of the other one."""
+    cases, others = sorted(verdict.classes, key=lambda one: one.label != case)
+    false_alarms = others.rows - others.found
+    return f"{cases.found} of {cases.rows} {cases.label!r}", f"{false_alarms} of {others.rows} {others.label!r}"
 
 
 def gossip(result: Result) -> list[str]:

@@ -4,7 +4,11 @@ import numpy as np
 import pytest
 
 from p2p_labeldp import simulate
+from p2p_labeldp.cli import main
 from p2p_labeldp.learning.calibration import case_and_threshold
+from p2p_labeldp.reports.html import page
+from p2p_labeldp.reports.terminal import layout, result_table
+from p2p_labeldp.results import saved_run
 from p2p_labeldp.results.leading_score import Score, flags_rare_cases, leading_score
 
 
@@ -52,3 +56,32 @@ def test_only_a_seeded_run_has_all_digits_of_its_auc_and_the_auc_without_privacy
     assert round(seeded.accuracy.auc, 2) == seeded.verdict.risk.auc.value != seeded.accuracy.auc
     assert seeded.accuracy.auc_non_private > 0.9
     assert private.accuracy.auc is private.accuracy.auc_non_private is None
+
+
+def model_section(result, **options):
+    return " ".join(layout.as_text(result_table.sections(result, **options)[1:2], width=80).split())
+
+
+def saved(tmp_path, shares, seeds):
+    table = tmp_path / "t.csv"
+    np.savetxt(table, np.column_stack(table_with(shares)), delimiter=",", header="a,b,ill", comments="", fmt="%g")
+    for seed in seeds:
+        options = f"--label ill --engine population --clusters 8 --seed {seed} --quiet"
+        assert main(["run", str(table), *options.split(), "--out", str(tmp_path / str(seed))]) == 0
+    return [saved_run.read(tmp_path / str(seed)) for seed in seeds]
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(("shares", "has_accuracy"), [([0.9, 0.1], False), ([0.5, 0.5], True)], ids=["rare", "even"])
+def test_run_and_report_lead_with_the_auc_and_its_baselines(tmp_path, shares, has_accuracy):
+    runs = saved(tmp_path, shares, seeds=range(3))
+    result = runs[0].result
+    said = model_section(result)
+    scores = result.accuracy
+    assert f"The AUC is {scores.auc:.3f}, and {scores.auc_non_private:.3f} without privacy; guessing gets 0.5." in said
+    assert ("accuracy" in said, "wrongly flags" in said) == (has_accuracy, not has_accuracy)
+    assert "guessing gets 0.5. The accuracy is" in model_section(result, verbose=True)
+    html = page.render(runs, [[]] * 3)
+    assert f"; without privacy {scores.auc_non_private:.2f}; guessing 0.50." in html
+    assert ("AUC of the runs" in html, "Accuracy of the runs" in html) == (True, False)
+    assert ("Accuracy on held-out rows" in html) == has_accuracy

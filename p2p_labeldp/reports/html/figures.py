@@ -11,7 +11,9 @@ from p2p_labeldp.reports.html import markup, svg_charts
 from p2p_labeldp.reports.html.svg_charts import Row, Series
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.results import privacy_curves
+from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.results.privacy_curves import Profile
+from p2p_labeldp.results.result import Accuracy
 from p2p_labeldp.results.risk_figures import RiskFigures, share_interval
 from p2p_labeldp.results.rounding import places_up
 from p2p_labeldp.results.saved_run import Phase, SavedRun
@@ -22,6 +24,7 @@ MOST_COLUMNS = 400
 FEWEST_NUMBERS = 3
 SIZE = "members of the cluster"
 CORRECT = "share of held-out rows with a correct prediction"
+RANKED = "AUC on held-out rows (1 is perfect)"
 
 
 def timeline(phases: Sequence[Phase], *, key: str, simulated: bool) -> str:
@@ -139,12 +142,33 @@ def accuracies(lines: Sequence[Row]) -> str:
     return _dots(lines, key="compared", title="Accuracy of the runs", caption=caption)
 
 
-def _dots(lines: Sequence[Row], *, key: str, title: str, caption: str) -> str:
-    """Draws accuracies. Their names and values replace ``{}`` in the caption."""
+def auc(scores: Accuracy, risk: RiskFigures, *, key: str) -> str:
+    """Draws the AUC of a run's model and of its baselines. Only a seeded run has one without privacy."""
+    baselines = {"without privacy": scores.auc_non_private, Score.AUC.baseline_name: Score.AUC.without_knowledge(None)}
+    lines = [auc_dot("this model", risk)]
+    lines += [
+        Row(name=name, value=value, text=f"{value:.2f}") for name, value in baselines.items() if value is not None
+    ]
+    return _dots(lines, key=f"{key}-auc", title="AUC on held-out rows", caption="AUC: {}.", label=RANKED)
+
+
+def aucs(lines: Sequence[Row]) -> str:
+    """Draws the AUC of several runs' models."""
+    caption = "AUC of the models trained on reports: {}. Guessing gets 0.5."
+    return _dots(lines, key="compared", title="AUC of the runs", caption=caption, label=RANKED)
+
+
+def auc_dot(name: str, risk: RiskFigures) -> Row:
+    """Returns a chart entry for an AUC with its confidence interval."""
+    return Row(name=name, value=risk.auc.value, text=str(risk.auc), interval=(risk.auc.low, risk.auc.high))
+
+
+def _dots(lines: Sequence[Row], *, key: str, title: str, caption: str, label: str = CORRECT) -> str:
+    """Draws scores. Their names and values replace ``{}`` in the caption."""
     description = "; ".join(f"{line.name} {line.text}" for line in lines)
     if len(lines) < FEWEST_NUMBERS:
         return markup.part("paragraph", caption.format(description))
-    drawn = svg_charts.rows(lines, most=1.0, dots=True, label=CORRECT)
+    drawn = svg_charts.rows(lines, most=1.0, dots=True, label=label)
     return markup.figure(drawn, key=key, title=title, said=description, caption=caption.format(description))
 
 

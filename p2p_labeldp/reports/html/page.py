@@ -10,6 +10,7 @@ from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports import privacy_answer, result_warnings, run_differences, summary
 from p2p_labeldp.reports.html import figures, markup, sections
 from p2p_labeldp.reports.plots import Band
+from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.results.result import Accuracy
 from p2p_labeldp.results.saved_run import SavedRun
 
@@ -29,7 +30,7 @@ def render(runs: Sequence[SavedRun], measured: Sequence[Sequence[Band]]) -> str:
 
 
 def comparison(runs: Sequence[SavedRun]) -> str:
-    """Returns a table with one column for each run, and a figure of their accuracies."""
+    """Returns a table with one column for each run, and a figure of their scores."""
     guarantees: dict[str, list[str]] = {}  # by the name of the adversary, since one view can mean several
     for column, run in enumerate(runs):
         claims = privacy_answer.decided(run.result)
@@ -57,13 +58,20 @@ def comparison(runs: Sequence[SavedRun]) -> str:
         ("Label changed", *(sections.flips(run.result.clusters).split(",")[0] for run in runs)),
         ("Warnings", *(str(sum(bool(one.remedy) for one in result_warnings.due(run.result))) for run in runs)),
     ]
-    dots = [
-        figures.dot(run.name, run.result.accuracy.private, run.result.accuracy.held_out)
-        for run in runs
-        if run.result.accuracy.private is not None
-    ]
-    figure = figures.accuracies(dots) if len(dots) >= figures.FEWEST_NUMBERS else ""  # the table has them too
-    return markup.filled("comparison.html", runs=runs, rows=rows, figure=figure)
+    return markup.filled("comparison.html", runs=runs, rows=rows, figure=_score_figure(runs))
+
+
+def _score_figure(runs: Sequence[SavedRun]) -> str:
+    """Draws the AUC if it judges all tested models, and otherwise each accuracy that does not mislead."""
+    tested = [(run.name, run.result) for run in runs if run.result.accuracy.private is not None]
+    if all(summary.leading(result) is Score.AUC for _, result in tested):
+        draw = figures.aucs
+        dots = [figures.auc_dot(name, one.verdict.risk) for name, one in tested if one.verdict and one.verdict.risk]
+    else:
+        draw = figures.accuracies
+        shown = [(name, one.accuracy) for name, one in tested if not summary.has_misleading_accuracy(one)]
+        dots = [figures.dot(name, one.private, one.held_out) for name, one in shown if one.private is not None]
+    return draw(dots) if len(dots) >= figures.FEWEST_NUMBERS else ""  # the table has them too
 
 
 def _format_accuracy(accuracy: Accuracy) -> str:

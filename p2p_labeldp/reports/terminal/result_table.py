@@ -9,7 +9,8 @@ from collections.abc import Iterator, Sequence
 from p2p_labeldp.reports import losses, summary
 from p2p_labeldp.reports.terminal import layout, privacy_section
 from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSection, TextTable, Tone
-from p2p_labeldp.results.result import ClusterResult, Result
+from p2p_labeldp.results.result import Accuracy, ClusterResult, Result
+from p2p_labeldp.results.risk_figures import RiskFigures
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.results.turnout import count_stranded
 from p2p_labeldp.results.verdict import Usefulness, Verdict
@@ -52,8 +53,8 @@ def sections(
     ]
 
 
-def rated(verdict: Verdict, more: str = "") -> Marked:
-    """Returns a verdict as a paragraph, followed by ``more``, which states the accuracy."""
+def rated(verdict: Verdict, more: str = "", *, ranking: str = "") -> Marked:
+    """Returns a verdict as a paragraph, followed by ``ranking`` and ``more``, which state the AUC and the accuracy."""
     rating, _, reason = str(verdict).removeprefix("The model is ").partition(": ")
     tone = _TONES[verdict.usefulness]
     if tone is Tone.GOOD and rating != "useful at this epsilon":  # it has a reservation, such as a missed class
@@ -61,7 +62,7 @@ def rated(verdict: Verdict, more: str = "") -> Marked:
     is_judged_by_ranking = verdict.risk is not None and verdict.usefulness is not Usefulness.NONE
     if more and is_judged_by_ranking and verdict.interval[0] <= verdict.constant_accuracy:
         more += f" Always predicting {verdict.commonest!r} gets {verdict.constant_accuracy:.3f}, but ranks nobody."
-    return Marked(tone, f"{rating[0].upper()}{rating[1:]}:", f"{reason} {more}")
+    return Marked(tone, f"{rating[0].upper()}{rating[1:]}:", " ".join(filter(None, (reason, ranking, more))))
 
 
 def _short_round(result: Result, reader: Reader) -> list[Part]:
@@ -167,7 +168,7 @@ def _clusters(clusters: Sequence[ClusterResult]) -> Iterator[Part]:
 def _model(result: Result, reader: Reader, *, verbose: bool) -> Iterator[Part]:
     verdict = result.verdict
     if verdict is not None:
-        yield rated(verdict, _accuracy(result, verbose=verbose))
+        yield _judged(result, verdict, verbose=verbose)
     elif (baseline := result.accuracy.non_private) is not None and result.accuracy.private is not None:
         yield f"{summary.usefulness(result, reader)} It has {baseline:.3f} without privacy."  # of an early version
     elif result.accuracy.private is not None or (result.outcomes.get("reported") and not result.accuracy.held_out):
@@ -188,6 +189,24 @@ def _model(result: Result, reader: Reader, *, verbose: bool) -> Iterator[Part]:
         advice = [text for text in verdict.advice if verbose or not text.startswith("--mechanism")]
         if advice:
             yield from (ADVICE, Bullets(advice if reader is str else verdict.without_options(advice)))
+
+
+def _judged(result: Result, verdict: Verdict, *, verbose: bool) -> Marked:
+    """Returns the verdict with the leading score. If rare cases are flagged, their counts replace the accuracy."""
+    if verdict.risk is None:
+        return rated(verdict, _accuracy(result, verbose=verbose))
+    ranking = _auc(result.accuracy, verdict.risk)
+    if summary.has_misleading_accuracy(result) and not verbose:
+        found, false_alarms = summary.flagged(verdict, verdict.risk.case)
+        return rated(verdict, ranking=f"{ranking} It finds {found}, and wrongly flags {false_alarms}.")
+    return rated(verdict, _accuracy(result, verbose=verbose), ranking=ranking)
+
+
+def _auc(scores: Accuracy, risk: RiskFigures) -> str:
+    """States the AUC and its baselines. Only a seeded run has a third digit, and a model without privacy."""
+    if scores.auc is None or scores.auc_non_private is None:
+        return f"The AUC is {risk.auc.value:.2f}; guessing gets 0.5."
+    return f"The AUC is {scores.auc:.3f}, and {scores.auc_non_private:.3f} without privacy; guessing gets 0.5."
 
 
 def _accuracy(result: Result, *, verbose: bool) -> str:
