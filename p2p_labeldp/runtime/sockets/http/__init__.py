@@ -1,5 +1,6 @@
 """Sends each message as a signed POST request and its reply as the signed response.
 
+    signing.py           signs and verifies one request and its reply, for both sides
     client.py            sends requests and verifies the responses; posting.py uses aiohttp for that
     host_names.py        looks up the host names of a client, and keeps the results
     connection_limit.py  limits the connections that a client opens, and keeps dead hosts from holding them

@@ -5,7 +5,6 @@ which gets a new nonce and signature.
 """
 
 import asyncio
-import os
 import re
 import ssl
 import time
@@ -18,7 +17,7 @@ from weakref import WeakValueDictionary
 
 import aiohttp
 
-from p2p_labeldp.crypto.http_signatures import NONCE_BYTES, ClockSkew, sign_request, verify_response
+from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import (
     AuthenticationFailed,
@@ -29,18 +28,11 @@ from p2p_labeldp.errors import (
     RemoteProtocolError,
     cause,
 )
-from p2p_labeldp.runtime.address import Address, authority, format_address
+from p2p_labeldp.runtime.address import Address, format_address
 from p2p_labeldp.runtime.outgoing import Transit
-from p2p_labeldp.runtime.sockets.http import posting
+from p2p_labeldp.runtime.sockets.http import posting, signing
 from p2p_labeldp.runtime.sockets.http.connection_limit import ConnectionLimit, HostPort
-from p2p_labeldp.runtime.sockets.http.conventions import (
-    CONTENT_TYPE,
-    DETAIL,
-    MAX_BODY_BYTES,
-    ROUTE,
-    TOO_MANY,
-    USER_AGENT,
-)
+from p2p_labeldp.runtime.sockets.http.conventions import CONTENT_TYPE, DETAIL, MAX_BODY_BYTES, ROUTE, TOO_MANY
 from p2p_labeldp.runtime.sockets.http.failing_hosts import FailingHosts
 from p2p_labeldp.runtime.sockets.http.host_names import HostNames
 from p2p_labeldp.runtime.sockets.http.posting import Unreadable
@@ -249,24 +241,13 @@ class HttpClient:
             self._sessions[keeps_alive] = posting.open_session(
                 local_host=self._local_host, keep_alive=keeps_alive, idle_seconds=idle, resolver=self._names
             )
-        host = authority(to.host, to.port)
-        signed = sign_request(
-            key,
-            method="POST",
-            authority=host,
-            path=ROUTE,
-            content_type=CONTENT_TYPE,
-            body=body,
-            recipient=to.peer_id,
-            now=self._clock(),
-            nonce=os.urandom(NONCE_BYTES),
-        )
+        sent = signing.sign_post(key, to, body, now=self._clock())
         traffic.messages_sent += 1
         traffic.bytes_sent += len(body)
         answer = await posting.post(
             *place,
             ROUTE,
-            {"host": host, "user-agent": USER_AGENT, **signed},
+            sent,
             body,
             longest=self._max_body,
             tls=self._tls,
@@ -274,14 +255,7 @@ class HttpClient:
             proxy=self._proxy,
         )
         try:
-            verified = verify_response(
-                answer.fields,
-                status=answer.status,
-                body=answer.body,
-                sender=to.peer_id,
-                recipient=key.peer_id,
-                request_signature=signed["signature"],
-            )
+            verified = signing.verify_reply(key, to, sent, status=answer.status, fields=answer.fields, body=answer.body)
         except AuthenticationFailed as error:
             why = error.detail if "signature" in answer.fields else "no signature, as from a proxy or a login page"
             raise _FaultyResponse(

@@ -42,7 +42,6 @@ from p2p_labeldp.crypto.http_signatures import (
     claimed_sender,
     sign_refusal,
     sign_response,
-    verify_request,
 )
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.crypto.nonces import DEFAULT_CAPACITY, NonceCache, NonceCacheFull
@@ -56,6 +55,7 @@ from p2p_labeldp.errors import (
 )
 from p2p_labeldp.events import SHORT_ID, printable
 from p2p_labeldp.runtime.address import Handler, authority
+from p2p_labeldp.runtime.sockets.http import signing
 from p2p_labeldp.runtime.sockets.http.client import TrafficCount
 from p2p_labeldp.runtime.sockets.http.connection import Connection, Listener
 from p2p_labeldp.runtime.sockets.http.conventions import (
@@ -215,15 +215,7 @@ class HttpServer(Listener):
         except Exception:
             _log.exception("the handler failed on a request from %s", request.remote)
             return self._make_refusal(request, Unfit(500, "failed"))
-        signed = sign_response(
-            self._key,
-            status=200,
-            content_type=CONTENT_TYPE,
-            body=reply,
-            recipient=sender.peer_id,
-            request_signature=sender.signature,
-            now=self._clock(),
-        )
+        signed = signing.sign_reply(self._key, sender, reply, now=self._clock())
         return self._make_response(200, reply, signed, getattr(reply, "detail", ""))
 
     async def _receive(self, request: web.BaseRequest) -> bytes:
@@ -266,19 +258,15 @@ class HttpServer(Listener):
 
     def _verify(self, request: web.BaseRequest, body: bytes) -> VerifiedRequest:
         """Checks a complete request's signature, time and nonce, and its sender's rate limit. Returns the sender."""
-        now = self._clock()
-        host, path = _authority_and_path(request)
-        sender = verify_request(
+        sender = signing.accept_post(
+            self._key,
             request.headers,
-            method=request.method,
-            authority=host,
-            path=path,
-            body=body,
-            recipient=self._key.peer_id,
-            now=now,
+            body,
+            host=_authority_and_path(request)[0],
+            nonces=self._nonces,
+            now=self._clock(),
             allowed_skew_seconds=self._allowed_skew,
         )
-        self._nonces.accept(sender.public, sender.nonce, now=now)
         self._charge(self._sender_limiter, sender.public)
         if self.refuses_first_release and is_of_first_release(request.raw_headers):
             raise Unfit(403, "this_peer_is_too_old_please_upgrade_it")  # that version prints this word for its user

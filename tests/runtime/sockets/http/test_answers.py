@@ -178,9 +178,9 @@ async def test_without_the_request_in_its_signature_a_response_fits_another_requ
         questions.append(re.search(rb"\r\nsignature: ([^\r]+)", data)[1].decode())
         return answers[0]
 
-    bound = http.client.verify_response
+    bound = http.signing.verify_response
     monkeypatch.setattr(
-        http.client, "verify_response", lambda *a, **k: bound(*a, **{**k, "request_signature": questions[0]})
+        http.signing, "verify_response", lambda *a, **k: bound(*a, **{**k, "request_signature": questions[0]})
     )
     async with faking(first_answer_always) as fake, client() as c:
         for _ in range(2):

@@ -13,7 +13,7 @@ from support.inputs.damaged_bytes import altered, damaged
 from support.network.raw_http import ADA, BEN, Place, clock, other_tasks, parsed, request, until
 
 from p2p_labeldp.crypto.http_signatures import VerifiedRequest
-from p2p_labeldp.runtime.sockets.http import HttpServer, server
+from p2p_labeldp.runtime.sockets.http import HttpServer, signing
 
 PLACE = Place(BEN.peer_id, "127.0.0.1", 7400)
 ASKED, SIGNED = request(PLACE, nonce=bytes(16))
@@ -121,7 +121,7 @@ def test_without_the_check_of_signatures_the_same_test_fails(monkeypatch):
             public=ADA.public, peer_id=ADA.peer_id, nonce=bytes(16), created=0, expires=0, signature=SIGNED["signature"]
         )
 
-    monkeypatch.setattr(server, "verify_request", believed)
+    monkeypatch.setattr(signing, "verify_request", believed)
     test = test_any_bytes_get_signed_responses_or_none.hypothesis.inner_test
     test(ASKED, [])
     with pytest.raises(AssertionError):

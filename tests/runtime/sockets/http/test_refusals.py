@@ -191,9 +191,9 @@ async def refused_and_with_the_check_off(monkeypatch, expected, off, make, **opt
 @pytest.mark.parametrize("off", [-600, 600])
 async def test_without_a_limit_on_clock_differences_any_clock_is_accepted(monkeypatch, off):
     def endless(patch):
-        checked = http.server.verify_request
+        checked = http.signing.verify_request
         patch.setattr(
-            http.server, "verify_request", lambda *a, **k: checked(*a, **{**k, "allowed_skew_seconds": math.inf})
+            http.signing, "verify_request", lambda *a, **k: checked(*a, **{**k, "allowed_skew_seconds": math.inf})
         )
 
     await refused_and_with_the_check_off(monkeypatch, 401, endless, lambda ben: [request(ben, now=NOW + off)[0]])
