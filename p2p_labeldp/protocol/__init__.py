@@ -7,6 +7,7 @@ gossip/    how peers find each other and exchange signed records
 
 messages.py, wire.py       the messages, and their codec; letters.py has the calls that the learner relays
 manifest.py, roster.py     signed parameters of a round, and of a cluster
+roster_members.py          whom a roster must list, and in which order
 manifest_size.py           how many clusters fit into a manifest
 round_parameters.py        what the learner chooses before a round; round_outcome.py has what it holds afterwards
 timetable.py               the earlier deadlines that the learner signs if all peers join early

@@ -36,7 +36,7 @@ import msgspec
 
 from p2p_labeldp.crypto.envelope import Signed
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.errors import MalformedMessage, ProtocolError, RosterMismatch
+from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, ProtocolError, RosterMismatch
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.protocol.messages import MAX_RECORD_BYTES, Hash
 from p2p_labeldp.protocol.roster import KEPT_ROSTERS, OpenedRoster
@@ -132,6 +132,15 @@ def verify_endorsement(envelope: bytes, roster: bytes, pool: bytes, *, verify: C
     if content != Endorsement(roster, digest_of(pool)):
         raise RosterMismatch("the endorsement is of another pool or roster")
     return signer
+
+
+def check_senders_endorsement(envelope: bytes, sender: bytes, roster: bytes, pool: bytes, *, keys: KeyRing) -> None:
+    """Raises ``ProtocolError`` unless this is the sender's own vote for this pool and roster.
+
+    A learner checks each vote with it, because one invalid or repeated vote would spoil the certificate for all.
+    """
+    if verify_endorsement(envelope, roster, pool, verify=keys.verify) != sender:
+        raise AuthenticationFailed("its signer is not the sender")
 
 
 def is_certificate(endorsements: Sequence[bytes], roster: OpenedRoster, pool: bytes, *, keys: KeyRing) -> bool:

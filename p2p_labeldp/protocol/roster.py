@@ -143,7 +143,7 @@ def make(
     limits: Collection[FlipLimits | None] = (),
     least_flip: float = 0.0,
 ) -> tuple[bytes, planning.RosterPlan]:
-    """Computes a cluster's privacy parameters and signs its roster. Sort ``members`` by ``PeerRecord.sort_key``.
+    """Computes a cluster's privacy parameters and signs its roster. ``roster_members.in_order`` sorts ``members``.
 
     ``limits`` has what the members have sent about the flips that they accept (``flip_limits``). With a target epsilon,
     the flip probability is at least ``least_flip``.

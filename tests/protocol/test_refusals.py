@@ -38,7 +38,7 @@ from support.rounds.rules import RULE_OF_0_2_0
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.legacy import exchange_phase
-from p2p_labeldp.protocol import admission, letters
+from p2p_labeldp.protocol import admission, letters, roster_members
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.admission import Admission, enrol
 from p2p_labeldp.protocol.manifest import Deadlines, Masking, nonce_for
@@ -262,7 +262,17 @@ def test_the_comparison_finds_a_refusal_that_depends_on_the_label(name, monkeypa
 
 # -- the list is complete ---------------------------------------------------------------------------------------------
 
-REFUSING_MODULES = (policy, peer, join_phase, roster_check, exchange_phase, rosters, label_ledger, admission)
+REFUSING_MODULES = (
+    policy,
+    peer,
+    join_phase,
+    roster_check,
+    exchange_phase,
+    rosters,
+    roster_members,
+    label_ledger,
+    admission,
+)
 REFUSAL_START = re.compile("(policy|roster|label spent|not admitted): |the roster's |the learner signed ")
 UNREACHABLE_IN_A_ROUND = {
     r"policy:\ .*\ members,\ below\ .*",  # the manifest's minimum is checked first, and is at least the peer's

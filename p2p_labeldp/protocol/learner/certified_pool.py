@@ -9,7 +9,7 @@ can report. ``cluster_pool`` decides how long the learner waits.
 from msgspec.structs import replace
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.errors import AuthenticationFailed, ProtocolError, cause
+from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Pooled, Settled
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool, Waiting, to_bitset
@@ -55,9 +55,7 @@ class CertifiedPool(ClusterPool):
     def _take_endorsement(self, envelope: bytes, member: bytes, now: float) -> None:
         if member in self._endorsements:
             return
-        signer = pool.verify_endorsement(envelope, self._roster.digest, self._pool, verify=self._keys.verify)
-        if signer != member:
-            raise AuthenticationFailed("its signer is not the sender")
+        pool.check_senders_endorsement(envelope, member, self._roster.digest, self._pool, keys=self._keys)
         self._endorsements[member] = envelope
         if len(self._endorsements) == self._majority:
             endorsements = tuple(self._endorsements.values())

@@ -17,6 +17,7 @@ function that ends the round. Only ``resampling`` uses the label.
     curious_learner_rule.py    does so against an honest-but-curious learner, as in a simulation by default
     pool_rule.py               has what both rules share, with ``calls``, ``polls`` and ``report_delivery``
     rule.py                    is what the other parts can ask of any rule
+    sealed_labels.py           seals a label in answer to a call, and checks the answers of others
     channel.py                 encrypts the calls between two members
 
 If the learner relays messages, ``joining_by_mail`` gets the roster, and ``correspondence`` carries the calls.

@@ -41,6 +41,7 @@ from p2p_labeldp.protocol.messages import AnyMessage, Call, CallReply, Message, 
 from p2p_labeldp.protocol.peer.channel import Channel, ChannelKeys
 from p2p_labeldp.protocol.peer.context import PeerContext
 from p2p_labeldp.protocol.peer.resampling import Exchange
+from p2p_labeldp.protocol.peer.sealed_labels import check_length
 from p2p_labeldp.protocol.peer.timeouts import Timeouts
 from p2p_labeldp.randomness import Randomness, probes
 from p2p_labeldp.runtime import waiting
@@ -273,11 +274,7 @@ class Calls:
         if not isinstance(reply, CallReply):
             raise MalformedMessage(f"it is a {type(reply).__name__}")
         sealed_label = self._channel_to(member).open_reply(reply)
-        # Every reply is checked, because the reachable set must not show which request was real.
-        if len(sealed_label) != self._sealed_label_length:
-            raise MalformedMessage(
-                f"its sealed label has {len(sealed_label)} bytes instead of {self._sealed_label_length}"
-            )
+        check_length(sealed_label, self._sealed_label_length)
         return sealed_label
 
     def _publish_answer(self, member: bytes, now: float) -> None:

@@ -22,6 +22,7 @@ from p2p_labeldp.protocol.peer.phase import PeerPhase, PeerState, Timer, Transit
 from p2p_labeldp.protocol.peer.roster_check import Approval, RosterCheck
 from p2p_labeldp.protocol.peer.timeouts import PeerSchedule
 from p2p_labeldp.protocol.roster import OpenedRoster, open_roster
+from p2p_labeldp.protocol.roster_members import known_in_time
 from p2p_labeldp.protocol.stored_events import GatheredThese
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.outbox import Outbox
@@ -116,9 +117,8 @@ class JoinPhase:
     def end_early(self, now: float) -> None:
         """Ends the join phase when the roster arrives early. The roster must list all members that this peer knew half
         a gossip period ago."""
-        cutoff = now - self._schedule.period / 2
-        known_in_time = {member for member, since in self._known_since.items() if since <= cutoff}
-        self._store_required_members(self._must_list | known_in_time | {self._context.keys.peer_id}, now)
+        known = known_in_time(self._known_since, join_ended=now, gossip_period=self._schedule.period)
+        self._store_required_members(self._must_list | known | {self._context.keys.peer_id}, now)
         for alarm in (Timer.SNAPSHOT, Timer.JOIN):
             self._peer.clear_alarm(alarm)
         self._phase.go(Transition.JOIN_DEADLINE)

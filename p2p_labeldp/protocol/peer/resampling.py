@@ -41,8 +41,9 @@ from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.events import Flipped, Name
 from p2p_labeldp.mechanisms import randomized_response, resampling
 from p2p_labeldp.protocol.messages import Refusal
-from p2p_labeldp.protocol.report import answer_info
+from p2p_labeldp.protocol.peer.sealed_labels import label_for_call, seal_label
 from p2p_labeldp.protocol.roster import OpenedRoster
+from p2p_labeldp.protocol.roster_members import refusal_unless_member
 from p2p_labeldp.randomness import Randomness, unforeseeable
 
 if TYPE_CHECKING:
@@ -133,23 +134,18 @@ class Exchange:
 
     def refusal(self, asker: bytes, roster: bytes) -> Refusal | None:
         """Returns a refusal if ``asker`` is not a member or names another roster's digest, otherwise None."""
-        if asker not in self.roster.member_set:
-            return Refusal("not_in_roster")
-        if roster != self.roster.digest:
-            return Refusal("roster_mismatch")
-        return None
+        return refusal_unless_member(self.roster, asker, roster)
 
     def seal(self, asker: bytes, *, wanted: bool | bytes) -> bytes:
         """Seals a label anew for a member: the flipped one if it is ``wanted``, otherwise 0.
 
-        ``wanted`` can be the decrypted byte of a call, of which only the lowest bit counts. Refusing other values would
-        need a branch on it. The caller must persist the flip before it sends the result.
+        ``wanted`` can be the decrypted byte of a call. The caller must persist the flip before it sends the result.
         """
         # Programs plant errors by replacing ``flip``, to try the audit. Such a function is asked for every answer.
         if self._flipped_byte is None or type(self).flip is not _OWN_FLIP:
             self._flipped_byte = np.array([self.flip()], np.uint8)
-        byte = np.frombuffer(bytes([wanted]) if isinstance(wanted, bool) else wanted, np.uint8)
-        label = (byte & 1) * self._flipped_byte
+        byte = bytes([wanted]) if isinstance(wanted, bool) else wanted
+        label = label_for_call(self._flipped_byte, byte)
         return seal_label(label, asker, roster=self.roster, keys=self._keys, round_key=self._round_key)
 
     def draw(self) -> bytes:
@@ -209,14 +205,6 @@ class Exchange:
 
 
 _OWN_FLIP = Exchange.flip
-
-
-def seal_label(
-    label: npt.NDArray[np.uint8], asker: bytes, *, roster: OpenedRoster, keys: KeyRing, round_key: bytes
-) -> bytes:
-    """Seals an array of one byte for the learner, bound to the member that asked. Only the cipher reads the byte."""
-    info = answer_info(roster.round_id, roster.digest, asker)
-    return keys.seal(round_key, bytearray(label.data), info=info)
 
 
 def _as_byte_matrix(items: Sequence[bytes]) -> npt.NDArray[np.uint8]:

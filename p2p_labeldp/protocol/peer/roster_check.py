@@ -2,9 +2,7 @@
 
 A peer accepts a roster under these conditions:
 
-* The roster lists the peer itself, and all members that it knew half a gossip period before the join deadline.
-* The peer has a valid record of every member.
-* A roster against a malicious learner lists the id of the peer's present state file.
+* The roster lists the right members, by ``roster_members``.
 * In a round with relaying, the roster is one against a malicious learner, and is within the size limit of ``letters``.
 * The guarantee, computed again by the peer, is the one of the manifest.
 * The peer's own limits and its ledger allow it.
@@ -12,10 +10,10 @@ A peer accepts a roster under these conditions:
 
 from typing import NamedTuple
 
-from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, PrivacyError
+from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, PrivacyError, RosterMismatch
 from p2p_labeldp.events import Guaranteed, Name, Reason
 from p2p_labeldp.mechanisms import randomized_response
-from p2p_labeldp.protocol import admission, letters, roster
+from p2p_labeldp.protocol import admission, letters, roster, roster_members
 from p2p_labeldp.protocol.gossip.directory import PeerRecord
 from p2p_labeldp.protocol.gossip.record_set import GossipSet
 from p2p_labeldp.protocol.peer.context import PeerContext
@@ -55,25 +53,20 @@ class RosterCheck:
         self, pending: OpenedRoster, *, known: GossipSet[PeerRecord], must_list: frozenset[bytes]
     ) -> Approval | Objection | None:
         """Checks a signed roster against the ``known`` records. Returns None while that of a member is missing."""
-        if self._me not in pending.member_set:
-            return Objection(Reason.ROSTER_MISMATCH, "roster: this peer is not in it")
         if self._opened.manifest.mail and pending.adversary != "malicious":
             # Under any other rule a peer calls only its selected member, and the learner could relay that one call.
             return Objection(Reason.ROSTER_MISMATCH, "roster: a round with mail needs the adversary malicious")
-        if pending.roster.states and pending.listed_state_id(self._me) != self._state_id:
-            # With its old state file, this peer may have voted for a pool. A second vote would be equivocation.
-            return Objection(Reason.ROSTER_MISMATCH, "roster: it was signed for another state file of this peer")
-        if not all(map(known.has_struck, must_list - pending.member_set)):
-            return Objection(Reason.ROSTER_MISMATCH, "roster: a member that this peer knew in time is not in it")
-        entries = [entry for entry in map(known.get, pending.members) if entry is not None]
-        if len(entries) < len(pending.members):
+        try:
+            roster_members.check_members(
+                pending, me=self._me, state_id=self._state_id, known=known, must_list=must_list
+            )
+        except roster_members.RecordMissing:
             return None
-        if len(entries) > letters.MAX_MEMBERS and any(map(self._context.needs_relay_to, pending.members)):
+        except RosterMismatch as exc:
+            return Objection(Reason.ROSTER_MISMATCH, str(exc))
+        if len(pending.members) > letters.MAX_MEMBERS and any(map(self._context.needs_relay_to, pending.members)):
             about = f"roster: it has members without a port, and more than {letters.MAX_MEMBERS} members"
             return Objection(Reason.ROSTER_MISMATCH, about)
-        sort_keys = [entry.content.sort_key(entry.signer) for entry in entries]
-        if sort_keys != sorted(sort_keys):
-            return Objection(Reason.ROSTER_MISMATCH, "roster: its members are out of order")
         try:
             self._check_guarantee(pending)
         except ClusterTooSmall as exc:

@@ -9,7 +9,7 @@ from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.events import Outcome, Reason, Rejected
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.messages import Ask, Call, Digest, GetPool, GetRoster, Push, Report
-from p2p_labeldp.protocol.peer import resampling
+from p2p_labeldp.protocol.peer import sealed_labels
 from p2p_labeldp.runtime.codec import Message
 from support.rounds.faulty_peers import Delivery, Scene
 from support.rounds.recorded_round import Kind
@@ -23,14 +23,14 @@ ROUND_REQUESTS = Digest | Push | GetRoster | Ask | Call | GetPool | Report  # ea
 
 def weaken_answer_binding(monkeypatch: pytest.MonkeyPatch, *, omit: Collection[str]) -> None:
     """Switches a defence off: a sealed label is no longer bound to some of ``round``, ``roster`` and ``recipient``."""
-    answer_info = resampling.answer_info
+    answer_info = report.answer_info
 
     def weak_answer_info(round_id: bytes, roster: bytes, recipient: bytes) -> bytes:
         context = {"round": round_id, "roster": roster, "recipient": recipient}
         context |= dict.fromkeys(omit, bytes(32))
         return answer_info(*context.values())
 
-    for module in (resampling, report):
+    for module in (sealed_labels, report):
         monkeypatch.setattr(module, "answer_info", weak_answer_info)
 
 
