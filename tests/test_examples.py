@@ -23,6 +23,7 @@ PROGRAMS = sorted(
     path.relative_to(EXAMPLES).as_posix() for path in EXAMPLES.rglob("*") if path.suffix in (".py", ".sh")
 )
 TESTED_HERE = {"algorithm.py", "compose.sh", "measure.py", "real_round.py", "simulate.py"}
+TESTED_HERE |= {name for name in PROGRAMS if name.startswith("small_round/")}
 
 
 def run_example(name, directory):
@@ -108,6 +109,21 @@ def test_the_real_round_ends_with_a_model_and_leaves_no_key(tmp_path):
         assert words in words_of(process.stdout)
     warnings = re.findall(r"(\w+\.py):\d+: \w+Warning: ([\w ]+)", process.stderr)
     assert warnings == [("real_round.py", "anyone can join this round")]
+    assert files_in(tmp_path) == []
+
+
+@pytest.mark.slow
+@pytest.mark.processes
+def test_the_small_round_tells_the_steps_of_one_process_and_ends_with_a_model(tmp_path):
+    """The round has no seed. Its 20 reports all have one class, and so give no model, in two of a million runs."""
+    process = run_example("small_round/run.py", tmp_path)
+    assert process.stderr == ""
+    assert re.findall(r"^ ?(\d+)\. ", process.stdout, re.MULTILINE) == [str(step) for step in range(1, 12)]
+    learner, peer = re.findall(r"process (\d+),? on port (\d+)", process.stdout)
+    assert learner[0] != peer[0]
+    assert learner[1] != peer[1]
+    assert re.search(r"a model on 20 reports\.\nIt is right for \d+ of 549 other rows", process.stdout)
+    assert max(map(len, process.stdout.splitlines())) <= 80
     assert files_in(tmp_path) == []
 
 

@@ -26,7 +26,7 @@ The other modules have narrower uses:
   single seeds.
 - Rounds for people to read: ``transcript`` writes a round down, and ``transcribed_rounds`` has the eight that are kept.
 - Real I/O: ``socket_round`` uses sockets in one process, ``launched_round`` starts processes, and ``every_engine`` runs
-  the same round on each engine.
+  the same round on each engine. ``small_round`` runs the programs of ``examples/small_round``.
 - Other protocols: ``hand_driven_sum`` is for masked sums, ``hand_driven_sites`` and ``five_sites`` are for studies
   among sites, ``hand_driven_updates`` is for private updates, and ``own_nodes`` is for a user's own protocol.
 - Earlier releases: ``hand_driven_legacy`` has short names for the rule of 0.2.0, and ``stored_rounds`` opens old files.
