@@ -1,7 +1,7 @@
 """Eight small rounds go as their transcripts say, so that every change of the protocol shows in a diff."""
 
 import pytest
-from support.rounds.transcribed_rounds import ARCHITECTURE_PAGE, FOLDER, ROUNDS, curious_learner, path_of, transcribe
+from support.rounds.transcribed_rounds import FOLDER, ROUNDS, curious_learner, path_of, transcribe
 
 from p2p_labeldp.protocol.peer.calls import Calls
 
@@ -23,11 +23,3 @@ def test_every_transcript_belongs_to_a_round():
 def test_a_transcript_shows_a_changed_protocol(monkeypatch):
     monkeypatch.setattr(Calls, "_whom_to_call", lambda self: [one for one in self._roster.members if one != self._me])
     assert transcribe(curious_learner) != recorded(curious_learner)
-
-
-def test_the_architecture_page_shows_the_round_that_fits_on_a_screen():
-    transcript = recorded(curious_learner)
-    rows = transcript.splitlines()
-    assert len(rows) <= 24
-    assert max(map(len, rows)) <= 80
-    assert transcript in ARCHITECTURE_PAGE.read_text(encoding="utf-8"), "run `make generated`"

@@ -4,7 +4,6 @@ The name of a function is that of its file, and its docstring is the file's head
 """
 
 import inspect
-import re
 import textwrap
 from collections.abc import Callable
 from pathlib import Path
@@ -16,7 +15,6 @@ from support.rounds.recorded_round import THE_LEARNER, Kind, Party, crash_at_wri
 from support.rounds.transcript import TranscribedRound
 
 FOLDER = Path(__file__).parents[2] / "protocol" / "transcripts"
-ARCHITECTURE_PAGE = Path(__file__).parents[3] / "docs" / "architecture.md"
 SECRET = 1  # decides the labels, flips and selections
 A, B, C, D = range(4)
 
@@ -120,12 +118,8 @@ def transcribe(play: Callable[[], TranscribedRound]) -> str:
 
 
 def write_all() -> None:
-    """Writes the files, and the copy of the first one that the architecture page shows."""
     for play in ROUNDS:
         path_of(play).write_bytes(transcribe(play).encode())
-    page = ARCHITECTURE_PAGE.read_bytes().decode()
-    page = re.sub(r"(?<=```text\n)# [^`]*", transcribe(curious_learner), page, count=1)
-    ARCHITECTURE_PAGE.write_bytes(page.encode())
 
 
 if __name__ == "__main__":
