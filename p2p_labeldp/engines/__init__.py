@@ -6,6 +6,7 @@ virtual.py          as a deterministic simulation: the sans-I/O state machines o
 link_faults.py      the faults of ``[conditions]``, for that network and for processes
 processes/          with real processes and sockets
 interface.py        the input and the result of the two engines that run real peers
+placement.py        the process ids and addresses in such a result
 failed_rounds.py    tells a round that has failed from one in which the peers chose not to report
 
 ``table`` lists the engines. ``population_source`` and ``peer_source`` run the many rounds that an audit needs, and

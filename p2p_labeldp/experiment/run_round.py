@@ -20,6 +20,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import population, population_pools, table, virtual
 from p2p_labeldp.engines.interface import EngineResult, draw_leaving
 from p2p_labeldp.engines.phase_lengths import Pace
+from p2p_labeldp.engines.placement import Placement
 from p2p_labeldp.engines.processes import fitting
 from p2p_labeldp.events import Committed, Counted, Event, Outcome
 from p2p_labeldp.experiment import central_release, conditions, training
@@ -74,6 +75,7 @@ class RoundResult:
     peer_processes: int | None = None
     pool_sizes: Sequence[int] = ()
     """Size of each cluster's pool on the engine ``population``. The other engines have it in their events."""
+    placement: Placement | None = None
 
     @property
     def events(self) -> Iterable[Event]:
@@ -125,6 +127,7 @@ def play(prepared: PreparedRun, progress: Progress) -> RoundResult:
         counted=played.collected.counted,
         conditions=conditions.effects(prepared, played),
         peer_processes=played.peer_processes,
+        placement=played.placement,
     )
 
 

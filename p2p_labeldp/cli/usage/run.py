@@ -31,7 +31,9 @@ that `p2p-labeldp configs` lists, or the path of a TOML file. The directory of a
 engine. Larger clusters have a smaller delta and need less noise, and --cluster-size chooses their size.
 
 A run on your own table takes its random choices from the operating system, and a bundled data set uses seed 0. A seed
-is for tests: anyone who knows it can compute every flip, so it protects no label.
+is for tests: anyone who knows it can compute every flip, so it protects no label. With a seed, --verbose also follows
+one peer through its round, with its process and the signatures that it checked. The population engine has no peers to
+follow.
 
 By default each peer is a process. `--engine virtual` runs the same peers on a network in memory, and `--engine
 population`, the fastest, computes the round with arrays. The same seed gives the same reports on all three. The

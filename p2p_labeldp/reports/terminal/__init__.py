@@ -1,6 +1,7 @@
 """What commands print. ``layout`` lays it out, and each other module words one answer as sections.
 
 - ``result_table``: a round of labels, with ``privacy_section``, which a planned deployment shares
+- ``followed_peer``: the steps of one peer, for ``run --verbose``
 - ``comparison_table``: ``compare``; ``curves_table``: the same with ``--epsilons``
 - ``answers``: ``account``, ``plan`` and ``audit``
 - ``checks_table``: ``verify``

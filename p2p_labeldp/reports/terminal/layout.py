@@ -45,8 +45,10 @@ _HEIGHT = 25  # nothing depends on it, but Rich would otherwise read LINES
 _SCREEN_ROWS = 20  # of a terminal with 24; the prompt and the last lines of Compose need the others
 TO_COPY = " " * 4  # begins a line of progress that is pasted, and so is never wrapped
 _OPTION = r"""--[a-z][\w-]*(?: (?:'[^']*'|"[^"]*"|[^\s-]\S*))?"""
-_UNBROKEN = re.compile(rf"`[^`]{{1,120}}`|(?:p2p-labeldp(?: \w+){{1,2}} )?{_OPTION}(?: {_OPTION})*|\d (?:%|s\b)")
-"""Words that stay on one line: code in backticks, a row of options with their values, and a number with its unit."""
+_NUMBER = r"\d (?:%|s\b)|\bprocess \d"
+_UNBROKEN = re.compile(rf"`[^`]{{1,120}}`|(?:p2p-labeldp(?: \w+){{1,2}} )?{_OPTION}(?: {_OPTION})*|{_NUMBER}")
+"""Words that stay on one line: code in backticks, a row of options with their values, a number with its unit, and a
+process with its id."""
 
 
 class Tone(Enum):

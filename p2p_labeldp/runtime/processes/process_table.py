@@ -142,6 +142,10 @@ class ProcessTable:
         """Returns the shared numbers of one process."""
         return self.body[number * COLUMNS : (number + 1) * COLUMNS]
 
+    def pids(self) -> tuple[int, ...]:
+        """Returns the id of each row's process."""
+        return tuple(int(pid) for pid in self.body[PID::COLUMNS])
+
     def end(self, number: int, status: int = 0) -> None:
         """Notes that a process no longer holds the clock. A negative ``status`` is the signal that ended it."""
         row = self.row(number)

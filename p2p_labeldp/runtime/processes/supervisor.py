@@ -42,7 +42,8 @@ _early: ContextVar[dict[tuple[str, str], Processes]] = ContextVar("processes tha
 class ProcessOutput:
     """All events of a round, the data that its learner wrote at the end, and the traffic of all its processes.
 
-    ``opened`` is when the round was opened, by the monotonic clock.
+    ``opened`` is when the round was opened, by the monotonic clock. ``pids`` has the id of each process, in the order
+    of the rows of ``process_table``.
     """
 
     facts: list[Event]
@@ -50,6 +51,7 @@ class ProcessOutput:
     opened: float
     messages: int
     bytes: int
+    pids: tuple[int, ...] = ()
 
 
 def conduct(
@@ -111,6 +113,7 @@ def conduct(
         ended = {event.peer for event in events if isinstance(event, Ended)}
         lost = [peer for peer in range(peers) if peer not in ended]
         processes.log_dead_peers(lost, packed)
+        pids = table.pids()
     events += [Ended(peer=peer, outcome=Outcome.FAILED, reason=Reason.CRASHED) for peer in lost]
     traffic = [event for event in events if isinstance(event, Traffic)]
     return ProcessOutput(
@@ -119,6 +122,7 @@ def conduct(
         opened=opening.at,
         messages=sum(event.messages for event in traffic),
         bytes=sum(event.bytes for event in traffic),
+        pids=pids,
     )
 
 
