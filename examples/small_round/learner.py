@@ -9,8 +9,8 @@ The learner knows public features, but no label. It tells the peers the settings
 helps them to agree on who is still there, and trains a model on their reports. The peers check all that it signs, so no
 guarantee depends on this program. docs/reference/protocol.md says what a learner must do for a round to finish.
 
-A learner mostly answers requests. So each step says how it answers from now on, and then waits for the peers. A request
-whose step has not come yet is refused with "not_yet", and its sender repeats it.
+A learner mostly answers requests. So each step says how a kind of request is answered from then on, and waits until the
+peers have got that far. A request whose step has not come yet is refused with "not_yet", and its sender repeats it.
 """
 
 import argparse
@@ -32,10 +32,12 @@ from sklearn.preprocessing import StandardScaler
 from p2p_labeldp.crypto import Keys
 from p2p_labeldp.data import clustering
 from p2p_labeldp.errors import LabelDPError
-from p2p_labeldp.protocol import manifest, messages, pool, report, roster, roster_members
+from p2p_labeldp.protocol import manifest, messages, pool, report, roster_members
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of, contact_of, open_record
 from p2p_labeldp.protocol.learner.pool_choice import best_pool
 from p2p_labeldp.protocol.manifest import OpenedManifest
+from p2p_labeldp.protocol.roster import OpenedRoster, reopen
+from p2p_labeldp.protocol.roster import make as sign_roster
 from p2p_labeldp.runtime.address import Address
 
 Table = npt.NDArray[np.float64]
@@ -55,7 +57,7 @@ NOT_YET = messages.Refusal("not_yet", retry=True)
 class Cluster:
     """What the learner knows of a cluster, in the order in which it finds out."""
 
-    roster: roster.OpenedRoster
+    roster: OpenedRoster
     reaches: dict[int, int] = field(default_factory=dict)  # by place in the roster: whom that member has reached
     pool_bitmap: bytes = b""
     pool_members: set[bytes] = field(default_factory=set)
@@ -74,12 +76,12 @@ class Cluster:
 async def run_round(me: Party, public_features: Table, classes: tuple[str, ...]) -> Pipeline:
     """Runs one round with a peer for each row of ``public_features``, and returns the model."""
     round_keys = Keys(secrets.token_bytes(32))  # labels are sealed for this key, which is forgotten after the round
-    opened, state_ids = publish_manifest(me, public_features, classes, round_keys)
-    records = await collect_records(me, opened, state_ids)
-    clusters = sign_rosters(me, opened, records, state_ids)
-    await fix_pools(me, clusters)
-    collect_votes(me, clusters)
-    examples = await collect_reports(me, opened, clusters, round_keys)
+    opened, state_ids = publish_manifest(me, public_features, classes, round_keys)  # for step 1 of the peers
+    records = await collect_records(me, opened, state_ids)  # for their steps 2 and 3
+    clusters = sign_rosters(me, opened, records, state_ids)  # 4; steps 5 to 8 do not need the learner
+    await choose_pools(me, clusters)  # 9
+    await collect_votes(me, clusters)  # 10
+    examples = await collect_reports(me, opened, clusters, round_keys)  # 11
     return train(examples)
 
 
@@ -114,9 +116,9 @@ def publish_manifest(
 
     @me.answers(messages.GetManifest)
     def hand_out(request: messages.GetManifest, peer: bytes) -> messages.ManifestReply:
-        require(len(request.state) == messages.STATE_BYTES, "malformed")  # an old peer, which cannot vote
+        require(len(request.state) == messages.STATE_BYTES, "malformed")  # the roster needs it
         state_ids[peer] = request.state
-        return messages.ManifestReply(signed_manifest, elapsed=me.now(), fan_out=1)
+        return messages.ManifestReply(signed_manifest, elapsed=me.now(), fan_out=1)  # one gossip partner at a time
 
     # The package's peers ask how to read their values. Ours are plain numbers without names.
     me.answers(messages.GetReading)(lambda _request, _peer: messages.Reading(b""))
@@ -173,10 +175,10 @@ def sign_rosters(
             continue
         members = [record.signer for record in joined]
         states = b"".join(state_ids[member] for member in members)
-        signed, _ = roster.make(
+        signed, _ = sign_roster(
             opened, cluster=number, members=members, states=states, adversary="malicious", keys=me.keys
         )
-        clusters.append(Cluster(roster.reopen(signed, keys=me.keys)))
+        clusters.append(Cluster(reopen(signed, keys=me.keys)))
         reply = messages.RosterReply(signed, records=tuple(record.envelope for record in joined))
         for record in joined:
             replies[record.signer] = reply
@@ -199,10 +201,11 @@ def cluster_of(peer: bytes, named_digest: bytes, clusters: list[Cluster]) -> Clu
     raise Refused("not_in_roster")
 
 
-async def fix_pools(me: Party, clusters: list[Cluster]) -> None:
-    """Step 4. The members call each other, and say who has answered. From that, the learner fixes each *pool*.
+async def choose_pools(me: Party, clusters: list[Cluster]) -> None:
+    """Step 4. The members call each other, and say who has answered. From that, the learner chooses each *pool*.
 
-    A pool ends the calls, so it waits for all. If some stay missing, it takes the pool that gives the most reports.
+    A peer stops calling when it gets a pool, so the replies have none until all members have reached each other. If
+    some stay missing, the learner takes the pool that gives the most reports.
     """
 
     @me.answers(messages.GetPool)
@@ -212,7 +215,7 @@ async def fix_pools(me: Party, clusters: list[Cluster]) -> None:
         return messages.PoolReply(pause=RETRY_SECONDS)
 
     def all_reach_all(cluster: Cluster) -> bool:
-        return list(cluster.reaches.values()) == [pool.everyone(cluster.size)] * cluster.size
+        return all(cluster.reaches.get(place) == pool.everyone(cluster.size) for place in range(cluster.size))
 
     await me.wait_until(lambda: all(map(all_reach_all, clusters)), me.now() + STEP_SECONDS)
     for cluster in clusters:
@@ -223,10 +226,10 @@ async def fix_pools(me: Party, clusters: list[Cluster]) -> None:
             cluster.pool_members = {member for member in places if (choice.members >> places[member]) & 1}
 
 
-def collect_votes(me: Party, clusters: list[Cluster]) -> None:
+async def collect_votes(me: Party, clusters: list[Cluster]) -> None:
     """Step 5. The learner passes on the votes of a majority, which prove to each member that all have the same pool."""
 
-    @me.answers(messages.GetPool)
+    @me.answers(messages.GetPool)  # the peers go on polling, but now they get the pool, and send their vote
     def take_vote(poll: messages.GetPool, peer: bytes) -> messages.PoolReply:
         cluster = cluster_of(peer, poll.roster, clusters)
         require(cluster.pool_bitmap, "no_pool")
@@ -234,6 +237,9 @@ def collect_votes(me: Party, clusters: list[Cluster]) -> None:
             pool.check_senders_endorsement(poll.endorsement, peer, poll.roster, cluster.pool_bitmap, keys=me.keys)
             cluster.votes[peer] = poll.endorsement
         return messages.PoolReply(pause=RETRY_SECONDS, pool=cluster.pool_bitmap, endorsements=cluster.certificate)
+
+    with_pool = [cluster for cluster in clusters if cluster.pool_bitmap]
+    await me.wait_until(lambda: all(cluster.certificate for cluster in with_pool), me.now() + STEP_SECONDS)
 
 
 async def collect_reports(
@@ -248,7 +254,7 @@ async def collect_reports(
         cluster = cluster_of(peer, sent.roster, clusters)
         if not cluster.certificate:
             return NOT_YET
-        first = reports.setdefault(peer, sent)
+        first = reports.setdefault(peer, sent)  # a peer has one try, even if its report is invalid
         require(sent == first, "second_report")  # the same report may come again, if its receipt was lost
         if not sent.sealed:  # the peer abstains
             return messages.Done()

@@ -9,6 +9,8 @@ would average out. The package's peer records each release on disk, and refuses 
 A peer has public features and a private label. It flips the label with a small probability, and reports the flipped
 label of a random member of its cluster. All other steps keep the learner from finding out which member that was, even
 if the learner is malicious, and watches or blocks messages. docs/reference/protocol.md specifies them.
+
+To *open* a manifest or a roster means to verify its signature and to decode it.
 """
 
 import argparse
@@ -45,13 +47,14 @@ async def take_part(
     me: Party, learner: Address, features: tuple[float, ...], label: int, classes: tuple[str, ...], max_epsilon: float
 ) -> None:
     """Takes part in one round. ``label`` is an index into ``classes``. Raises ``Refused`` if the peer has to leave."""
-    state_id = secrets.token_bytes(messages.STATE_BYTES)  # tells this run of the peer from an earlier one
+    # The roster repeats this id. So a peer that kept its keys but lost its memory would notice, and not vote twice.
+    state_id = secrets.token_bytes(messages.STATE_BYTES)
     opened = await fetch_manifest(me, learner, classes, state_id)
     await check_address(me, learner)
     gossip = await join(me, learner, opened, features)
     roster = await get_roster(me, learner, opened, gossip)
     check_roster(me, roster, opened, gossip, state_id, max_epsilon)
-    me.deadline = opened.manifest.limit
+    me.deadline = opened.manifest.limit  # the end of the round
 
     flipped, selected = flip_and_select(label, roster)  # no other step gets the true label
 
@@ -64,14 +67,15 @@ async def take_part(
     calls.cancel()
     await vote(me, learner, roster, pool_bitmap, reach)
 
-    # Only now may anything that the learner can see depend on the selection. The peer reports if the pool is large
-    # enough, if it has reached the whole pool, and if the pool has both the peer itself and the selected member.
+    # The learner can no longer change the pool to probe the selection, so only now may the peer act on it. It reports
+    # if the pool is large enough, if it has reached the whole pool, and if both it and the selected member are in it.
     members = pool.decode_bitmap(pool_bitmap, len(roster.members))
-    place, minimum = roster.places, roster.holding_minimum
+    place = roster.places
+    minimum = roster.holding_minimum  # the smallest pool for which the guarantee was computed
     if pool.may_report(pool=members, reach=reach, me=place[me.id], selected=place[selected], minimum=minimum):
         sealed_report = report.make(features, sealed_labels[selected], roster=roster, keys=me.keys, round_key=round_key)
         await send_report(me, learner, sealed_report)
-    else:  # it abstains with an empty report, because a second selection would not be uniform
+    else:  # It abstains. That can show that it selected a member outside the pool, but it shows no label.
         await me.ask(learner, messages.Report(opened.round_id, roster.digest, sealed=b""), messages.Done)
         print("11. Abstain   This pool does not allow the peer to report.")
 
@@ -80,13 +84,13 @@ async def fetch_manifest(me: Party, learner: Address, classes: tuple[str, ...], 
     """Step 1. The learner signs the public settings of the round, the *manifest*. Its clock becomes the peer's."""
     request = messages.GetManifest(me.address.host, me.address.port, state_id)
     reply = await me.ask(learner, request, messages.ManifestReply)
-    opened = open_manifest(reply.manifest, keys=me.keys, learner=learner.peer_id)  # verifies the signature
+    opened = open_manifest(reply.manifest, keys=me.keys, learner=learner.peer_id)
     manifest = opened.manifest
     me.set_clock(reply.elapsed)
     me.deadline = manifest.deadlines.exchange
     require(manifest.classes == classes, "the round has other classes")
     require(not manifest.is_local, "the round is a simulation, which protects no label")
-    require(not (manifest.masking or manifest.mail or manifest.enrolment_key), "the round needs the package's peer")
+    require(not (manifest.masking or manifest.mail or manifest.enrolment_key), "the round has an optional feature")
     require(me.now() < manifest.newcomers_until, "it is too late to join")
     print(f" 1. Manifest  The settings have the signature of learner {learner.peer_id.hex()[:8]}.")
     return opened
@@ -111,7 +115,7 @@ async def join(me: Party, learner: Address, opened: OpenedManifest, features: tu
     """Step 3. The members of a cluster find each other by gossip, so they notice if the learner leaves one out."""
     cluster = int(opened.clustering.assign(features)[0])  # it depends only on the public features
     gossip = Gossip(me, opened, cluster)  # signs the peer's record, and answers the gossip of others from now on
-    if opened.manifest.quorum:  # this learner expects a number of peers; any other fetches their records itself
+    if opened.manifest.quorum:  # the number of expected peers; without it, the learner asks for the records
         await me.ask(learner, gossip.push((gossip.own_record,)), messages.Done)
     print(f" 3. Join      The peer has signed its record for cluster {cluster}.")
     return gossip
@@ -121,10 +125,11 @@ async def get_roster(me: Party, learner: Address, opened: OpenedManifest, gossip
     """Step 4. The peer gossips until the learner signs the *roster*: the members, and their flip probability."""
     gossiping = me.in_background(gossip.spread(learner))
     reply = await me.ask(learner, messages.GetRoster(opened.round_id, gossip.cluster), messages.RosterReply)
-    roster = open_roster(reply.roster, keys=me.keys, opened=opened, cluster=gossip.cluster)  # verifies the signature
+    roster = open_roster(reply.roster, keys=me.keys, opened=opened, cluster=gossip.cluster)
     met = len(gossip.records) - 1
-    gossip.learn(reply.proofs + reply.records)  # in case gossip was slow
-    witnesses = min(2, len(roster.members) - 1)  # before the deadline, so many must have said whom they know
+    gossip.learn(reply.proofs + reply.records)  # in case gossip was slow, or a member has signed two records
+    # An early roster could leave out members that gossip has not brought yet, so two members first say whom they know.
+    witnesses = min(2, len(roster.members) - 1)
     await me.wait_until(lambda: len(gossip.told_by) >= witnesses, opened.manifest.deadlines.join)
     await me.wait_until(lambda: all(member in gossip.records for member in roster.members), me.deadline)
     gossiping.cancel()
@@ -135,13 +140,15 @@ async def get_roster(me: Party, learner: Address, opened: OpenedManifest, gossip
 def check_roster(
     me: Party, roster: OpenedRoster, opened: OpenedManifest, gossip: Gossip, state_id: bytes, max_epsilon: float
 ) -> None:
-    """Step 5. The learner has chosen all of the roster, so the peer checks it while its label is still free."""
+    """Step 5. The learner has chosen all of the roster, so the peer checks it before it uses its label."""
     size = len(roster.members)
     require(roster.adversary == "malicious", "the roster trusts the learner")
     must_list = gossip.known_in_time()
     roster_members.check_members(roster, me=me.id, state_id=state_id, known=gossip.records, must_list=must_list)
-    check_guarantee(roster.roster, size, opened)  # computes again what the manifest promises
-    is_private = fits(size, roster.holding_minimum, roster.flip_probability, max_epsilon, 2, Rule.MALICIOUS)
+    check_guarantee(roster.roster, size, opened)  # the roster must give the epsilon that the manifest promises
+    # The learner has chosen that promise too, so the peer also has a limit of its own.
+    flips = roster.flip_probability
+    is_private = fits(size, roster.holding_minimum, flips, max_epsilon, num_classes=2, rule=Rule.MALICIOUS)
     require(is_private, f"the roster flips too few labels for an epsilon of {max_epsilon:g}")
     print(f" 5. Check     The learner signed it, and it gives epsilon {max_epsilon:g} at delta {roster.delta:.2g}.")
 
@@ -164,6 +171,7 @@ def answer_calls(me: Party, roster: OpenedRoster, records: Records, flipped: int
 
     A label is *sealed*, or encrypted for the learner, so that the caller cannot read it. The channel encrypts it again
     for the caller, so that the learner cannot read it on the network, where it would see whose label it is.
+    A dummy call (step 8) gets a sealed 0, so that a member that follows the protocol holds only one real label.
     """
     flipped_byte = np.array([flipped], np.uint8)
 
@@ -172,7 +180,7 @@ def answer_calls(me: Party, roster: OpenedRoster, records: Records, flipped: int
         if refusal := roster_members.refusal_unless_member(roster, caller, call.roster):
             return refusal
         channel = Channel(keys=me.keys, roster=roster, other=caller, public=records[caller].content.sealing_key)
-        label = label_for_call(flipped_byte, wanted=channel.open_call(call))  # a dummy gets 0, for the same work
+        label = label_for_call(flipped_byte, wanted=channel.open_call(call))
         return channel.reply(seal_label(label, caller, roster=roster, keys=me.keys, round_key=round_key))
 
     print(" 7. Answer    It answers the signed calls of members with sealed labels.")
@@ -228,12 +236,12 @@ async def get_pool(
 async def vote(me: Party, learner: Address, roster: OpenedRoster, pool_bitmap: bytes, reach: int) -> None:
     """Step 10. The peer votes for its pool, and waits for a *certificate*: the votes of a majority for that pool.
 
-    A learner could give most peers a pool without Alice, and a few a pool with her. The first reports would show it the
-    other labels, which are all that hides hers in the second. But each member votes only once, and any two majorities
-    share a member, so only one pool can get a certificate.
+    Without the vote, the learner could give most peers a pool without Alice, and a few peers a pool with her. The large
+    group would then reveal the other members' labels, which are all that hides Alice's in the reports of the small one.
+    But each member votes only once, and any two majorities share a member, so only one pool can get a certificate.
     """
-    own_vote = pool.endorse(roster.digest, pool_bitmap, keys=me.keys)
-    request = messages.GetPool(roster.digest, pool.bitmap(reach, len(roster.members)), own_vote)
+    own_vote = pool.endorse(roster.digest, pool_bitmap, keys=me.keys)  # messages call a vote an endorsement
+    request = messages.GetPool(roster.digest, pool.bitmap(reach, len(roster.members)), own_vote)  # as in step 9
     reply = messages.PoolReply(pause=0)
     while not pool.is_certificate(reply.endorsements, roster, pool_bitmap, keys=me.keys):
         await asyncio.sleep(max(reply.pause, RETRY_SECONDS))

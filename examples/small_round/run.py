@@ -12,6 +12,7 @@ import os
 import pickle
 import subprocess
 import sys
+import time
 from contextlib import ExitStack
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -34,31 +35,31 @@ def main(folder: Path, running: ExitStack) -> None:
     rows = np.concatenate([np.flatnonzero(labels == label)[:PEERS_PER_CLASS] for label in (0, 1)])
 
     np.savetxt(folder / "features.csv", features[rows], delimiter=",")
-    learner = start(running, "learner.py", folder / "features.csv", "--out", folder / "model.pickle")
+    learner = start(
+        running, "learner.py", folder / "features.csv", "--out", folder / "model.pickle", output=subprocess.PIPE
+    )
     address = Address.parse(next_line(learner).split()[-1])
     print(f"The learner {address.peer_id.hex()[:8]} is process {learner.pid}, on port {address.port}.")
 
+    print(f"{len(rows)} peers start, each in a process of its own. This is the round of the first:\n", flush=True)
     peers = []
     for row in rows:
         example_file = folder / f"{row}.json"
         example_file.write_text(json.dumps({"features": features[row].tolist(), "label": CLASSES[labels[row]]}))
-        peers.append(start(running, "peer.py", example_file, "--learner", address))
-    print(f"{len(peers)} peers start, each in a process of its own. This is the round of the first:\n", flush=True)
-    tell_round_of(peers[0])
-    for peer in peers:
-        if peer.wait() != 0:
-            sys.exit(f"Process {peer.pid}, a peer, has failed.")
+        output = None if row == rows[0] else subprocess.DEVNULL  # only the first one prints to the terminal
+        peers.append(start(running, "peer.py", example_file, "--learner", address, output=output))
+    wait_for(peers, learner)
 
     print(f"\n{next_line(learner)}")
     judge(folder / "model.pickle", np.delete(features, rows, axis=0), np.delete(labels, rows))
 
 
-def start(running: ExitStack, program: str, *arguments: object) -> Process:
+def start(running: ExitStack, program: str, *arguments: object, output: int | None) -> Process:
     """Starts a party, which is ended when ``running`` closes. Its errors go to the terminal."""
     command = [sys.executable, "-u", str(HERE / program), *map(str, arguments), "--classes", ",".join(CLASSES)]
     environment = os.environ | {"OPENBLAS_NUM_THREADS": "1"}  # otherwise each process starts a thread for each core
     # In a session of its own, a party does not get Ctrl-C, at which each would print a traceback.
-    process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=environment, start_new_session=True)  # noqa: S603
+    process = subprocess.Popen(command, stdout=output, text=True, env=environment, start_new_session=True)  # noqa: S603
     running.enter_context(process)
     running.callback(process.kill)
     return process
@@ -73,10 +74,13 @@ def next_line(learner: Process) -> str:
     return line.strip()
 
 
-def tell_round_of(peer: Process) -> None:
-    assert peer.stdout is not None
-    for line in peer.stdout:
-        print(line, end="", flush=True)
+def wait_for(peers: list[Process], learner: Process) -> None:
+    """Waits until all peers have ended. It stops at the first failure, because the others would wait for minutes."""
+    while not all(peer.poll() == 0 for peer in peers):
+        for party in (*peers, learner):
+            if party.poll() not in (None, 0):
+                sys.exit(f"Process {party.pid} has failed, so the round ends.")
+        time.sleep(0.2)
 
 
 def judge(model_file: Path, features: npt.NDArray[np.float64], labels: npt.NDArray[np.int64]) -> None:

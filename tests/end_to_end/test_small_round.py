@@ -205,9 +205,8 @@ async def test_a_peer_refuses_fewer_flips_than_the_manifest_promises(small, monk
 
 @pytest.mark.slow
 @on_own_clock
-async def test_a_peer_refuses_a_roster_for_another_run_of_itself(small, monkeypatch):
-    make = roster.make
-    monkeypatch.setattr(roster, "make", lambda *given, states, **more: make(*given, states=bytes(len(states)), **more))
+async def test_a_peer_refuses_a_roster_for_another_run_of_itself(small):
+    small.learner.sign_roster = lambda *given, states, **more: roster.make(*given, states=bytes(len(states)), **more)
     _, outcomes = await small_with_small(small)
     assert small.spent == []
     assert all(isinstance(outcome, RosterMismatch) for outcome in outcomes)
