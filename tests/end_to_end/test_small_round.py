@@ -179,7 +179,7 @@ async def test_the_others_agree_on_a_pool_without_a_member_that_refuses_its_rost
 async def test_a_peer_refuses_fewer_flips_than_its_own_limit_needs(small, is_checked):
     small.learner.EPSILON = 2.0
     if not is_checked:
-        small.peer.fits = lambda *_: True
+        small.peer.fits = lambda *_, **__: True
     _, outcomes = await small_with_small(small)
     assert len(small.spent) == (0 if is_checked else 6)
     assert all("flips too few labels for an epsilon of 1" in str(outcome) for outcome in outcomes) == is_checked
