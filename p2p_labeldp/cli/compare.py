@@ -115,17 +115,17 @@ def _say_if_clusters_are_larger(source: data_source.Subject, data_dir: str | Non
 def _save_curves(curves: comparing.Curves, directory: run_directory.RunDirectory) -> bool:
     """Writes the table and the figure, each completely or not at all. Returns whether the figure could be drawn."""
     directory.write_files({TABLE: table_of(curves)})
-    picture = b""
+    figures = []
     with plots.warning_of_failure(f"but {TABLE} has its numbers"):
-        picture = plots.as_png(curves.figure(), dpi=plots.DPI)
-    if picture:
-        directory.write_files({FIGURE: picture})
-    return bool(picture)
+        figures = plots.save(curves.figure(), directory.path / FIGURE, without="pdf")
+    return bool(figures)
 
 
 def table_of(curves: comparing.Curves) -> str:
     """Returns a line of CSV for each point. The file may be passed on alone, so it says what its scores rest on."""
-    about = {"data": curves.data, "trials": curves.comparisons[0].trials, "scores_from": "true labels, not private"}
+    first = curves.comparisons[0]
+    source = "true labels, not private"
+    about = {"data": curves.data, "trials": first.trials, "scores_from": source, "auc_trials": first.auc_trials}
     return as_csv([asdict(point) | about for point in curves.points])
 
 
@@ -136,7 +136,7 @@ def _show_curves(options: CompareOptions, curves: comparing.Curves, *, has_figur
         files = layout.TextSection("Next", ["Add --out DIR to save the figure, and all means with their intervals."])
     elif has_figure:
         figure = Path(options.out, FIGURE)
-        files = layout.TextSection("Saved", [f"{figure}, and all means with their intervals in {TABLE}."])
+        files = layout.TextSection("Saved", [f"{figure} and .svg; {TABLE} has all means and intervals."])
     else:
         files = layout.TextSection("Saved", [f"{Path(options.out, TABLE)} has the numbers."])
     if not options.as_json:

@@ -4,6 +4,7 @@
 - ``html``: the report page of one or several runs
 - ``dashboard``: the live page of a running round
 - ``plots``: figures for papers
+- ``compared_scores``: which scores a comparison shows, and how many trials each mean has
 - ``curve_lines``, ``curves_plot``: the lines of a comparison at several epsilons, and their figure
 - ``sweep_answer``, ``sweep_plot``: the printed means and advice of a sweep, and its figure
 - ``adversary_view``: what a party, or a coalition, saw of a round

@@ -17,8 +17,6 @@ BEST_FLIPPING = "uniform_rr_best_fit"
 BEST_FIT = ", best fit"
 """The end of that line's name, if flipping alone has got the strong fits."""
 NO_PRIVACY = "none"
-CONSTANT = "majority"
-METRIC_NAMES = {"accuracy": "accuracy", "auc": "AUC"}
 _LONGEST_NAME = 24
 
 

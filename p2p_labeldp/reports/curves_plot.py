@@ -12,9 +12,11 @@ from typing import Any
 import numpy as np
 
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.reports import curve_lines, plots
-from p2p_labeldp.reports.curve_lines import BEST_FLIPPING, CONSTANT, METRIC_NAMES, NO_PRIVACY, Line, Record
+from p2p_labeldp.reports import compared_scores, curve_lines, plots
+from p2p_labeldp.reports.compared_scores import CONSTANT
+from p2p_labeldp.reports.curve_lines import BEST_FLIPPING, NO_PRIVACY, Line, Record
 from p2p_labeldp.reports.terminal.comparison_table import WITHOUT_STRONG_FIT
+from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.user_io.wording import rounded_up
 
 _STYLE = plots.STYLE | {"font.size": 10}
@@ -25,9 +27,14 @@ _LINES: dict[str, dict[str, Any]] = {
     "dp_sgd": {"color": plots.DP_SGD, "marker": "D", "linewidth": 1.1, "markersize": 3.5, "zorder": 2},
 }
 _OTHER_LINE: dict[str, Any] = {"color": "tab:blue", "marker": "o", "linewidth": 1.1, "markersize": 4, "zorder": 3}
-_REFERENCES = {NO_PRIVACY: ("without privacy", ":"), CONSTANT: ("best constant", "-.")}
 _AS_TYPED: dict[str, Any] = {"parse_math": False, "usetex": False}  # names of files and classes are no formulas
-_COLUMNS = {"": 0.055, "the same ε holds against": 0.28, "at δ": 0.59, "sees labels": 0.72, "local ε": 0.85}
+_COLUMNS = {
+    "": 0.055,
+    "the same ε holds against": 0.27,
+    "at δ": 0.575,
+    "sees labels": 0.695,
+    "local ε (against all)": 0.82,
+}
 """The headings of the table of guarantees, with the place of each column as a share of the width."""
 _ROWS_OF_PANELS = 20  # their height, in rows of that table
 _MOST_TICKS = 9
@@ -37,13 +44,13 @@ _NOTE_WIDTH = 130  # letters
 
 
 def figure(record: Record) -> Any:
-    """Returns a Matplotlib figure of the accuracy, with the AUC beside it if the verdict judges by that."""
+    """Returns a Matplotlib figure of the leading score, with the other one beside it unless that would mislead."""
     with plots.new_figure(_SIZE, _STYLE) as made:
-        _fill(made, record, list(dict.fromkeys(("accuracy", record["metric"]))))
+        _fill(made, record, compared_scores.drawn(record["comparisons"][0]))
     return made
 
 
-def panel(record: Record, metric: str, *, axes: Any = None) -> Any:
+def panel(record: Record, metric: Score, *, axes: Any = None) -> Any:
     """Draws one score, and returns the axes. The default axes are those of a new figure of ``pyplot``."""
     if axes is None:
         with plots.new_pyplot_figure(_STYLE, figsize=_SIZE, layout="constrained") as made:
@@ -59,10 +66,10 @@ def panel(record: Record, metric: str, *, axes: Any = None) -> Any:
     return axes
 
 
-def _fill(made: Any, record: Record, metrics: Sequence[str]) -> list[Any]:
+def _fill(made: Any, record: Record, metrics: Sequence[Score]) -> list[Any]:
     """Draws a panel for each score, and the guarantees below them. Returns the panels."""
     lines = curve_lines.drawn_lines(record)
-    notes = textwrap.wrap(" ".join(_notes(record, lines)), _NOTE_WIDTH)
+    notes = textwrap.wrap(" ".join(_notes(record, lines, metrics)), _NOTE_WIDTH)
     rows = 1.4 + len(lines) + 0.75 * len(notes)
     share = rows / (_ROWS_OF_PANELS + rows)
     made.get_layout_engine().set(w_pad=0.12, h_pad=0.06, rect=(0, share, 1, 1 - share))
@@ -87,10 +94,10 @@ def _title(record: Record) -> str:
     return f"{record['data']}: {first['trained_on']:,} peers, {len(first['classes'])} classes"
 
 
-def _draw_scores(axes: Any, record: Record, lines: Sequence[Line], metric: str) -> list[Any]:
+def _draw_scores(axes: Any, record: Record, lines: Sequence[Line], metric: Score) -> list[Any]:
     """Draws the lines and the two references. Returns the handle of each line, for a legend."""
     epsilons = record["epsilons"]
-    axes.set(xscale="log", xlabel="ε (a smaller value is more private)", ylabel=f"held-out {METRIC_NAMES[metric]}")
+    axes.set(xscale="log", xlabel="ε (smaller is more private)", ylabel=_axis_label(record, metric))
     handles = []
     for number, line in enumerate(lines):
         by_epsilon = {point["epsilon"]: point for point in line.points}
@@ -111,6 +118,14 @@ def _draw_scores(axes: Any, record: Record, lines: Sequence[Line], metric: str) 
     return handles
 
 
+def _axis_label(record: Record, metric: Score) -> str:
+    """Names a score. Only ``panel`` can be asked for an accuracy that misleads."""
+    label = f"held-out {metric.printed}"
+    if metric is Score.ACCURACY and compared_scores.has_misleading_accuracy(record["comparisons"][0]):
+        return f"{label}\n(lowered by flagging rare cases; judge by the AUC)"
+    return label
+
+
 def _style(line: Line) -> dict[str, Any]:
     """Returns the look of a line. It is dashed if somebody sees the true labels."""
     return _LINES.get(line.key, _OTHER_LINE) | {"linestyle": "-" if line.trusted == "nobody" else "--"}
@@ -124,12 +139,13 @@ def shift(axes: Any, artists: Sequence[Any], *, points: float) -> None:
         artist.set_transform(axes.transData + ScaledTranslation(points / 72, 0, axes.figure.dpi_scale_trans))
 
 
-def _draw_references(axes: Any, record: Record, metric: str) -> None:
-    """Draws the model without privacy and the best constant. The upper one is named above, and the other below."""
-    scores = {key: curve_lines.reference(record, key, metric) for key in _REFERENCES}
+def _draw_references(axes: Any, record: Record, metric: Score) -> None:
+    """Draws the model without privacy and one that knows nothing. The upper one is named above, the other below."""
+    references = {NO_PRIVACY: ("without privacy", ":"), CONSTANT: (metric.baseline_name, "-.")}
+    scores = {key: curve_lines.reference(record, key, metric) for key in references}
     upper = max(scores, key=scores.__getitem__)
     ground = {"facecolor": axes.get_facecolor(), "edgecolor": "none", "alpha": 0.8, "pad": 0.5}  # bars can cross a name
-    for key, (name, dashes) in _REFERENCES.items():
+    for key, (name, dashes) in references.items():
         axes.axhline(scores[key], color=plots.LOCAL, linestyle=dashes, linewidth=1, zorder=1, label=name)
         # Curves rise, so the upper left and the lower right corner are free.
         x, ha, va, away = (0.01, "left", "bottom", 3) if key == upper else (0.99, "right", "top", -3)
@@ -173,27 +189,28 @@ def _delta(line: Line) -> str:
 
 def _local_epsilon(line: Line) -> str:
     if all(point["local_epsilon"] <= point["epsilon"] for point in line.points):
-        return "ε"
+        return "the same ε"
     if math.isinf(line.local_epsilons[1]):
-        return "none"
+        return "no guarantee"
     return " to ".join(dict.fromkeys(f"{float(rounded_up(value)):g}" for value in line.local_epsilons))
 
 
-def _notes(record: Record, lines: Sequence[Line]) -> list[str]:
-    """Returns what a reader must know who has only the figure."""
-    trials = record["comparisons"][0]["trials"]
+def _notes(record: Record, lines: Sequence[Line], metrics: Sequence[Score]) -> list[str]:
+    """Returns what the numbers rest on, for a reader who has only the figure."""
+    trials = {metric.printed: compared_scores.trials_behind(record["comparisons"][0], metric) for metric in metrics}
+    counts = set(trials.values())
+    behind = counts.pop() if len(counts) == 1 else " and ".join(f"{count} ({name})" for name, count in trials.items())
     notes = [
-        f"Means of {trials} trials with approximate {100 * record['confidence']:.0f} % intervals.",
+        f"Means of {behind} with approximate {100 * record['confidence']:.0f} % intervals.",
         "They use the true labels, so they are not private.",
-        "The local ε holds whatever all others do.",
         curve_lines.about_learner(record),
         "Only DP-SGD also protects the features.",
     ]
     if not record["has_strong_fit"]:
         return [*notes, WITHOUT_STRONG_FIT]
-    notes.append("Flipping alone is randomized response; its fit is chosen on the held-out rows")
+    notes.append("The best fit is chosen on the held-out rows")
     flipping = next(line for line in lines if line.key == BEST_FLIPPING)
-    metric = record["metric"]
+    metric = metrics[0]
     passes = max(point[metric] for point in flipping.points) > curve_lines.reference(record, NO_PRIVACY, metric)
-    notes[-1] += ", so it can pass the single fit without privacy." if passes else "."
+    notes[-1] += ", so it can pass the dotted line." if passes else "."
     return notes

@@ -60,7 +60,7 @@ def test_json_has_the_same_numbers(people, capsys):
     assert (record["trials"], record["seed"], record["epsilon"]) == (2, 5, 1.0)
     table = [line.strip() for line in out.splitlines()]
     for row in record["rows"]:
-        name = name_of(row)
+        name = "best constant" if row["key"] == "majority" else name_of(row)
         numbers, *trust = [line for line in table if line.startswith(f"{name}  ")]
         assert f"{row['accuracy']:.3f}" in numbers
         assert f"{row['low']:.3f} to {row['high']:.3f}" in numbers

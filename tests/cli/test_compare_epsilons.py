@@ -32,7 +32,8 @@ def test_the_files_have_the_numbers_of_an_answer_that_fits_the_screen(monkeypatc
     assert main(f"{QUICK} --epsilons 2,0.5 --out curves".split()) == 0
     assert screen.rows <= 22
     assert max(map(len, screen.lines)) <= 80
-    assert sorted(os.listdir("curves")) == ["compare.csv", "compare.png"]
+    assert sorted(os.listdir("curves")) == ["compare.csv", "compare.png", "compare.svg"]
+    assert "best constant</text>" in Path("curves/compare.svg").read_text(encoding="utf-8")
     assert Path("curves/compare.png").read_bytes().startswith(b"\x89PNG")
     with open("curves/compare.csv", encoding="utf-8", newline="") as file:
         rows = [row for row in csv.DictReader(file) if row["key"] == "uniform_rr_best_fit"]

@@ -9,11 +9,12 @@ from p2p_labeldp.api.comparing.row import READS, Comparison
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.learning import convergence
-from p2p_labeldp.reports import curves_plot
+from p2p_labeldp.reports import compared_scores, curves_plot
 from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.terminal import curves_table, layout
+from p2p_labeldp.results.leading_score import Score
 
-_NEXT = layout.TextSection("Next", ["plot() draws the accuracy, figure() all scores, and frame() has all mechanisms."])
+_NEXT = layout.TextSection("Next", ["figure() draws these scores, plot() one of your choice, and frame() has all."])
 _WIDTH = 80
 
 
@@ -63,7 +64,7 @@ class CurvePoint:
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class Curves(Tabular):
-    """Result of ``compare`` with ``epsilons``. ``plot()`` draws it, and ``frame()`` has a row for each point.
+    """Result of ``compare`` with ``epsilons``. ``figure()`` draws it, and ``frame()`` has a row for each point.
 
     Args:
         points: One for each epsilon and mechanism, the smallest epsilon first.
@@ -95,8 +96,8 @@ class Curves(Tabular):
 
     @property
     def metric(self) -> str:
-        """The score by which the verdict judges: ``auc`` if there are two classes, and otherwise ``accuracy``."""
-        return "accuracy" if self.points[0].auc is None else "auc"
+        """The score by which the verdict judges, ``auc`` or ``accuracy``. It is the same as in ``run``."""
+        return compared_scores.leading(row.plain(self.comparisons[0])).value
 
     @property
     def unconverged(self) -> str:
@@ -115,14 +116,17 @@ class Curves(Tabular):
         Raises:
             ConfigurationError: The data do not have this score.
         """
-        possible = dict.fromkeys(("accuracy", self.metric))
+        possible = ("accuracy",) if self.points[0].auc is None else ("accuracy", "auc")
         if metric not in possible:
             problem = f"{metric!r} given; these data have {' and '.join(map(repr, possible))}"
             raise ConfigurationError(problem, field="metric")
-        return curves_plot.panel(plain(self), metric, axes=ax)
+        return curves_plot.panel(plain(self), Score(metric), axes=ax)
 
     def figure(self) -> Any:
-        """Returns the Matplotlib figure that the command saves. With two classes it has the accuracy and the AUC."""
+        """Returns the Matplotlib figure that the command saves, which begins with ``metric``.
+
+        Two classes have the other score beside it, unless that is the accuracy of a model that flags rare cases.
+        """
         return curves_plot.figure(plain(self))
 
     def _rows(self) -> list[dict[str, Any]]:

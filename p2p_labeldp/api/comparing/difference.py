@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from statistics import fmean
 
 from p2p_labeldp.api.comparing.confidence_interval import CONFIDENCE, half_width
+from p2p_labeldp.results.leading_score import Score
 
 _EQUAL = 1e-12  # differences that are closer than this differ only by rounding
 _NO_WINNER = "Neither resampling nor flipping alone is shown to be better"
@@ -27,7 +28,7 @@ class PairedDifference:
     the allowance for rows that trials share also widens the mechanisms' noise, which they do not share.
 
     Args:
-        metric: ``auc`` if the comparison has an AUC, otherwise ``accuracy``.
+        metric: ``auc`` or ``accuracy``: the score by which ``run`` judges a model of these data.
         mean: Mean of the differences. It is positive if resampling did better.
         low: Lower end of the interval; -1 if the trials all gave the same difference, and so do not show the noise.
         high: Upper end; 1 in that case.
@@ -62,8 +63,7 @@ def paired(
     mean = fmean(differences)
     low = -1.0
     high = 1.0
-    metric_name = "AUC" if metric == "auc" else "accuracy"
-    figures = f"Mean {metric_name} of resampling minus that of flipping alone: {mean:+.3f}"
+    figures = f"Mean {Score(metric).printed} of resampling minus that of flipping alone: {mean:+.3f}"
     if max(differences) - min(differences) < _EQUAL:
         conclusion = f"{_NO_WINNER}: all trials gave the same difference, so the noise is unknown."
     else:

@@ -18,6 +18,7 @@ from p2p_labeldp import experiment, randomness
 from p2p_labeldp.api.comparing import flip_likelihood, methods
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.sections import LearnerMethod
+from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.datasets.split import Split, constant_accuracy, require_held_out
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
@@ -35,7 +36,7 @@ _TRAINER = 1
 """Index of DP-SGD's generator in the curator's random stream, so that it shares no values with other mechanisms."""
 
 
-class Score(NamedTuple):
+class TrialScores(NamedTuple):
     """Result of one mechanism in one trial, with the guarantee of the worst cluster. The default is no privacy."""
 
     accuracy: float
@@ -68,14 +69,15 @@ class Trial(NamedTuple):
     those of randomized response with each fit of ``flip_likelihood``.
     """
 
-    scores: dict[str, Score]
-    alternatives: dict[str, list[Score]]
-    strong_flipping: list[Score]
+    scores: dict[str, TrialScores]
+    alternatives: dict[str, list[TrialScores]]
+    strong_flipping: list[TrialScores]
     refusals: dict[str, str]
     sizes: list[int]
     trained_on: int
     held_out: int
     classes: tuple[str, ...]
+    is_built_in: bool
 
 
 def run(
@@ -96,18 +98,20 @@ def run(
     return results
 
 
-def _score_baselines(trial: PreparedRun) -> dict[str, Score]:
+def _score_baselines(trial: PreparedRun) -> dict[str, TrialScores]:
     """Scores the model that is trained on the true labels, and the best constant."""
     split = trial.split
     with convergence.watched() as fits:
         non_private = training.non_private_scores(trial, _score_model)
     return {
         no_privacy.KIND.key: non_private._replace(converged=fits.converged),
-        methods.MAJORITY.key: Score(constant_accuracy(split.test_labels), 0.5 if _has_auc(split) else None),
+        methods.MAJORITY.key: TrialScores(
+            constant_accuracy(split.test_labels), 0.5 if training.has_auc(split) else None
+        ),
     }
 
 
-def _score_mechanisms(trial: PreparedRun, own: Sequence[Kind], baselines: dict[str, Score]) -> Trial:
+def _score_mechanisms(trial: PreparedRun, own: Sequence[Kind], baselines: dict[str, TrialScores]) -> Trial:
     split = trial.split
     classes = len(split.label_space)
     sizes = trial.sizes.tolist()
@@ -115,7 +119,7 @@ def _score_mechanisms(trial: PreparedRun, own: Sequence[Kind], baselines: dict[s
     guarantees = round_guarantees.of_clusters(result.rosters, trial.config, classes)
     scores = {kinds.RESAMPLING: _score(trial, partial(training.fit, trial, result.noisy), guarantees), **baselines}
     refusals = {}
-    alternatives: dict[str, list[Score]] = {}
+    alternatives: dict[str, list[TrialScores]] = {}
     strong_flipping = []
     remaining_kinds = [kind for kind in (*own, *kinds.table().values()) if kind.key not in scores]
     for kind in remaining_kinds:
@@ -142,9 +146,9 @@ def _score_mechanisms(trial: PreparedRun, own: Sequence[Kind], baselines: dict[s
             strong_flipping = _score_strong_flipping(released, noisy)
     trained_on = len(split.train_labels)
     held_out = len(split.test_labels)
-    return Trial(
-        scores, alternatives, strong_flipping, refusals, sizes, trained_on, held_out, split.label_space.classes
-    )
+    names = split.label_space.classes
+    is_built_in = split.name != user_tables.NAME
+    return Trial(scores, alternatives, strong_flipping, refusals, sizes, trained_on, held_out, names, is_built_in)
 
 
 def _other_methods(trial: PreparedRun, kind: Kind) -> list[LearnerMethod]:
@@ -155,7 +159,7 @@ def _other_methods(trial: PreparedRun, kind: Kind) -> list[LearnerMethod]:
     return ["means", "risk"] if kind.key == uniform_rr.KIND.key else ["means"]
 
 
-def _score_strong_flipping(flipping: PreparedRun, noisy: NoisyReports) -> list[Score]:
+def _score_strong_flipping(flipping: PreparedRun, noisy: NoisyReports) -> list[TrialScores]:
     """Scores the fits of ``flip_likelihood``; none if the user has asked for another model or a simpler method."""
     learner = flipping.config.learner
     if learner.model != erm.CORRECTED or learner.method not in (None, "risk"):
@@ -166,7 +170,9 @@ def _score_strong_flipping(flipping: PreparedRun, noisy: NoisyReports) -> list[S
     return [_score_outputs(probabilities, split) for probabilities in fits]
 
 
-def run_dp_sgd(data: TrialData, config: Config, trainers: Sequence[tuple[DPSGD, float]], number: int) -> list[Score]:
+def run_dp_sgd(
+    data: TrialData, config: Config, trainers: Sequence[tuple[DPSGD, float]], number: int
+) -> list[TrialScores]:
     """Runs one trial of DP-SGD for each trainer, which is given with its delta.
 
     The data are read again, because those of all trials may not fit into memory.
@@ -181,18 +187,15 @@ def run_dp_sgd(data: TrialData, config: Config, trainers: Sequence[tuple[DPSGD, 
     return scores
 
 
-def _score_outputs(outputs: Floats, split: Split) -> Score:
+def _score_outputs(outputs: Floats, split: Split) -> TrialScores:
     """Scores the logits or probabilities of the held-out rows, shape (m, K)."""
     accuracy = float(np.mean(outputs.argmax(axis=1) == split.test_labels))
-    auc = risk_figures.auc(outputs[:, 1] - outputs[:, 0], split.test_labels == 1) if _has_auc(split) else None
-    return Score(accuracy, auc)
+    if not training.has_auc(split):
+        return TrialScores(accuracy, None)
+    return TrialScores(accuracy, risk_figures.auc(outputs[:, 1] - outputs[:, 0], split.test_labels == 1))
 
 
-def _has_auc(split: Split) -> bool:
-    return len(split.label_space) == 2 and bool(np.ptp(split.test_labels))
-
-
-def _score(prepared: PreparedRun, fit: Callable[[], Any], guarantees: Sequence[ClusterResult] = ()) -> Score:
+def _score(prepared: PreparedRun, fit: Callable[[], Any], guarantees: Sequence[ClusterResult] = ()) -> TrialScores:
     with convergence.watched() as fits:
         model = fit()
     if model is None:
@@ -204,15 +207,12 @@ def _score(prepared: PreparedRun, fit: Callable[[], Any], guarantees: Sequence[C
     return _score_model(prepared.split, model)._replace(converged=fits.converged, **worst_guarantee(guarantees))
 
 
-def _score_model(split: Split, model: Any) -> Score:
-    auc = None
-    if _has_auc(split):
-        auc = risk_figures.auc(training.scores(model, split.test_features), split.test_labels == 1)
+def _score_model(split: Split, model: Any) -> TrialScores:
     accuracy = erm.accuracy(model, split.test_features, split.test_labels)
-    return Score(accuracy, auc, method=training.identify_method(model))
+    return TrialScores(accuracy, training.held_out_auc(split, model), method=training.identify_method(model))
 
 
-def worst_guarantee(guarantees: Sequence[ClusterResult | Score]) -> dict[str, Any]:
+def worst_guarantee(guarantees: Sequence[ClusterResult | TrialScores]) -> dict[str, Any]:
     """Returns the largest ``epsilon``, ``delta`` and ``local_epsilon``; nothing if there are no guarantees."""
     names = ("epsilon", "delta", "local_epsilon") if guarantees else ()
     return {name: max(getattr(guarantee, name) for guarantee in guarantees) for name in names}

@@ -87,6 +87,7 @@ class Comparison(Tabular):
         model: Name of the model that is trained on released labels.
         left_out: Mechanisms that cannot run on these data, each with the reason.
         against_flipping: How much better resampling did than the best fit of randomized response, with an interval.
+        auc_trials: Number of trials behind each AUC, whose held-out rows had both classes; None without an AUC.
 
     Example:
         >>> from p2p_labeldp import compare
@@ -106,6 +107,7 @@ class Comparison(Tabular):
     model: str
     left_out: tuple[str, ...] = ()
     against_flipping: PairedDifference | None = None
+    auc_trials: int | None = None
 
     @property
     def unconverged(self) -> str:

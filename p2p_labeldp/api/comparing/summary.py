@@ -8,13 +8,14 @@ from statistics import fmean
 from p2p_labeldp.api.comparing import methods
 from p2p_labeldp.api.comparing.confidence_interval import interval
 from p2p_labeldp.api.comparing.difference import PairedDifference, paired
-from p2p_labeldp.api.comparing.one_trial import Score, Trial, worst_guarantee
+from p2p_labeldp.api.comparing.one_trial import Trial, TrialScores, worst_guarantee
 from p2p_labeldp.api.comparing.row import Compared, Comparison
 from p2p_labeldp.config import Config, Mechanism
 from p2p_labeldp.mechanisms import kinds, uniform_rr
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.reports import explanations
 from p2p_labeldp.reports.terminal.comparison_table import WITHOUT_STRONG_FIT
+from p2p_labeldp.results.leading_score import leading_score
 
 
 def comparison_of(trials: Sequence[Trial], config: Config, own: Sequence[Kind], *, seed: int | None) -> Comparison:
@@ -36,6 +37,7 @@ def comparison_of(trials: Sequence[Trial], config: Config, own: Sequence[Kind], 
         seed=seed,
         model=config.learner.model,
         against_flipping=_against_flipping(trials),
+        auc_trials=_count_auc_trials(trials) or None,
     )
 
 
@@ -50,7 +52,7 @@ def _with_colluding_share(kind: Kind, config: Config) -> Kind:
     return dataclasses.replace(kind, against=kind.against.replace(usual, share))
 
 
-def best_scores(kind: Kind, trials: Sequence[Trial]) -> list[Score]:
+def best_scores(kind: Kind, trials: Sequence[Trial]) -> list[TrialScores]:
     """Returns a mechanism's scores with the method that was most accurate over all trials.
 
     The cluster means help a mechanism with much noise, and harm one with little. Choosing on the held-out rows favours
@@ -72,22 +74,27 @@ def best_flipping(trials: Sequence[Trial], metric: str) -> list[float]:
 
 
 def _against_flipping(trials: Sequence[Trial]) -> PairedDifference:
-    """Pairs the scores of resampling with those of the best fit of randomized response."""
+    """Pairs the leading scores of resampling with those of the best fit of randomized response."""
     resampling = [trial.scores[kinds.RESAMPLING] for trial in trials]
-    metric = "auc" if any(score.auc is not None for score in resampling) else "accuracy"
+    first = trials[0]
+    has_auc = _count_auc_trials(trials) > 0
+    metric = leading_score(has_auc=has_auc, is_built_in=first.is_built_in, method=resampling[0].method).value
     in_row = values_of(best_scores(uniform_rr.KIND, trials), metric)
     flipped = best_flipping(trials, metric)
     note = ""
-    if not trials[0].strong_flipping:
+    if not first.strong_flipping:
         note = WITHOUT_STRONG_FIT
     elif flipped != in_row:
         note = f"For this, flipping alone got a stronger fit than in the table, and reached {fmean(flipped):.3f}."
     resampled = values_of(resampling, metric)
-    first = trials[0]
     return paired(resampled, flipped, metric=metric, held_out=first.held_out, trained_on=first.trained_on, note=note)
 
 
-def values_of(scores: Sequence[Score], metric: str) -> list[float]:
+def _count_auc_trials(trials: Sequence[Trial]) -> int:
+    return sum(trial.scores[kinds.RESAMPLING].auc is not None for trial in trials)
+
+
+def values_of(scores: Sequence[TrialScores], metric: str) -> list[float]:
     """Returns the metric of the trials that have it. Whether a trial has an AUC depends only on its held-out rows."""
     return [value for score in scores if (value := getattr(score, metric)) is not None]
 

@@ -25,17 +25,18 @@ All mechanisms of `run` are compared with DP-SGD and with no privacy, at the sam
 your own. Each one runs several times on the population engine, each time with new held-out rows and random choices. The
 confidence interval of the mean accuracy accounts for rows that trials share.
 
-The verdict compares resampling with flipping alone, by the AUC if there are two classes. There, flipping alone also
+The verdict compares resampling with flipping alone, by the score that `run` judges by. There, flipping alone also
 gets fits that know the flip probability, which `run` does not have, and its best fit counts.
 
 The same epsilon does not mean the same protection. The table says against whom epsilon holds, and the answer ends
 with the command that trains the best mechanism as it was scored. --json also says who sees the true labels, and what is
 released.
 
---epsilons draws the accuracy against epsilon, and with two classes also the AUC. Each point is what --epsilon gives
-with the same seed. The figure has resampling, flipping alone with its best fit, masked counts and DP-SGD, and says how
-their guarantees differ. --mechanism draws another one in place of masked counts. --out saves the figure as compare.png,
-and the means of all mechanisms with their intervals as compare.csv.
+--epsilons draws that score against epsilon: the AUC for your own table with two classes, and otherwise the accuracy.
+Each point is what --epsilon gives with the same seed. The figure has resampling, flipping alone with its best fit,
+masked counts and DP-SGD, and says how their guarantees differ. --mechanism draws another one in place of masked counts.
+--out saves the figure as compare.png and compare.svg, and the means of all mechanisms with their intervals as
+compare.csv.
 
 The options are those of `run`. No setting depends on labels, but the accuracies do: they are computed from the true
 labels of all rows. Only compare on data that you may see, and do not publish the accuracies as private results.

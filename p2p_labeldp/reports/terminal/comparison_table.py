@@ -9,8 +9,10 @@ from typing import Any
 
 from p2p_labeldp.mechanisms import kinds, uniform_rr
 from p2p_labeldp.reports.chances import FALSE_ALARMS, found_in_100
+from p2p_labeldp.reports.compared_scores import CONSTANT, has_auc, has_misleading_accuracy, leading, trials_behind
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSection, TextTable, Tone
+from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.results.verdict import hardly_beats
 
@@ -19,7 +21,6 @@ Record = Mapping[str, Any]
 CENTRAL = "inf: a trusted party sees the true labels"
 CLAIMED = " (claimed)"
 WITHOUT_STRONG_FIT = "Flipping alone may do better with the default model and method."
-_MAJORITY = "majority"
 _BY_AUC = "compare by the AUC, because finding a rare class can lower the accuracy"
 _NAMES = {kinds.RESAMPLING: "resampling", uniform_rr.KIND.key: "flipping alone"}  # the JSON has the paper's names
 
@@ -37,29 +38,22 @@ def compared(record: Record, *, title: str, verbose: bool = False) -> list[TextS
 def recommended(record: Record) -> Record:
     """Returns the row with the highest score among those that have a proof, and that ``run`` can train."""
     trainable = [row for row in _proved_rows(record) if row["key"] in kinds.table()]
-    return max(trainable, key=lambda row: row[_metric(record)[0]])
-
-
-def _metric(record: Record) -> tuple[str, str]:
-    """Returns the key and the name of the score by which the mechanisms are judged."""
-    return ("auc", "AUC") if _has_auc(record) else ("accuracy", "accuracy")
+    return max(trainable, key=lambda row: row[leading(record)])
 
 
 def _main_scores(record: Record) -> list[Part]:
-    key, name = _metric(record)
+    score = leading(record)
     proved = _proved_rows(record)
     rows = []
     for row in record["rows"]:
-        if key == "auc" and row["key"] == _MAJORITY:  # its AUC is always 1/2
-            continue
         local = "none" if math.isinf(row["local_epsilon"]) else places_up(row["local_epsilon"])
-        rows.append((name_of(row), f"{row[key]:.3f}", row["against"], local))
+        rows.append((_name_in_table(row, score), f"{row[score]:.3f}", row["against"], local))
     delta = digits_up(max(row["delta"] for row in proved))
     deployable = " and ".join(name_of(row) for row in proved if row.get("deployable"))
     return [
-        f"Means of {record['trials']} trials at epsilon {record['epsilon']:g} and a delta of at most {delta}. They use"
+        f"Means of {trials_behind(record, score)} at epsilon {record['epsilon']:g} and delta up to {delta}. They use"
         " the true labels, so they are not private, nor is a choice based on them.",
-        TextTable(rows, ("mechanism", name, "epsilon holds against", "local"), sides="<><>"),
+        TextTable(rows, ("mechanism", score.printed, "epsilon holds against", "local"), sides="<><>"),
         "The local epsilon holds whatever all others do. By default, resampling assumes that the learner follows the"
         f" protocol. The features are public. Real peers can run {deployable}.",
         *([Bullets(notes)] if (notes := list(_exceptions(record))) else []),
@@ -70,7 +64,7 @@ def _all_scores(record: Record, title: str) -> list[Part]:
     smallest_size, largest_size = record["cluster_sizes"]
     headings, *rows = score_cells(record)
     trust_headings, *trust_rows = _trust_cells(record)
-    notes = [CENTRAL, *([_BY_AUC] if _has_auc(record) else []), *_notes(record), *_exceptions(record)]
+    notes = [CENTRAL, *_about_auc(record), *_notes(record), *_exceptions(record)]
     return [
         f"{title}: {record['trials']} trials, each with {record['held_out']:,} other rows held out and"
         f" {record['trained_on']:,} to train on, {len(record['classes'])} classes, clusters of"
@@ -83,6 +77,13 @@ def _all_scores(record: Record, title: str) -> list[Part]:
     ]
 
 
+def _about_auc(record: Record) -> Iterator[str]:
+    if has_misleading_accuracy(record):
+        yield _BY_AUC
+    if record.get("auc_trials") not in (None, record["trials"]):
+        yield f"the AUC is the mean of {trials_behind(record, Score.AUC)}; the held-out rows of the others lack a class"
+
+
 def _short_verdict(record: Record) -> str:
     if not record.get("against_flipping"):
         return verdict(record)
@@ -91,25 +92,25 @@ def _short_verdict(record: Record) -> str:
 
 def against_constant(record: Record) -> list[str]:
     """Says so if no mechanism with a proof has a clearly higher score than the best constant."""
-    key, name = _metric(record)
+    score = leading(record)
     constant = _constant_score(record)
-    best = max(row[key] for row in _proved_rows(record))
+    best = max(row[score] for row in _proved_rows(record))
     if constant is None or not hardly_beats(best, constant):
         return []
     # The best of several models is usually a little above the constant, even if the labels are random.
     judgement = "No private model beats" if best <= constant else "Even the best private model hardly beats"
-    return [f"{judgement} always predicting the most frequent class, whose {name} is {constant:.3f}."]
+    return [f"{judgement} always predicting the most frequent class, whose {score.printed} is {constant:.3f}."]
 
 
 def hardly_beats_constant(record: Record, key: str) -> bool:
     """Returns whether the row with this key has no clearly higher score than the best constant."""
     constant = _constant_score(record)
-    score = next(row[_metric(record)[0]] for row in record["rows"] if row["key"] == key)
+    score = next(row[leading(record)] for row in record["rows"] if row["key"] == key)
     return constant is not None and hardly_beats(score, constant)
 
 
 def _constant_score(record: Record) -> float | None:
-    return next((row[_metric(record)[0]] for row in record["rows"] if row["key"] == _MAJORITY), None)
+    return next((row[leading(record)] for row in record["rows"] if row["key"] == CONSTANT), None)
 
 
 def _tone(record: Record) -> Tone:
@@ -121,15 +122,15 @@ def _tone(record: Record) -> Tone:
 
 def verdict(record: Record) -> str:
     """Says whether resampling beats randomized response, and which mechanism with a proof has the highest score."""
-    key, metric_name = _metric(record)
-    scores = {row["key"]: row[key] for row in record["rows"]}
+    score = leading(record)
+    scores = {row["key"]: row[score] for row in record["rows"]}
     lines = against_constant(record)
     if difference := record.get("against_flipping"):
         lines.append(difference["summary"])
         scores[uniform_rr.KIND.key] = scores[kinds.RESAMPLING] - difference["mean"]  # that of its best fit
     best = max(_proved_rows(record), key=lambda row: scores[row["key"]])
     lines += [
-        f"Highest {metric_name} with proved privacy: {scores[best['key']]:.3f}, {name_of(best)}.",
+        f"Highest {score.printed} with proved privacy: {scores[best['key']]:.3f}, {name_of(best)}.",
         f"Its epsilon holds against {best['against']}, and its local epsilon is {places_up(best['local_epsilon'])}.",
     ]
     return "\n".join(lines)
@@ -138,11 +139,14 @@ def verdict(record: Record) -> str:
 def score_cells(record: Record) -> list[Sequence[str]]:
     """Returns the headings and the rows of the first table."""
     rows = record["rows"]
-    columns = {
-        "mechanism": [name_of(row) for row in rows],
-        **({"AUC": [f"{row['auc']:.3f}" for row in rows]} if _has_auc(record) else {}),
+    auc = {"AUC": [f"{row['auc']:.3f}" for row in rows]} if has_auc(record) else {}
+    accuracy = {
         "accuracy": [f"{row['accuracy']:.3f}" for row in rows],
         f"{record['confidence']:.0%} interval": [f"{row['low']:.3f} to {row['high']:.3f}" for row in rows],
+    }
+    columns = {
+        "mechanism": [_name_in_table(row, leading(record)) for row in rows],
+        **(auc | accuracy if leading(record) is Score.AUC else accuracy | auc),
         "epsilon": [places_up(row["epsilon"]) for row in rows],
         "at delta": [digits_up(row["delta"]) for row in rows],
         "local epsilon": [places_up(row["local_epsilon"]) for row in rows],
@@ -154,6 +158,10 @@ def name_of(row: Record) -> str:
     """Returns the printed name of a row's mechanism."""
     name: str = _NAMES.get(row["key"]) or row["name"]
     return name + CLAIMED if row["key"] == kinds.OWN else name
+
+
+def _name_in_table(row: Record, score: Score) -> str:
+    return score.baseline_name if row["key"] == CONSTANT else name_of(row)
 
 
 def _trust_cells(record: Record) -> list[Sequence[str]]:
@@ -186,7 +194,3 @@ def _exceptions(record: Record) -> Iterator[str]:
 
 def _proved_rows(record: Record) -> list[Record]:
     return [row for row in record["rows"] if row["key"] != kinds.OWN and math.isfinite(row["epsilon"])]
-
-
-def _has_auc(record: Record) -> bool:
-    return record["rows"][0].get("auc") is not None

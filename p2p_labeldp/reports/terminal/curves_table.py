@@ -5,10 +5,12 @@ Each epsilon is a column, and only as many as fit are shown, so that the answer 
 
 from collections.abc import Iterator, Sequence
 
-from p2p_labeldp.reports import curve_lines
-from p2p_labeldp.reports.curve_lines import CONSTANT, METRIC_NAMES, NO_PRIVACY, Line, Record
+from p2p_labeldp.reports import compared_scores, curve_lines
+from p2p_labeldp.reports.compared_scores import CONSTANT
+from p2p_labeldp.reports.curve_lines import NO_PRIVACY, Line, Record
 from p2p_labeldp.reports.terminal import comparison_table, layout
 from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSection, TextTable, Tone
+from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.results.rounding import digits_up, places_up
 
 _MOST_COLUMNS = 7
@@ -54,16 +56,17 @@ def _shown_epsilons(epsilons: Sequence[float], *, name_width: int) -> Sequence[f
 
 
 def _introduction(record: Record, which: str = "") -> str:
-    metric = record["metric"]
+    metric = Score(record["metric"])
+    trials = compared_scores.trials_behind(record["comparisons"][0], metric)
     without, constant = (curve_lines.reference(record, key, metric) for key in (NO_PRIVACY, CONSTANT))
     return (
-        f"Mean {METRIC_NAMES[metric]} of {record['comparisons'][0]['trials']} trials on {record['data']}{which};"
-        f" {without:.3f} without privacy, {constant:.3f} for a constant. It uses the true labels, so it is not private."
+        f"Mean {metric.printed} of {trials} on {record['data']}{which}; {without:.3f} without privacy,"
+        f" {metric.baseline_name} {constant:.3f}. It uses the true labels, so it is not private."
     )
 
 
 def _all_scores(record: Record) -> list[Part]:
-    metric = record["metric"]
+    metric = Score(record["metric"])
     rows = []
     for point in record["points"]:
         if not point["left_out"] and point["key"] not in (NO_PRIVACY, CONSTANT):
@@ -71,7 +74,7 @@ def _all_scores(record: Record) -> list[Part]:
             ends = "none" if low is None else f"{low:.3f} to {high:.3f}"
             guarantee = digits_up(point["delta"]), places_up(point["local_epsilon"])
             rows.append([point["name"], f"{point['epsilon']:g}", f"{point[metric]:.3f}", ends, *guarantee])
-    headings = ["mechanism", "epsilon", METRIC_NAMES[metric], f"{record['confidence']:.0%} interval", "delta", "local"]
+    headings = ["mechanism", "epsilon", metric.printed, f"{record['confidence']:.0%} interval", "delta", "local"]
     central = Bullets([comparison_table.CENTRAL])
     return [_introduction(record), TextTable(rows, headings), central, *_left_out(record["points"], with_reason=True)]
 

@@ -12,11 +12,11 @@ from matplotlib.figure import Figure
 from sklearn.datasets import load_iris, make_classification
 
 from p2p_labeldp import ConfigurationError, compare, simulate
-from p2p_labeldp.api.comparing import curves_result
+from p2p_labeldp.api.comparing import curves_result, plain
 from p2p_labeldp.cli.compare import table_of
 from p2p_labeldp.experiment import fitted_clusters, training
 from p2p_labeldp.reports import plots
-from p2p_labeldp.reports.terminal import curves_table, layout
+from p2p_labeldp.reports.terminal import comparison_table, curves_table, layout
 
 pytestmark = pytest.mark.slow
 
@@ -81,15 +81,34 @@ def test_a_trial_fits_its_clusters_and_its_model_without_privacy_once(monkeypatc
 
 
 def test_the_line_of_flipping_alone_is_the_fit_of_the_verdict(curves):
-    lines = {line.get_label(): line for line in curves.plot(Figure().subplots(), metric="auc").lines}
+    lines = {line.get_label(): line for line in curves.plot(Figure().subplots()).lines}
     resampled = lines["resampling"].get_ydata()
     flipped = lines["flipping alone, best fit"].get_ydata()
     assert resampled - flipped == pytest.approx([one.against_flipping.mean for one in curves.comparisons])
-    assert any(flipped > [point.auc for point in points_of(curves, "uniform_rr")])
+    assert any(flipped > [point.accuracy for point in points_of(curves, "uniform_rr")])
     assert lines["resampling"].get_color() == plots.MODEL
-    assert lines["without privacy"].get_ydata()[0] == points_of(curves, "none")[0].auc
-    assert lines["best constant"].get_ydata()[0] == 0.5
+    assert lines["without privacy"].get_ydata()[0] == points_of(curves, "none")[0].accuracy
+    assert lines["best constant"].get_ydata()[0] == points_of(curves, "majority")[0].accuracy
     assert len(lines) == 6
+
+
+def test_a_rare_class_gets_only_the_auc_and_its_mean_says_how_many_trials_it_has():
+    labels = np.arange(200) % 25 == 0
+    features = np.random.default_rng(0).normal(size=(200, 2)) + np.outer(labels, [4, 0])
+    options = {"trials": 5, "seed": 0, "clusters": 4, "test_size": 0.1}
+    found = compare(features, labels, epsilons=[2], **options)
+    (comparison,) = found.comparisons
+    assert 1 < comparison.auc_trials == len(comparison.against_flipping.differences) < 5
+    figure = found.figure()
+    assert [axes.get_ylabel() for axes in figure.axes if axes.axison] == ["held-out AUC"]
+    references = {line.get_label(): line.get_ydata()[0] for line in figure.axes[0].lines[-2:]}
+    assert references == {"without privacy": points_of(found, "none")[0].auc, "guessing": 0.5}
+    verbose = layout.as_text(comparison_table.compared(plain(comparison), title="t", verbose=True), width=200)
+    for text in (words_in(figure), repr(found), comparison._repr_html_(), verbose):
+        assert f"{comparison.auc_trials} of the 5 trials" in text
+        assert "guessing" in text
+    assert {row["auc_trials"] for row in csv.DictReader(io.StringIO(table_of(found)))} == {str(comparison.auc_trials)}
+    assert "judge by the AUC" in found.plot(Figure().subplots()).get_ylabel()
 
 
 def test_every_figure_names_its_data_and_the_guarantees(curves):

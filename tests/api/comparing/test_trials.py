@@ -43,7 +43,7 @@ def test_every_guarantee_meets_the_target(found):
 @pytest.mark.slow
 def test_the_paired_difference_is_at_most_that_of_two_rows_and_a_notebook_shows_it(found):
     rows, difference = by_key(found), found.against_flipping
-    assert difference.metric == ("auc" if len(found.classes) == 2 else "accuracy")
+    assert difference.metric == "accuracy"  # as in `run`, for built-in data
     resampled, flipped = (getattr(rows[key], difference.metric) for key in ("resampling", "uniform_rr"))
     assert difference.mean <= resampled - flipped + 1e-12
     assert repr(found).startswith(difference.summary)
@@ -54,8 +54,8 @@ def test_the_paired_difference_is_at_most_that_of_two_rows_and_a_notebook_shows_
 def test_flipping_alone_gets_a_stronger_fit_than_its_row():
     found = comparing.compare(config.load("breast-cancer"), seed=0, trials=3)
     rows = by_key(found)
-    flipped = rows["resampling"].auc - found.against_flipping.mean
-    assert flipped > rows["uniform_rr"].auc
+    flipped = rows["resampling"].accuracy - found.against_flipping.mean
+    assert flipped > rows["uniform_rr"].accuracy
     assert f"a stronger fit than in the table, and reached {flipped:.3f}" in found.against_flipping.summary
 
 
