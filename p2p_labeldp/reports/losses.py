@@ -36,7 +36,7 @@ _CAUSES = {
     Cause.UNKNOWN: ("the members do not tell the learner why", "the last line of each peer's output has its reason"),
 }
 """What happened, and what to try apart from a larger tolerated loss."""
-_WHY_MISSING: dict[str, str] = {
+WHY_MISSING: dict[str, str] = {
     Outcome.UNREACHABLE: "the peer got no roster from the learner",
     Outcome.LATE: "the round had gone on without the peer",
     Reason.NOT_IN_POOL: "the peer or a member that it needed had dropped out",
@@ -122,7 +122,7 @@ def _bad_network(result: Result) -> ConditionsResult | None:
 
 def _missing_line(reason: str, count: int) -> str:
     subject = "1 report is" if count == 1 else f"{count:,} reports are"
-    because = _WHY_MISSING.get(reason, "the peer ended without one")
+    because = WHY_MISSING.get(reason, "the peer ended without one")
     return f"{subject} missing because {because} ({reason})."
 
 

@@ -15,7 +15,7 @@ from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.engines.placement import Placement
 from p2p_labeldp.events import Event, Exchanged, Name, Outcome, Reason
 from p2p_labeldp.experiment import Run
-from p2p_labeldp.network.peer_causes import explain_outcome
+from p2p_labeldp.reports.losses import WHY_MISSING
 from p2p_labeldp.reports.terminal.layout import Bullets, TextSection
 from p2p_labeldp.user_io.wording import counted
 
@@ -25,8 +25,6 @@ FOLLOWED = 0
 """Always the same peer, so that the choice depends neither on a label nor on how well its round went."""
 MOST_NAMED = 4  # partners in gossip, so that they fit on one line
 _GOSSIP = "Digest", "Push"
-_EXPLAINED = Reason.CLUSTER_TOO_SMALL, Reason.NO_POOL, Reason.NOT_IN_POOL, Reason.NO_RECEIPT
-"""The causes of other reasons advise options of the command ``peer``."""
 
 
 def sections(done: Run) -> list[TextSection]:
@@ -114,11 +112,10 @@ class _Story:
             yield "It checked that the learner had signed a receipt for this report."
         elif self._latest(events.Left) is not None:
             yield "It left the round, as the simulated conditions had decided."
-        elif ended.reason in _EXPLAINED:
-            yield f"Its outcome is '{ended.outcome}': {explain_outcome(ended)}."
+        elif why := WHY_MISSING.get(ended.reason or ended.outcome):
+            yield f"Its outcome is '{ended.outcome}', because {why}."
         else:
-            reason = "" if ended.reason is None else f", with the reason '{ended.reason}'"
-            yield f"Its outcome is '{ended.outcome}'{reason}."
+            yield f"Its outcome is '{ended.outcome}'."
 
     def _latest(self, kind: type[E]) -> E | None:
         return next((event for event in reversed(self._own_events) if isinstance(event, kind)), None)

@@ -105,7 +105,7 @@ def test_a_peer_whose_selected_member_has_left_gets_no_label_and_no_receipt():
     *_, call, _dummies, votes, ending = steps(round_events, peer, None)
     assert call == f"It selected peer {selected}, but got no label from it."
     assert votes == VOTES
-    assert ending.startswith("Its outcome is 'abstained': this peer or its selected member is not in the pool")
+    assert ending == "Its outcome is 'abstained', because the peer or a member that it needed had dropped out."
     assert steps(round_events, selected, None)[-1] == "It left the round, as the simulated conditions had decided."
 
 
@@ -113,7 +113,7 @@ def test_without_a_certificate_no_votes_are_claimed():
     local = dataclasses.replace(small_round(adversary="malicious"), leaving=frozenset({1, 2, 3}))
     told = steps(virtual.play(local).events, 0, None)
     assert VOTES not in told
-    assert told[-1].startswith("Its outcome is 'abstained': the round ended before this peer had an agreed pool")
+    assert told[-1] == "Its outcome is 'abstained', because too few members of the cluster stayed in contact."
 
 
 def test_a_relayed_reply_is_not_called_signed():
