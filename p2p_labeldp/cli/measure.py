@@ -36,6 +36,8 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results.rounding import places_up
 
+_MOST_SIZES_WITH_FULL_ENDING = 4
+
 
 def main(options: MeasureOptions) -> None:
     """Checks the settings, measures the sizes that are not saved yet, draws the figure and prints the result."""
@@ -54,6 +56,7 @@ def main(options: MeasureOptions) -> None:
     with saved_rows.opened(directory) as saved, answers.refusing(**source.options):
         if not options.quiet:
             _say_if_epsilon_is_fixed(source, settings)
+        rows: list[Row] = []
         try:
             with progress.long_step("measuring", say=not options.quiet) as step:
                 rows = _measure_sizes(options, settings, saved, step)
@@ -62,6 +65,11 @@ def main(options: MeasureOptions) -> None:
         except KeyboardInterrupt:
             if finished := measuring.finished(settings, sizes=options.cluster_sizes, kept=saved):
                 _save_and_show_part(options, settings, finished)
+            raise
+        except OSError:  # a full disk, or a table that is open in a spreadsheet
+            if rows and not options.as_json:
+                layout.show(_results(options, settings, rows))
+            layout.say("note: the finished sizes are saved, so the same command continues")
             raise
     if options.as_json:
         _show_json(rows, _saved(options, has_figure=has_figure), quiet=options.quiet)
@@ -177,6 +185,12 @@ def _show_json(rows: Sequence[Row], saved: str, *, quiet: bool) -> None:
 
 
 def _show_answer(options: MeasureOptions, settings: MeasureSettings, rows: Sequence[Row], *, has_figure: bool) -> None:
+    ending = _ending(options, _next(options, settings, rows), len(rows), has_figure=has_figure)
+    layout.show([*_results(options, settings, rows), *ending])
+
+
+def _results(options: MeasureOptions, settings: MeasureSettings, rows: Sequence[Row]) -> list[layout.TextSection]:
+    """Returns the sections with the tables and the verdict."""
     source = options.source
     data = data_name(settings.config)
     if options.verbose:
@@ -184,14 +198,23 @@ def _show_answer(options: MeasureOptions, settings: MeasureSettings, rows: Seque
         trials = _trials_text([row.trials for row in rows])
         names = source.title if source.own or source.title == data else f"{source.title} on {data}"
         about = f"{names}, {runs}, {trials}, confidence {options.confidence:g}, seed {options.seed}"
-        tables = printed_tables.sections(rows, resamples=settings.resamples)
-        sections = short_answer.with_verdict(rows, [layout.TextSection("", [about]), *tables])
-    else:
-        more = "--verbose has more."
-        sections = short_answer.sections(rows, resamples=settings.resamples, data=data, more=more)
-    sections.append(layout.TextSection("Saved", [_saved(options, has_figure=has_figure)]))
-    following = _next(options, settings, rows)
-    layout.show([*sections, next_commands.section(following)] if following else sections)
+        tables = printed_tables.sections(rows, resamples=settings.resamples, verbose=True)
+        return short_answer.with_verdict(rows, [layout.TextSection("", [about]), *tables])
+    return short_answer.sections(rows, resamples=settings.resamples, data=data, more="--verbose has more.")
+
+
+def _ending(
+    options: MeasureOptions, following: Sequence[next_commands.NextCommand], sizes: int, *, has_figure: bool
+) -> list[layout.TextSection]:
+    """Returns the sections with the saved files and the next commands. A long table leaves room for one of each."""
+    saved = layout.TextSection("Saved", [_saved(options, has_figure=has_figure)])
+    if not following:
+        return [saved]
+    if options.verbose or sizes <= _MOST_SIZES_WITH_FULL_ENDING:
+        return [saved, next_commands.section(following)]
+    file = Path(options.out, f"{result_files.OVERVIEW}.png" if has_figure else result_files.TABLE)
+    command = following[-1]
+    return [layout.TextSection("Next", [f"See {file}, or {command.purpose}:", layout.Commands([command.line])])]
 
 
 def _next(options: MeasureOptions, settings: MeasureSettings, rows: Sequence[Row]) -> list[next_commands.NextCommand]:
@@ -202,7 +225,7 @@ def _next(options: MeasureOptions, settings: MeasureSettings, rows: Sequence[Row
     commands = []
     if plan := _plan_words(settings, chosen):
         commands.append(next_commands.NextCommand("plan the noise of a real round", plan))
-    if chosen.accuracy is not None:
+    if chosen.accuracy is not None and not chosen.runs_without_model:
         # The seed makes it a run behind the accuracy, but it also takes all privacy from a user's labels.
         purpose = "try such clusters without privacy" if options.source.has_table else "run with such clusters"
         commands.append(next_commands.NextCommand(purpose, _run_words(options, settings, chosen)))

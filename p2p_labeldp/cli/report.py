@@ -15,8 +15,8 @@ from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.user_io.wording import shortened
 
 if TYPE_CHECKING:
-    from p2p_labeldp.reports.plots import Band
     from p2p_labeldp.reports.result_warnings import Caution
+    from p2p_labeldp.reports.size_bands import Band
 
 HELP = """\
 DIR is a directory that `run --out`, `federate --out` or `learner --out` wrote. The report shows what was run, what each
@@ -125,7 +125,7 @@ def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, Cautio
 
 def _read_measurements(directory: Path, config_hash: str) -> Sequence[Band]:
     """Returns the epsilons that ``measure`` saved in a run's directory for the run's configuration."""
-    from p2p_labeldp.api.measuring import result_files, saved_rows
+    from p2p_labeldp.api.measuring import figures, saved_rows
     from p2p_labeldp.api.measuring.row import from_line
 
     try:
@@ -134,4 +134,4 @@ def _read_measurements(directory: Path, config_hash: str) -> Sequence[Band]:
         return []
     whole = content[: content.rfind(b"\n") + 1]  # without a line that is still being written
     rows = map(from_line, whole.splitlines())
-    return [result_files.band(row) for row in rows if row.config_hash == config_hash and not row.mechanism]
+    return [figures.band(row) for row in rows if row.config_hash == config_hash and not row.mechanism]

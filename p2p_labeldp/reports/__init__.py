@@ -3,7 +3,9 @@
 - ``terminal``: the answers that commands print, and their layout
 - ``html``: the report page of one or several runs
 - ``dashboard``: the live page of a running round
-- ``plots``: figures for papers
+- ``plots``: the style and the files of figures for papers
+- ``size_plots``: the figures of ``measure``; ``epsilon_panel``, ``score_panel``, ``size_axes``: their parts;
+  ``size_bands``: their values
 - ``compared_scores``: which scores a comparison shows, and how many trials each mean has
 - ``curve_lines``, ``curves_plot``: the lines of a comparison at several epsilons, and their figure
 - ``sweep_answer``, ``sweep_plot``: the printed means and advice of a sweep, and its figure

@@ -41,7 +41,7 @@ def test_directory_gets_rows_table_and_figure_and_the_table_is_printed(capsys, t
         rows = list(csv.DictReader(file))
     kept = [json.loads(line) for line in (tmp_path / "new" / "one" / "measure.jsonl").read_text().splitlines()]
     for row in kept:
-        del row["accuracy_runs"], row["split_sizes"], row["runs_without_model"], row["lost_cluster_share"]
+        del row["accuracy_runs"], row["split_sizes"], row["auc_runs"], row["lost_cluster_share"]
     assert [{key: "" if value is None else str(value) for key, value in row.items()} for row in kept] == rows
 
 
@@ -80,7 +80,7 @@ def test_lower_bounds_are_rounded_down_and_upper_bounds_up(capsys, tmp_path):
     assert measured == round(row["epsilon_measured"], 3)
     for shown, name in ((low, "epsilon_measured_low"), (lower, "epsilon_lower")):
         assert row[name] - 0.001 < shown <= row[name]
-    for shown, name in ((high, "epsilon_measured_high"), (exact, "epsilon"), (lines[6].split()[1], "shuffle_epsilon")):
+    for shown, name in ((high, "epsilon_measured_high"), (exact, "epsilon"), (lines[6].split()[4], "shuffle_epsilon")):
         assert row[name] <= float(shown) < row[name] + 0.001
     assert "- measured: epsilon of the best attack found, by umbrella sampling; not a guarantee" in lines
 
@@ -200,8 +200,23 @@ def test_the_answer_is_printed_if_no_figure_can_be_drawn(capsys, monkeypatch, tm
     def fail(*_, **__):
         raise RuntimeError("latex could\nnot be found")
 
-    monkeypatch.setattr("p2p_labeldp.reports.plots.bands_against_size", fail)
+    monkeypatch.setattr("p2p_labeldp.reports.size_plots.bands_against_size", fail)
     out, err = told(capsys, tmp_path, "--sizes", "8")
     assert "warning: the figures could not be drawn (latex could not be found)" in err
     assert "measure.csv has the numbers" in out
     assert "measure.png" not in out
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
+def test_a_table_that_cannot_be_written_does_not_cost_the_answer(capsys, tmp_path):
+    told(capsys, tmp_path, "--sizes", "8")
+    (tmp_path / "measure.csv").unlink()
+    (tmp_path / "measure.csv").mkdir()
+    assert main(["measure", *QUICK, "--out", str(tmp_path)]) == 1
+    out, err = capsys.readouterr()
+    assert " 8  1.57e-2  0.872 " in out
+    assert "Saved" not in out
+    assert "the finished sizes are saved" in err
+    assert "measure.csv' can't be written" in err
+    assert not list(tmp_path.glob(".*.partial"))

@@ -31,6 +31,15 @@ def _table_with_gaps(tmp_path, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
+def test_the_answer_of_measure_fits_with_all_default_sizes_of_a_table(monkeypatch):
+    screen = Screen(monkeypatch)
+    assert main(f"measure {TABLE} --trials 2000 --steps 20000 --out mine".split()) == 0
+    answer = screen.lines[[line[:7] for line in screen.lines].index("Privacy") :]
+    assert sum(1 + len(line) // 81 for line in answer) <= 23, "\n".join(answer)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
 @pytest.mark.parametrize(
     ("command", "rows"),
     [

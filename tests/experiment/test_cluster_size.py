@@ -93,7 +93,7 @@ def test_the_answer_says_if_equal_rows_force_larger_clusters(capsys):
     ("command", "words"),
     [
         ("compare --cluster-size 10 --trials 2", "on average instead of 10, because up to"),
-        ("measure --sizes 10 --trials 100 --steps 0 --out m", "size 10: the accuracy is that of clusters of about"),
+        ("measure --sizes 10 --trials 100 --steps 0 --out m --verbose", "size 10: the rows could not be divided"),
     ],
 )
 def test_a_comparison_and_a_measurement_say_so_too(capsys, command, words):

@@ -6,11 +6,11 @@
 - ``cluster_audit``: runs the rounds of one cluster and measures its epsilon
 - ``suggested_run``: the settings of the rounds behind the accuracy; ``model_quality``: trains and tests their models
 - ``settings``: the settings of a measurement, and their checks
-- ``one_size``: measures one cluster size
+- ``one_size``: measures one cluster size; ``colluder``: what one member who helps the learner costs
 - ``saved_rows``: the file from which an interrupted sweep continues
-- ``result_files``: the table and the figures of a sweep
+- ``result_files``: writes the table and the figures of a sweep; ``figures``: their values and words
 - ``captions``: what ran and what failed, in the words that the terminal and the figures share
-- ``size_choice``: the size up to which no loss of accuracy is shown
+- ``scores``: the leading score of the rows, and its means; ``size_choice``: the size up to which it shows no loss
 - ``short_answer``, ``printed_tables``: the answer that the command prints, and all tables with their notes
 - ``sweep``: measures many sizes in parallel
 """

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator, Sequence
 from p2p_labeldp.api.measuring import model_quality, peer_plan
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.reports import failed_checks, measurements
+from p2p_labeldp.results.leading_score import Score
 
 
 def sizes(rows: Sequence[Row]) -> str:
@@ -35,6 +36,11 @@ def heading(rows: Sequence[Row], usual: str) -> str:
     return usual
 
 
+def baseline(score: Score) -> str:
+    """Names, within a sentence, the model that knows nothing."""
+    return score.baseline_name if score is Score.AUC else f"the {score.baseline_name}"
+
+
 def failures(rows: Sequence[Row]) -> list[str]:
     """Returns each finding of the failed checks, as in ``at size 8, 32: peers do not select a member uniformly``."""
     failed = [row for row in rows if row.verdict == "fail"]
@@ -63,7 +69,7 @@ def what_ran(rows: Sequence[Row], *, with_reasons: bool = True) -> Iterator[str]
     first = rows[0]
     if first.peers is None:
         if not first.mechanism:
-            yield "arrays ran in place of peers (the population engine)"
+            yield "arrays ran in place of peers"
         return
     if first.adversary is None:  # a result from before 0.9.0
         yield f"real peers ran on the {first.engine} engine"

@@ -74,7 +74,8 @@ def measure(
 
     The epsilon is that of a cluster in which all members take part, or of one pool. For the guarantee of a roster, use
     ``account`` with ``adversary``. The accuracy is the mean of five runs of ``simulate`` with that ``cluster_size`` and
-    the seeds from ``seed`` on. If one of them gives no model, the size has no accuracy.
+    the seeds from ``seed`` on. Runs that give no model are left out and counted. The clusters of these runs can be
+    larger than the size, and ``accuracy_cluster_size`` says how large they were.
 
     Args:
         X: Features, shape (n, d), an array or a frame. Without ``y``, the first argument is taken as ``data``.

@@ -31,7 +31,7 @@ def measured(
 ) -> dict[str, Any]:
     """Returns the fields of ``Row`` about the models: their accuracy and AUC, their method, and whether they converged.
 
-    If a run gives no model, there is no accuracy, because the mean of the other runs would hide that risk.
+    A run that gives no model is counted, and left out of the means.
 
     Args:
         prepare: Returns the round of a seed, for the population engine.
@@ -52,36 +52,41 @@ def measured(
                 noisy = run_round.play(prepared, run_round.NoProgress()).noisy
             else:
                 noisy = run_round.released(prepared, own)
+            sizes += prepared.sizes.tolist()
+            lost_clusters += len(prepared.sizes) - len(np.unique(noisy.clusters))
             if not len(noisy.labels):
                 runs_without_model += 1
-            if runs_without_model:
-                continue  # the further runs are only counted
+                continue
             model = training.fit(prepared, noisy)
             trials.append((_scores(prepared.split, model), training.non_private_scores(prepared, _scores)))
             constants.append(constant_accuracy(prepared.split.test_labels))
-            sizes += prepared.sizes.tolist()
-            lost_clusters += len(prepared.sizes) - len(np.unique(noisy.clusters))
             if len(prepared.sizes) == 1:
                 single_cluster_runs += 1
-    if runs_without_model:
-        return {"runs_without_model": runs_without_model}
-    fields: dict[str, Any] = {"learner_method": training.identify_method(model), "converged": fits.converged}
+    fields: dict[str, Any] = {"runs_without_model": runs_without_model}
     fields["accuracy_cluster_size"] = float(np.median(sizes))
+    if not trials:
+        return fields
+    fields |= {"learner_method": training.identify_method(model), "converged": fits.converged}
     fields["accuracy_majority"] = fmean(constants)
     fields["single_cluster_runs"] = single_cluster_runs
     fields["lost_cluster_share"] = lost_clusters / len(sizes)
-    fields["accuracy_runs"] = tuple(private["accuracy"] for private, _ in trials)
     fields["split_sizes"] = (len(prepared.local_round), len(prepared.split.test_labels))
     for name in ("accuracy", "auc"):
         pairs = [(private[name], true[name]) for private, true in trials if name in private]
-        fields |= _summary(name, pairs, prepared) if len(pairs) > 1 else {}
+        fields |= _summary(name, pairs, prepared) if pairs else {}
+    if "auc" in fields:
+        fields["runs_without_auc"] = len(trials) - len(fields["auc_runs"])
     return fields
 
 
-def _summary(name: str, pairs: Sequence[tuple[float, float]], prepared: PreparedRun) -> dict[str, float]:
+def _summary(name: str, pairs: Sequence[tuple[float, float]], prepared: PreparedRun) -> dict[str, Any]:
+    """Returns the fields of one score. A single run gives no interval."""
     private, true = zip(*pairs, strict=True)
-    low, high = interval(private, held_out=len(prepared.split.test_labels), trained_on=len(prepared.local_round))
-    return {name: float(np.mean(private)), f"{name}_low": low, f"{name}_high": high, f"{name}_non_private": fmean(true)}
+    fields = {name: float(np.mean(private)), f"{name}_runs": private, f"{name}_non_private": fmean(true)}
+    if len(pairs) > 1:
+        ends = interval(private, held_out=len(prepared.split.test_labels), trained_on=len(prepared.local_round))
+        fields[f"{name}_low"], fields[f"{name}_high"] = ends
+    return fields
 
 
 def _scores(split: Split, model: Any) -> dict[str, float]:

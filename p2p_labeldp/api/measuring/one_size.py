@@ -19,14 +19,12 @@ import numpy as np
 from p2p_labeldp import experiment
 from p2p_labeldp._version import __version__
 from p2p_labeldp.accounting import published_bounds, shuffle
-from p2p_labeldp.accounting.planning import RosterPlan, roster_delta
-from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.accounting.views import roster_views, views
+from p2p_labeldp.accounting.planning import roster_delta
 from p2p_labeldp.api import own_mechanism
-from p2p_labeldp.api.measuring import model_quality, suggested_run
+from p2p_labeldp.api.measuring import colluder, model_quality, suggested_run
 from p2p_labeldp.api.measuring.cluster_audit import LEAST_TRIALS_OF_PEERS as LEAST_TRIALS_OF_PEERS
 from p2p_labeldp.api.measuring.cluster_audit import ClusterAudit, silent
-from p2p_labeldp.api.measuring.row import OF_MODELS, Row
+from p2p_labeldp.api.measuring.row import OF_MODELS, TOO_FEW_ROWS, Row
 from p2p_labeldp.api.measuring.settings import POPULATION as POPULATION
 from p2p_labeldp.api.measuring.settings import TRIALS as TRIALS
 from p2p_labeldp.api.measuring.settings import MeasureSettings, planned_flip
@@ -73,14 +71,15 @@ def measure(
         "failed": " ".join(record["failed"]) or None,
     }
     values: dict[str, Any] = {name: record.get(name) for name in Row.__struct_fields__}
-    return Row(**values)
+    return colluder.completed(question, Row(**values))
 
 
 def with_new_accuracy(settings: MeasureSettings, row: Row, progress: Callable[[str], None] = silent) -> Row:
     """Returns a saved row with its own audit, and with the models that these settings give."""
     size = row.cluster_size
     record = _of_models(settings, size, row.flip_probability, lambda text: progress(f"size {size}: {text}"))
-    return msgspec.structs.replace(row, **{name: record.get(name) for name in OF_MODELS})
+    renewed = msgspec.structs.replace(row, **{name: record.get(name) for name in OF_MODELS})
+    return colluder.completed(settings, renewed)
 
 
 def claimed_flip(question: MeasureSettings, size: int) -> float:
@@ -123,12 +122,7 @@ def _of_resampling(settings: MeasureSettings, audit: ClusterAudit, playing: Play
     delta = roster_delta(size)
     classes = settings.classes
     pool = audit.pool
-    if pool is None:
-        with_colluder = views(cluster_size=size, flip_probability=flip, num_classes=classes, rule=Rule.ALL_ANSWER)[1]
-    else:
-        rule = Rule.of(settings.adversary_at(size) or settings.config.exchange.adversary or "curious")
-        plan = RosterPlan(size=size, delta=delta, holding_minimum=pool, flip_probability=flip)
-        with_colluder = roster_views(plan=plan.under(rule))[1]
+    with_colluder = colluder.guarantee(settings, size, flip)
     if classes == 2:
         audited, record = audit.of_resampling(_code_to_audit(settings, size, flip, playing), flip)
         record["paper_epsilon"] = published_bounds.paper_epsilon(cluster_size=size, flip_probability=flip)
@@ -181,7 +175,7 @@ def _accuracy(settings: MeasureSettings, size: int, flip: float | None, show: Ca
     kind = settings.kind
     peers, held_out = _count_rows(settings)
     if size > peers:
-        return {"no_accuracy": f"the data have only {peers:,} rows for training, too few for one such cluster"}
+        return {"no_accuracy": f"the data have only {peers:,} rows for training, {TOO_FEW_ROWS}"}
     if size < config.policy.minimum_size:
         return {"no_accuracy": f"peers refuse a cluster below policy.minimum_size, {config.policy.minimum_size}"}
     if not held_out:

@@ -4,12 +4,12 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import asdict
 
-from p2p_labeldp.api.measuring import captions, size_choice
-from p2p_labeldp.api.measuring.model_quality import ACCURACY_ROUNDS
-from p2p_labeldp.api.measuring.row import Row
+from p2p_labeldp.api.measuring import captions, model_quality, scores, size_choice
+from p2p_labeldp.api.measuring.row import TOO_FEW_ROWS, Row
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.reports import measurements
 from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.results.rounding import digits_up, places_down, places_up
 
 COLUMNS = {
@@ -22,11 +22,11 @@ COLUMNS = {
     "exact": "epsilon",
     "at least": "epsilon_lower",
     "conforms": "verdict",
-    "accuracy": "accuracy",
-    "non-private": "accuracy_non_private",
     "shuffle": "shuffle_epsilon",
-    "1 colluder": "mate_epsilon",
-    "at delta": "mate_delta",
+    "learner alone": "epsilon",
+    "1 colluder": "colluder_epsilon",
+    "larger delta": "mate_delta",
+    "1 colluder at that delta": "mate_epsilon",
     "local": "local_epsilon",
     "paper ~": "paper_epsilon",
     "trials": "trials",
@@ -36,18 +36,15 @@ COLUMNS = {
     "pool": "pool",
     "at most": "epsilon",
     "tolerated": "tolerated_loss",
-    "median size": "accuracy_cluster_size",
-    "accuracy, 95 % interval": "accuracy_interval",
+    "accuracy": "accuracy",
     "AUC": "auc",
-    "AUC, 95 % interval": "auc_interval",
-    "non-private AUC": "auc_non_private",
+    "at size": "accuracy_cluster_size",
+    "models": "runs_without_model",
 }
 _PRIVACY = ("size", "flip", "delta", "measured", "interval", "exact", "at least", "conforms")
-_ACCURACY = ("accuracy", "non-private")
-_COMPARED = ("size", "shuffle", "1 colluder", "at delta", "local", "paper ~", "trials")
+_COMPARED = ("size", "learner alone", "1 colluder", "local", "shuffle", "paper ~", "trials")
+_AT_LARGER_DELTA = ("size", "larger delta", "1 colluder at that delta")
 _BOUNDED = ("size", "flip", "delta", "at most", "at least", "conforms")
-_SPREAD = ("size", "median size", "accuracy, 95 % interval")
-_AUC = ("AUC", "AUC, 95 % interval", "non-private AUC")
 _STATED = ("size", "delta", "stated", "at least", "verdict")
 _FEW_LOST_CLUSTERS = 0.05
 """A planned tolerated loss loses one cluster in a hundred, so a share up to this one is not worth a note."""
@@ -63,9 +60,18 @@ def text(rows: Sequence[Row], *, resamples: bool) -> str:
     return layout.as_text([*failures, *sections(rows, resamples=resamples)])
 
 
-def sections(rows: Sequence[Row], *, resamples: bool) -> list[layout.TextSection]:
-    """Like ``text``, with a section for each table and one for the notes."""
-    tables = [table(rows, columns) for columns in _columns_of_tables(rows, resamples=resamples)]
+def sections(rows: Sequence[Row], *, resamples: bool, verbose: bool = False) -> list[layout.TextSection]:
+    """Like ``text``, with a section for each table and one for the notes.
+
+    Only ``verbose`` adds the colluder's epsilon at its larger delta. It can be smaller than that of the learner alone,
+    so it gets a table of its own.
+    """
+    # The score has a table of its own, and the first table must fit a terminal.
+    layouts = _columns_of_tables(rows, resamples=resamples, of_score=() if verbose else score_columns(rows))
+    if verbose and resamples:
+        layouts.append(_AT_LARGER_DELTA)
+    tables = [table(rows, columns) for columns in layouts]
+    tables += (_table_of_score(rows, score) for score in scores.measured(rows) if scores.fullest(rows, score))
     remarks = layout.Bullets(list(notes(rows)))
     return [*(layout.TextSection("", [one]) for one in tables), layout.TextSection("", [remarks])]
 
@@ -77,11 +83,33 @@ def table(rows: Sequence[Row], columns: Sequence[str]) -> layout.TextTable:
     return layout.TextTable(body, heads, sides=">")
 
 
-def _columns_of_tables(rows: Sequence[Row], *, resamples: bool) -> list[tuple[str, ...]]:
-    """Returns the columns of each table, the main one first."""
-    layouts: list[tuple[str, ...]] = [_PRIVACY + _ACCURACY, _COMPARED] if resamples else [_STATED + _ACCURACY]
+def score_columns(rows: Sequence[Row]) -> tuple[str, ...]:
+    """Returns the columns of the leading score: its mean, the real size, and the runs if some gave no model."""
+    columns = (scores.leading(rows).printed, "at size")
+    return (*columns, "models") if any(row.runs_without_model for row in rows) else columns
+
+
+def _table_of_score(rows: Sequence[Row], score: Score) -> layout.TextTable:
+    """Returns a table with the means of a score, their intervals, and both baselines."""
+    body = []
+    for row in rows:
+        mean = scores.mean_of(row, score)
+        cells = [str(row.cluster_size), _real_size(row)]
+        if mean.value is None:
+            body.append([*cells, "0", *["none"] * 4])
+            continue
+        ends = "none" if mean.low is None or mean.high is None else f"{places_down(mean.low)} to {places_up(mean.high)}"
+        baselines = ("none" if one is None else f"{one:.3f}" for one in (mean.without_knowledge, mean.non_private))
+        body.append([*cells, str(mean.count), f"{mean.value:.3f}", ends, *baselines])
+    heads = ["size", "at size", "runs", score.printed, "95 % interval", score.baseline_name, "without privacy"]
+    return layout.TextTable(body, heads, sides=">")
+
+
+def _columns_of_tables(rows: Sequence[Row], *, resamples: bool, of_score: tuple[str, ...]) -> list[tuple[str, ...]]:
+    """Returns the columns of each table about epsilon. The main one comes first, and ends in ``of_score``."""
+    layouts: list[tuple[str, ...]] = [_PRIVACY + of_score, _COMPARED] if resamples else [_STATED + of_score]
     if rows[0].classes > 2:
-        layouts = [_BOUNDED + _ACCURACY, tuple(head for head in _COMPARED if head not in ("shuffle", "paper ~"))]
+        layouts = [_BOUNDED + of_score, tuple(head for head in _COMPARED if head not in ("shuffle", "paper ~"))]
     layouts[0] = tuple(captions.heading(rows, head) for head in layouts[0])
     if rows[0].adversary:
         layouts[1] += ("rule",)
@@ -89,8 +117,6 @@ def _columns_of_tables(rows: Sequence[Row], *, resamples: bool) -> list[tuple[st
         layouts[0] = ("size", "pool", *layouts[0][1:])
     if rows[0].tolerated_loss is not None:
         layouts[1] += ("tolerated",)
-    if any(row.accuracy_low is not None for row in rows):
-        layouts.append(_SPREAD + _AUC * any(row.auc is not None for row in rows))
     return layouts
 
 
@@ -111,19 +137,17 @@ def notes(rows: Sequence[Row]) -> Iterator[str]:
     if rows[0].claim:
         yield f"the mechanism's epsilon is {rows[0].claim}; a lower bound can only refute it"
     if rows[0].flip_probability is not None:
-        yield "epsilon is that of one label against the learner"
         if rows[0].classes == 2:
-            yield "'paper' is the paper's rate, (flip x size)^(-1/2); without its constants it can be below 'exact'"
-            yield "'paper' is inf where that rate is 1 or more, because the paper states nothing there"
-        yield "'1 colluder' is a member that follows the protocol; against a malicious member only 'local' holds"
+            yield "paper: the paper's rate (flip x size)^(-1/2), no guarantee; inf where it states none"
+        yield "epsilon is that of one label; a colluder follows the protocol; against a malicious member, use 'local'"
     if any(row.pool for row in rows):
         yield f"pool: the members that stay; {measurements.POOL}"
     if rows[0].tolerated_loss is not None:
-        yield "tolerated: the tolerated loss of the runs behind the accuracy, whose peers leave at random"
-    if any(row.accuracy_low is not None for row in rows):
-        yield f"accuracy: mean of {ACCURACY_ROUNDS} runs with arrays, in clusters of at least this size"
-    if constants := [row.accuracy_majority for row in rows if row.accuracy_majority is not None]:
-        yield f"always predicting the most frequent class has an accuracy of {constants[0]:.3f}"
+        yield "tolerated: the tolerated loss of the runs behind the scores, whose peers leave at random"
+    if any(row.accuracy is not None for row in rows):
+        yield "at size: the median cluster of the runs behind the scores, which use arrays"
+    if scores.has_low_threshold(rows):
+        yield "the models flag the rare class at a low threshold, which costs accuracy on purpose"
     _, reason = size_choice.choose(rows)
     if reason:
         yield reason
@@ -134,21 +158,20 @@ def notes(rows: Sequence[Row]) -> Iterator[str]:
     if warning := unconverged(rows):
         yield warning
     if rows[0].table:
-        yield "the accuracy was computed from the true labels of your table, so it is not private"
+        yield "the scores come from the true labels of your table, so they are not private"
     yield from missing_figures(rows)
     yield from (f"no check failed {caveat}" for caveat in captions.caveats(rows))
     yield from contradictions(rows)
 
 
 def about_clusters(row: Row) -> str | None:
-    """Returns a finding if the accuracy comes from a single cluster, or from much larger ones."""
+    """Returns a finding if the scores come from a single cluster, or from much larger ones."""
     median = row.accuracy_cluster_size or 0
     if row.single_cluster_runs:
         effect = "" if row.flip_probability is None else ", whose reported labels are independent of the features"
-        return f"{row.single_cluster_runs} of the {ACCURACY_ROUNDS} runs had a single cluster{effect}"
+        return f"{row.single_cluster_runs} of the {model_quality.ACCURACY_ROUNDS} runs had a single cluster{effect}"
     if median > _MOST_OF_EQUAL_PARTS * row.cluster_size:
-        reason = "the rows could not be divided further; equal rows always share a cluster"
-        return f"the accuracy is that of clusters of about {median:,.0f}, because {reason}"
+        return "the rows could not be divided further; equal rows always share a cluster"
     return None
 
 
@@ -159,7 +182,8 @@ def larger_clusters(rows: Sequence[Row]) -> list[str]:
 
 def lost_clusters(rows: Sequence[Row]) -> list[str]:
     """Returns a finding if the accuracy of some sizes comes from runs that lost many clusters."""
-    lossy = [row for row in rows if (row.lost_cluster_share or 0) > _FEW_LOST_CLUSTERS]
+    with_models = [row for row in rows if not row.runs_without_model]  # the others have a warning of their own
+    lossy = [row for row in with_models if (row.lost_cluster_share or 0) > _FEW_LOST_CLUSTERS]
     if not lossy:
         return []
     largest = max(row.lost_cluster_share or 0 for row in lossy)
@@ -167,11 +191,16 @@ def lost_clusters(rows: Sequence[Row]) -> list[str]:
     return [f"{captions.sizes(lossy)}: {share} of the clusters sent no report"]
 
 
-def missing_figures(rows: Sequence[Row]) -> Iterator[str]:
-    """Yields why some sizes have no interval or no accuracy. Runs without a model are named before all figures."""
-    for reason, where in captions.sizes_by_text(rows, lambda row: row.no_interval):
-        yield f"{where}: no interval: {reason}"
-    for reason, where in captions.sizes_by_text(rows, lambda row: None if row.runs_without_model else row.no_accuracy):
+def missing_figures(rows: Sequence[Row], *, brief: bool = False) -> Iterator[str]:
+    """Yields why some sizes have no interval or no score. Runs without a model are named before all figures.
+
+    With ``brief``, it leaves out what the table shows: that the rows are too few, or that there are only bounds.
+    """
+    if not (brief and rows[0].classes > 2):
+        for reason, where in captions.sizes_by_text(rows, lambda row: row.no_interval):
+            yield f"{where}: no interval: {reason}"
+    to_explain = [row for row in rows if not row.runs_without_model and not (brief and _has_too_few_rows(row))]
+    for reason, where in captions.sizes_by_text(to_explain, lambda row: row.no_accuracy):
         yield f"{where}: no accuracy: {reason}"
 
 
@@ -182,10 +211,25 @@ def contradictions(rows: Sequence[Row]) -> Iterator[str]:
             yield f"size {row.cluster_size}: {contradiction}"
 
 
+def _has_too_few_rows(row: Row) -> bool:
+    return (row.no_accuracy or "").endswith(TOO_FEW_ROWS)
+
+
+def _real_size(row: Row) -> str:
+    """Returns the size of the clusters behind the scores, with "all" if every run had a single cluster."""
+    if row.accuracy_cluster_size is None:
+        return "too few rows" if _has_too_few_rows(row) else "none"
+    has_one_cluster = row.single_cluster_runs == model_quality.ACCURACY_ROUNDS
+    return f"{'all ' if has_one_cluster else ''}{scores.real_size(row)}"
+
+
 def _cell(row: Row, name: str) -> str:
-    if name.endswith("_interval"):
-        low, high = (getattr(row, name.replace("interval", end)) for end in ("low", "high"))
-        return "none" if low is None else f"{places_down(low)} to {places_up(high)}"
+    if name == "accuracy_cluster_size":
+        return _real_size(row)
+    if name == "runs_without_model":
+        runs = model_quality.ACCURACY_ROUNDS
+        has_runs = row.accuracy is not None or row.runs_without_model
+        return f"{runs - (row.runs_without_model or 0)} of {runs}" if has_runs else "none"
     if name == "verdict" and row.caveat:
         return "unclear"
     if name == "pool":
@@ -197,7 +241,7 @@ def _cell(row: Row, name: str) -> str:
         return str(value)
     if name in ("delta", "mate_delta"):
         return digits_up(value)
-    if name in ("flip_probability", "accuracy_cluster_size"):
+    if name == "flip_probability":
         return f"{value:.5g}"
     if name == "tolerated_loss":
         return f"{value:.2f}" if value == round(value, 2) else f"{value:.5g}"

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from p2p_labeldp.api.frames import Tabular
-from p2p_labeldp.api.measuring import Row, printed_tables, result_files, short_answer
+from p2p_labeldp.api.measuring import Row, figures, printed_tables, short_answer
 from p2p_labeldp.api.measuring.row import columns
 from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.terminal.layout import TextSection
@@ -43,11 +43,11 @@ class MeasureResult(Tabular):
         Args:
             ax: Axes to draw on, which keep your style. Default: those of a new figure of ``pyplot``.
         """
-        return result_files.epsilon_panel(self.rows, note="\n".join(self._about_fixed_epsilon), axes=ax)
+        return figures.epsilon_panel(self.rows, note="\n".join(self._about_fixed_epsilon), axes=ax)
 
     def figure(self) -> Any:
         """Returns the Matplotlib figure that the command ``measure`` saves."""
-        return result_files.figure(self.rows)
+        return figures.detailed(self.rows, self.data)
 
     @property
     def _resamples(self) -> bool:

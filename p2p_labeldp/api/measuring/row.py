@@ -8,15 +8,17 @@ import msgspec
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.results import json_text
 
-_ONLY_SAVED = ("table", "accuracy_runs", "split_sizes", "runs_without_model", "lost_cluster_share")
+_ONLY_SAVED = ("table", "accuracy_runs", "auc_runs", "split_sizes", "lost_cluster_share")
 """The fields that only ``measure.jsonl`` has."""
 OF_MODELS = (
     *("accuracy", "accuracy_low", "accuracy_high", "accuracy_non_private", "accuracy_majority", "accuracy_runs"),
-    *("auc", "auc_low", "auc_high", "auc_non_private"),
+    *("auc", "auc_low", "auc_high", "auc_non_private", "auc_runs", "runs_without_auc"),
     *("accuracy_cluster_size", "single_cluster_runs", "split_sizes", "tolerated_loss", "lost_cluster_share"),
     *("learner_method", "converged", "no_accuracy", "runs_without_model"),
 )
 """The fields that come from the runs behind the accuracy, and not from the audit."""
+TOO_FEW_ROWS = "too few for one such cluster"
+"""The end of ``no_accuracy`` if the data have fewer rows than the size."""
 
 
 class Row(msgspec.Struct, frozen=True, kw_only=True):
@@ -49,7 +51,8 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     shuffle_epsilon: float | None
     """Exact epsilon of a trusted shuffler with the same flip probability, at ``delta``."""
     mate_epsilon: float | None
-    """Epsilon against the learner with one colluding member, at ``mate_delta``."""
+    """Epsilon against the learner with one colluding member, at ``mate_delta``. That delta is much larger than
+    ``delta``, so compare ``epsilon`` with ``colluder_epsilon`` instead."""
     mate_delta: float | None
     """Probability that the colluding member gets the victim's true label, plus ``delta``."""
     epsilon_lower: float
@@ -77,7 +80,8 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     accuracy: float | None
     """Mean accuracy on held-out rows of five runs with ``clusters.size`` = s, whose seeds count up from ``seed``. They
     are those of ``run`` on the population engine, whatever ``engine`` is, so with a target epsilon each cluster has the
-    flips that ``run`` plans for it. Null if the data has fewer than s rows, or if one of the runs gave no model."""
+    flips that ``run`` plans for it. Runs without a model are left out. Null if the data has fewer than s rows, or if
+    no run gave a model."""
     accuracy_non_private: float | None
     """Accuracy of a model trained on the true labels."""
     accuracy_cluster_size: float | None
@@ -128,7 +132,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     converged: bool | None = None
     """Whether the fits of all these models converged, those on true labels included."""
     no_accuracy: str | None = None
-    """The reason, if an accuracy was wanted but could not be measured."""
+    """The reason, if an accuracy was wanted but could not be measured in every run."""
     single_cluster_runs: int | None = None
     """Number of the runs behind ``accuracy`` that had only one cluster. Their reported labels are independent
     of the features, so their models can only guess."""
@@ -154,6 +158,12 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """Number of these runs in which no peer reported; null in rows of versions before 0.12.0."""
     lost_cluster_share: float | None = None
     """Fraction of their clusters that sent no report; null without an accuracy."""
+    runs_without_auc: int | None = None
+    """Number of runs that gave a model but no AUC, because their held-out rows lack a class; null without an AUC."""
+    auc_runs: tuple[float, ...] | None = None
+    """AUC of each run that has one, for paired comparisons of sizes; null in rows of versions before 0.12.0."""
+    colluder_epsilon: float | None = None
+    """Epsilon against the learner with one colluding member, at the same ``delta`` as ``epsilon``."""
 
 
 def columns(row: Row) -> dict[str, Any]:

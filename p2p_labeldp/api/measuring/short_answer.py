@@ -4,16 +4,17 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import asdict
 
-from p2p_labeldp.api.measuring import captions, printed_tables, size_choice
+from p2p_labeldp.api.measuring import captions, model_quality, printed_tables, scores, size_choice
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.auditing.error_bars.estimate import FLIP_RATE, UMBRELLA_SAMPLING
 from p2p_labeldp.reports import measurements
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, Tone
 from p2p_labeldp.results.rounding import places_down, places_up
+from p2p_labeldp.user_io.wording import counted
 
 _METHODS = {
-    UMBRELLA_SAMPLING: "Measured is what the best attack found. It is no guarantee.",
+    UMBRELLA_SAMPLING: "A measured epsilon is no guarantee.",
     FLIP_RATE: "By flip rate is the formula at their flip rate; it is neither an attack nor a guarantee.",
 }
 _NOT_VALID = "Do not rely on the epsilon below: it holds only for code that passes these checks."
@@ -25,20 +26,22 @@ def sections(rows: Sequence[Row], *, resamples: bool, data: str = "", more: str 
 
     ``data`` names the rows behind the accuracy, and ``more`` is a sentence on how to get the other figures.
     """
-    columns = _columns(rows, resamples=resamples)
-    figures: list[Part] = [_introduction(rows), printed_tables.table(rows, columns)]
-    if comparison := " ".join([*_comparison(rows, data), more]).strip():
-        figures.append(comparison)
-    larger = printed_tables.larger_clusters([row for row in rows if not row.single_cluster_runs])
-    if remarks := [*larger, *printed_tables.lost_clusters(rows)]:
+    privacy = " ".join([*_about_epsilon(rows), more]).strip()
+    figures: list[Part] = [privacy, printed_tables.table(rows, _columns(rows, resamples=resamples))]
+    if about_models := " ".join(_about_models(rows, data)):
+        figures.append(about_models)
+    if remarks := printed_tables.lost_clusters(rows):
         figures.append(layout.Bullets(remarks))
     return with_verdict(rows, [TextSection("Privacy", figures)])
 
 
 def one_line(row: Row, *, resamples: bool) -> str:
     """Returns the main figures of a size that has just been finished."""
-    table = printed_tables.table([row], [head for head in _columns([row], resamples=resamples) if head != "interval"])
+    columns = [head for head in _columns([row], resamples=resamples) if head not in ("interval", "at size")]
+    table = printed_tables.table([row], columns)
     size, *figures = (f"{head} {cell}" for head, cell in zip(table.headings, table.rows[0], strict=True))
+    if row.accuracy is not None:
+        figures[columns.index(scores.leading([row]).printed) - 1] += f" at {scores.real_size(row)}"
     return f"{size} {'FAILED' if row.verdict == 'fail' else 'done'}: {', '.join(figures)}"
 
 
@@ -60,7 +63,7 @@ def verdict(rows: Sequence[Row]) -> TextSection:
     parts: list[Part] = [*failures, _NOT_VALID] if failures else [*_agreement(rows)]
     parts.append(" ".join(_basis(rows)))
     parts += (layout.warning(f"{text}.") for text in printed_tables.contradictions(rows))
-    if missing := list(printed_tables.missing_figures(rows)):
+    if missing := list(printed_tables.missing_figures(rows, brief=True)):
         parts.append(layout.Bullets(missing))
     if warning := printed_tables.unconverged(rows):
         parts.append(layout.warning(warning))
@@ -79,10 +82,8 @@ def _basis(rows: Sequence[Row]) -> Iterator[str]:
 
 
 def _columns(rows: Sequence[Row], *, resamples: bool) -> list[str]:
-    columns = ["size", "pool"] if any(row.pool for row in rows) else ["size"]
-    has_leavers = rows[0].tolerated_loss is not None  # the runs then flip more than the audited pool
-    if len({row.flip_probability for row in rows}) > 1 and not has_leavers:
-        columns.append("flip")
+    """Returns the columns of the table. They must fit into a terminal of 80 columns."""
+    has_leavers = rows[0].tolerated_loss is not None
     if not resamples:
         epsilons = ["stated", "at least"]
     elif rows[0].classes > 2:
@@ -90,48 +91,70 @@ def _columns(rows: Sequence[Row], *, resamples: bool) -> list[str]:
     elif all(row.epsilon_measured is None for row in rows):
         epsilons = ["exact", "at least"]
     else:
-        epsilons = ["exact", "measured", "interval"]
-    of_runs = ["tolerated", "accuracy"] if has_leavers else ["accuracy"]
-    return [*columns, "delta", *(captions.heading(rows, head) for head in epsilons), *of_runs]
+        epsilons = ["exact", "measured"] if has_leavers else ["exact", "measured", "interval"]
+    columns = ["size", "pool"] if any(row.pool for row in rows) else ["size"]
+    columns += ["delta", *(captions.heading(rows, head) for head in epsilons)]
+    if _has_local_column(rows):
+        columns.append("local")
+    if has_leavers:
+        columns.append("tolerated")
+    return [*columns, *printed_tables.score_columns(rows)]
 
 
-def _introduction(rows: Sequence[Row]) -> str:
+def _has_local_column(rows: Sequence[Row]) -> bool:
+    """Returns whether the local epsilon depends on the size, and the table has room for it."""
+    has_room = rows[0].tolerated_loss is None
+    return _can_trust_flips(rows) and has_room and len({row.flip_probability for row in rows}) > 1
+
+
+def _can_trust_flips(rows: Sequence[Row]) -> bool:
+    is_doubtful = rows[0].claim or any(row.verdict == "fail" for row in rows)
+    return rows[0].flip_probability is not None and not is_doubtful
+
+
+def _about_epsilon(rows: Sequence[Row]) -> Iterator[str]:
+    """Yields sentences that say what the epsilons mean, and under which conditions they hold."""
     first = rows[0]
     if first.claim:
-        return f"The mechanism's epsilon is {first.claim}; a lower bound can only refute it."
+        yield f"The mechanism's epsilon is {first.claim}; a lower bound can only refute it."
+        return
     if first.flip_probability is None:
-        return "The mechanism's stated epsilon, and the lower bound that an attack reaches. The features are public."
-    has_one_flip = len({row.flip_probability for row in rows}) == 1
-    flip = f" (flip {first.flip_probability:.5g})" if has_one_flip else ""
-    who = f", if all peers take part{flip}"
-    if any(row.pool for row in rows):
-        who = f"{flip}, in the pool of the members that stay; a roster's guarantee covers all pools that it allows"
-    of_runs = "" if first.tolerated_loss is None else " The runs have the tolerated loss shown."
-    meaning = "Epsilon limits what a learner that follows the protocol learns about one label"
-    return f"{meaning}{who}.{of_runs} The features are public."
-
-
-def _comparison(rows: Sequence[Row], data: str) -> Iterator[str]:
-    is_doubtful = rows[0].claim or any(row.verdict == "fail" for row in rows)  # so is the flip probability, then
-    if rows[0].flip_probability is not None and not is_doubtful:
+        yield "The mechanism's stated epsilon, and the lower bound that an attack reaches."
+    else:
+        has_one_flip = len({row.flip_probability for row in rows}) == 1
+        flip = f" (flip {first.flip_probability:.5g})" if has_one_flip else ""
+        who = f", if all peers take part{flip}"
+        if any(row.pool for row in rows):
+            who = f"{flip}, in the pool of the members that stay; a roster's guarantee covers all pools that it allows"
+        yield f"Epsilon of one label against a learner that follows the protocol{who}."
+    if _can_trust_flips(rows):
         local = sorted(row.local_epsilon for row in rows)
         values = " to ".join(dict.fromkeys(map(places_up, (local[0], local[-1]))))
-        yield f"If a malicious member helps the learner, only the local epsilon of {values} holds."
-    if modelled := next((row for row in rows if row.accuracy_non_private is not None), None):
-        which = f"On {data}, the accuracy" if data else "The accuracy"
-        arrays = " comes from arrays, and" if modelled.peers else ""  # the verdict says that real peers ran
-        constant = modelled.accuracy_majority
-        beside = "" if constant is None else f", and {constant:.3f} for the best constant"
-        yield f"{which}{arrays} is {modelled.accuracy_non_private:.3f} without privacy{beside}."
+        of_values = "" if _has_local_column(rows) else f" of {values}"
+        yield f"If a member colludes, rely only on the local epsilon{of_values}."
+    yield "The features are public."
+
+
+def _about_models(rows: Sequence[Row], data: str) -> Iterator[str]:
+    """Yields sentences with the baselines of the leading score, and with what larger clusters lose."""
+    score = scores.leading(rows)
+    if mean := scores.fullest(rows, score):
+        remarks = [f"mean of {counted(mean.count, 'run')}"]
+        if rows[0].peers:  # the verdict says that real peers ran
+            remarks[0] += " with arrays"
+        if rows[0].table:
+            remarks.append("not private")
+        subject = f"On {data}, the" if data else "The"
+        floor = mean.without_knowledge
+        beside = "" if floor is None else f", and {floor:.3f} for {captions.baseline(score)}"
+        yield f"{subject} {score.printed} ({', '.join(remarks)}) is {mean.non_private:.3f} without privacy{beside}."
     elif data:
         yield f"The data set is {data}."
     _, reason = size_choice.choose(rows)
     if reason:
         yield captions.sentence(reason)
-    if single := [row for row in rows if row.single_cluster_runs]:
-        yield f"Runs of {captions.sizes(single)} had a single cluster."
-    if rows[0].table:
-        yield "The accuracy was computed from the true labels of your table, so it is not private."
+    if sometimes := [row for row in rows if 0 < (row.single_cluster_runs or 0) < model_quality.ACCURACY_ROUNDS]:
+        yield f"Some runs of {captions.sizes(sometimes)} had a single cluster."
 
 
 def _agreement(rows: Sequence[Row]) -> list[Marked]:

@@ -5,7 +5,7 @@ from contextlib import closing
 from functools import partial
 
 from p2p_labeldp.accounting.ranges import check_count
-from p2p_labeldp.api.measuring import peer_plan
+from p2p_labeldp.api.measuring import colluder, peer_plan
 from p2p_labeldp.api.measuring.cluster_audit import silent
 from p2p_labeldp.api.measuring.one_size import Playing, measure, with_new_accuracy
 from p2p_labeldp.api.measuring.row import Row
@@ -102,4 +102,5 @@ def _row_of(
 
 def finished(question: MeasureSettings, *, sizes: Sequence[int], kept: SavedRows) -> list[Row]:
     """Returns the rows of those sizes that are saved, smallest first."""
-    return [row for size, row in sorted(kept.answers(question).items()) if size in sizes]
+    saved = kept.answers(question)
+    return [colluder.completed(question, saved[size]) for size in sorted(saved) if size in sizes]

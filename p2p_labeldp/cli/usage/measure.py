@@ -28,10 +28,10 @@ For each cluster size, the result has these figures, and --verbose prints all:
   - the measured epsilon, with a confidence interval
   - a lower bound on epsilon from plain rounds ("at least"), and whether
     the reports have the stated distribution ("conforms")
-  - for comparison: epsilon with a trusted shuffler, epsilon with 1 colluding
-    member, the local epsilon, and the order of magnitude in the paper
-  - the accuracy of models trained in the clusters of `run --cluster-size`, and
-    for two classes their AUC, with confidence intervals
+  - at the same delta: epsilon with 1 colluder, the local epsilon, epsilon with
+    a trusted shuffler, and the order of magnitude in the paper
+  - the AUC or accuracy of models trained by `run --cluster-size`, with its
+    interval, and the median size that those clusters really had ("at size")
 
 The data are those of a configuration, or your own TABLE with --label and the other table options of `run`. The accuracy
 is computed from the true labels, so only measure data that you may see. With more than two classes, epsilon gets an

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Sequence
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.reports.html import markup, svg_charts
 from p2p_labeldp.reports.html.svg_charts import Row, Series
-from p2p_labeldp.reports.plots import Band
+from p2p_labeldp.reports.size_bands import Band
 from p2p_labeldp.results import privacy_curves
 from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.results.privacy_curves import Profile

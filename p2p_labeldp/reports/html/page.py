@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports import privacy_answer, result_warnings, run_differences, summary
 from p2p_labeldp.reports.html import figures, markup, sections
-from p2p_labeldp.reports.plots import Band
+from p2p_labeldp.reports.size_bands import Band
 from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.results.result import Accuracy
 from p2p_labeldp.results.saved_run import SavedRun

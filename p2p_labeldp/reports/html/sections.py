@@ -9,7 +9,7 @@ from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports import explanations, losses, privacy_answer, result_warnings, run_differences, summary
 from p2p_labeldp.reports.html import figures, markup
 from p2p_labeldp.reports.html.svg_charts import Row
-from p2p_labeldp.reports.plots import Band
+from p2p_labeldp.reports.size_bands import Band
 from p2p_labeldp.results import privacy_curves, worst_cluster
 from p2p_labeldp.results.adversaries import SITE
 from p2p_labeldp.results.result import ClusterResult, Result

@@ -11,7 +11,7 @@ from support.bugs import planted_faults
 from support.commands.printed_output import words_of
 
 import p2p_labeldp
-from p2p_labeldp.api.measuring import result_files, short_answer
+from p2p_labeldp.api.measuring import figures, short_answer
 from p2p_labeldp.auditing import caveats
 from p2p_labeldp.cli import main
 from p2p_labeldp.engines.peer_source import NetworkSource
@@ -142,7 +142,7 @@ def test_an_empty_measurement_is_unclear_in_its_answer_its_table_and_its_figures
     assert verdict_on(*found.rows).startswith(f"Unclear: no check failed at size 8, but {caveats.FEW_FLIPS}.")
     assert "unclear" in repr(found).split()
     assert "pass" not in repr(found).split()
-    assert result_files.overview(found.rows).get_suptitle().startswith("The audit is unclear at size 8.")
+    assert figures.overview(found.rows).get_suptitle().startswith("The audit is unclear at size 8.")
 
 
 @pytest.mark.medium

@@ -27,9 +27,9 @@ def test_plot_draws_epsilon_by_size_on_new_or_given_axes():
 
 def test_the_title_of_the_overview_has_the_setting_and_any_name_of_a_file(tmp_path, monkeypatch, caplog):
     monkeypatch.setattr("p2p_labeldp.reports.plots.FORMATS", ("svg",))
-    monkeypatch.setattr("p2p_labeldp.api.measuring.result_files.data_name", lambda _: "a$_$表.csv")
+    monkeypatch.setattr("p2p_labeldp.api.measuring.figures.data_name", lambda _: "a$_$表.csv")
     measure(**FEW, epsilon=0.5, out=tmp_path)
-    title = "a$_$表.csv, 3 classes: resampling with the flip probability that each size needs for ε = 0.5"
+    title = "a$_$表.csv: resampling, planned for ε = 0.5"
     assert title in (tmp_path / "measure-overview.svg").read_text(encoding="utf-8")
     assert "glyph" not in caplog.text
 
@@ -50,7 +50,7 @@ def test_the_answer_names_the_data_the_constant_and_the_epsilon_to_plan(capsys, 
     row = measure(**FEW, **{name: float(value)}).rows[0]
     assert main([*f"measure iris --sizes 8,16 --trials 100 --steps 0 --{option} --out".split(), str(tmp_path)]) == 0
     out = capsys.readouterr().out
-    assert f"On iris, the accuracy is {row.accuracy_non_private:.3f} without privacy" in out
+    assert f"On iris, the accuracy (mean of 2 runs) is {row.accuracy_non_private:.3f} without privacy" in out
     assert f"{row.accuracy_majority:.3f} for the best constant" in out
     assert 1 / 3 <= row.accuracy_majority < 0.6
     planned = out.partition("plan --cluster-size 16 --epsilon ")[2].split()[0]

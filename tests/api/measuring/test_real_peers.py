@@ -10,7 +10,7 @@ from support.commands.printed_output import words_of
 
 import p2p_labeldp
 from p2p_labeldp import config
-from p2p_labeldp.api.measuring import MeasureSettings, captions, peer_plan, result_files, saved_rows
+from p2p_labeldp.api.measuring import MeasureSettings, captions, figures, peer_plan, result_files, saved_rows
 from p2p_labeldp.api.measuring.result import MeasureResult
 from p2p_labeldp.api.measuring.row import from_line
 from p2p_labeldp.cli import main
@@ -136,9 +136,9 @@ def test_sizes_under_the_curious_rule_are_named_with_the_reason(row):
         "real peers ran the malicious rule on the virtual engine",
         "size 512 ran the curious rule, to save time above 256 members",
     ]
-    texts = [text.get_text() for text in result_files.figure([row, large]).legends[0].get_texts()]
-    assert "resampling, by flip rate" in texts
-    assert "Size 512 ran the curious rule." in result_files.overview([row, large]).get_suptitle()
+    texts = [text.get_text() for text in figures.detailed([row, large]).legends[0].get_texts()]
+    assert "by flip rate, 99 % interval" in texts
+    assert "Size 512 ran the curious rule." in figures.overview([row, large]).get_suptitle()
 
 
 @pytest.mark.slow

@@ -25,27 +25,43 @@ def row(size, runs=RUNS, **changes):
     low, high = interval(runs, held_out=100, trained_on=400)
     fields = {"accuracy": float(np.mean(runs)), "accuracy_low": low, "accuracy_high": high, "accuracy_majority": 0.5}
     fields |= {"accuracy_runs": runs, "split_sizes": (400, 100), "single_cluster_runs": 0, "auc_low": None}
+    fields |= {"accuracy_cluster_size": size}
     return replace(OLD, cluster_size=size, **fields | changes)
+
+
+def with_auc(size, runs):
+    """Returns a row of a user's table with a rare class, whose accuracy is below that of the best constant."""
+    like = row(size, runs)
+    auc = {"auc": like.accuracy, "auc_low": like.accuracy_low, "auc_high": like.accuracy_high}
+    return row(size, accuracy_majority=0.95, table="digest", learner_method="risk", auc_runs=like.accuracy_runs, **auc)
 
 
 CASES = {
     # 2.776 * sqrt(1/5 + 1/4) * 0.01 + 1/100 = 0.0286
-    "no loss": ([row(16, RUNS + NOISE), row(8)], 16, "is shown, but one of 0.029 could have been missed"),
-    "overlapping intervals": ([row(8), row(16, RUNS + NOISE - 0.04)], 8, "less accurate than size 8, by up to 0.069"),
+    "no loss": ([row(16, RUNS + NOISE), row(8)], 16, "those of 16 may lose up to 0.029"),
+    "overlapping intervals": ([row(8), row(16, RUNS + NOISE - 0.04)], 8, "clusters, those of 16 clearly lose"),
     "a row without runs": (
         [row(8, accuracy_runs=None), row(16, RUNS - 0.04)],
         16,
-        "unpaired intervals, but one of 0.172",
+        "(unpaired runs), those of 16 may lose up to 0.172",
     ),
-    "a peak": ([row(8), row(16, RUNS + 0.1), row(32)], 16, "up to 16,"),
-    "a dip": ([row(8), row(16), row(32, RUNS - 0.3), row(64)], 16, "up to 16,"),
-    "equal runs": ([row(8), row(16)], 16, "one of 0.010"),
-    "erratic models": ([row(8), row(16), row(32, [0.2, 0.9, 0.3, 0.9, 0.5])], 16, "up to 16,"),
-    "one cluster": ([row(8), row(16), row(32, single_cluster_runs=1)], 16, "up to 16,"),
-    "one cluster of another mechanism": ([row(8), row(16, single_cluster_runs=5, flip_probability=None)], 16, "to 16,"),
+    "a peak": ([row(8), row(16, RUNS + 0.1), row(32)], 16, "16 do better, and those of 32 clearly lose"),
+    "a dip": ([row(8), row(16), row(32, RUNS - 0.3), row(64)], 16, "those of 32 clearly lose"),
+    "equal runs": ([row(8), row(16)], 16, "up to 0.010"),
+    "erratic models": ([row(8), row(16), row(32, [0.2, 0.9, 0.3, 0.9, 0.5])], 16, "of 16 may lose"),
+    "one cluster": ([row(8), row(16), row(32, single_cluster_runs=1)], 16, "of 16 may lose"),
+    "one cluster of another mechanism": ([row(8), row(16, single_cluster_runs=5, flip_probability=None)], 16, "16 may"),
     "constants": ([row(8, RUNS - 0.3), row(16, RUNS - 0.3)], 16, "no size is shown to beat the best constant"),
-    "a rare class": ([row(8, accuracy_majority=0.9, auc_low=0.7)], 8, "an AUC is above chance"),
-    "one size, given twice": ([row(8), row(8)], 8, "only size 8 has an accuracy"),
+    "a rare class": ([with_auc(8, RUNS), with_auc(16, RUNS), with_auc(32, RUNS - 0.1)], 16, "of 32 clearly lose"),
+    "an AUC of chance": ([with_auc(8, RUNS - 0.3)], 8, "no size is shown to beat guessing"),
+    "larger clusters": ([row(8), row(512, RUNS - 0.1, accuracy_cluster_size=718.5)], 8, "of 718 clearly lose"),
+    "the same clusters": (
+        [row(160, accuracy_cluster_size=227), row(200, accuracy_cluster_size=227)],
+        200,
+        "of 227 have",
+    ),
+    "runs without a model": ([row(8), row(16), row(32, RUNS[:3] + 0.1, runs_without_model=2)], 16, "of 16 may lose"),
+    "one size, given twice": ([row(8), row(8)], 8, "only clusters of 8 have a score"),
 }
 
 
@@ -57,7 +73,7 @@ def test_the_size_and_its_reason(rows, size, words):
 
 
 @pytest.mark.slow
-def test_a_single_run_gives_no_accuracy_and_no_claim(monkeypatch):
+def test_a_single_run_gives_no_interval_and_no_claim(monkeypatch):
     monkeypatch.setattr(model_quality, "ACCURACY_ROUNDS", 1)
     rows = measure("iris", sizes=[8, 16], trials=100, steps=0).rows
     assert choose(rows) == (rows[1], "")
@@ -92,5 +108,5 @@ def test_the_command_and_python_say_the_same_and_the_run_has_that_size(capsys, t
     assert main(["measure", "--sizes", "32,64,128", "--trials", "100", "--steps", "0", "--out", str(tmp_path)]) == 0
     out = capsys.readouterr().out
     for text in (out, repr(found), found._repr_html_()):
-        assert "size 32 up to 128, no loss of accuracy is shown," in text
+        assert f"those of {int(found.rows[-1].accuracy_cluster_size)} may lose up to 0." in text
     assert "run breast-cancer --cluster-size 128 " in out

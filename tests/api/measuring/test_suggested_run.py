@@ -120,7 +120,8 @@ def test_the_suggested_run_has_the_reports_and_the_accuracy(data, size, mechanis
             answer, (row,) = measured(f"{data} --cluster-size {size} {mechanism} --seed {seed}")
         run = suggested(answer, "run")
         if not all(peers for _, peers, _, _ in measured_rounds):
-            assert (run, row.accuracy) == (None, None)
+            assert run is None
+            assert (row.accuracy is None) == (row.runs_without_model == 2)
             assert answer.split()[:3] == ["Runs", "No", "model"]
             return
         with_next_seed = f"{run.replace(f' --seed {seed}', '')} --seed {seed + 1}"
@@ -158,7 +159,11 @@ def test_a_size_at_which_some_runs_give_no_model_is_named_first_and_is_not_sugge
     options = "--sizes 8,80 --set conditions.leaving=0.25 --set mechanism.tolerated_loss=0.25 --seed 3"
     with in_folder_with_data():
         answer, (small, large) = measured(f"{DATA[0]} {options}")
-    assert (small.runs_without_model, large.runs_without_model, large.accuracy) == (0, 1, None)
+    assert (small.runs_without_model, large.runs_without_model, large.accuracy_runs) == (0, 1, (large.accuracy,))
+    assert [line.split()[-3:] for line in answer.splitlines() if line.endswith(" of 2")] == [
+        ["2", "of", "2"],
+        ["1", "of", "2"],
+    ]
     assert "No model at size 80, in 1 of 2 runs" in answer.splitlines()[0]
     assert "raise mechanism.tolerated_loss" in answer.splitlines()[0]
     assert f"size 8: {100 * small.lost_cluster_share:.0f} % of the clusters sent no report" in answer
