@@ -104,14 +104,16 @@ def about_table(table: UserTable | None) -> list[str]:
     return [*disclosure_warnings.diagnostics(table.features, table.names, table.labels), *numbering]
 
 
-def warn_of_table(table: UserTable | None, *, names: bool) -> None:
-    """Warns of revealing columns, repeated people, and what is left out. With ``names``, see ``about_names``."""
-    warn(
-        [*about_table(table), *about_several_rows(table.notes if table else ()), *(about_names(table) if names else ())]
-    )
-    findings = table.findings if table else ()
-    warn(second_header.warnings_among(findings), UserWarning)
-    warn([*left_out_warnings(findings), *unlabelled_warnings(findings)], UserWarning)
+def warn_of_table(table: UserTable | None, *, names: bool, prefix: str = "") -> None:
+    """Warns of revealing columns, repeated people, and what is left out. With ``names``, see ``about_names``.
+
+    Each warning begins with the ``prefix``, which names one of several tables.
+    """
+    notes, findings = (table.notes, table.findings) if table else ((), ())
+    on_privacy = [*about_table(table), *about_several_rows(notes), *(about_names(table) if names else ())]
+    on_reading = [*second_header.warnings_among(findings), *left_out_warnings(findings), *unlabelled_warnings(findings)]
+    warn(prefix + sentence for sentence in on_privacy)
+    warn((prefix + sentence for sentence in on_reading), UserWarning)
 
 
 def about_names(table: UserTable | None) -> list[str]:

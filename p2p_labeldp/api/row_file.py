@@ -19,12 +19,17 @@ Row = TypeVar("Row")
 
 @contextmanager
 def opened(
-    file: Path, read: Callable[[bytes], Row], *, work: str, foreign_files: Callable[[Path], list[str]]
+    file: Path,
+    read: Callable[[bytes], Row],
+    *,
+    work: str,
+    foreign_files: Callable[[Path], list[str]],
+    mode: int = 0o666,
 ) -> Iterator[tuple[int, list[Row]]]:
     """Yields the descriptor of the file, and what ``read`` makes of each line. Creates the directory if it is missing.
 
     ``work`` is the name of the work in errors. ``foreign_files`` names the files that it must not replace when it
-    begins in a directory.
+    begins in a directory. A new file gets the permissions ``mode``.
 
     Raises:
         ConfigurationError: The directory cannot be written, has such a file, or is in use by another process.
@@ -35,7 +40,7 @@ def opened(
             problem = f"{str(directory / taken[0])!r} exists already, and is of no {work}; choose another directory"
             raise ConfigurationError(problem, field="--out")
         directory.mkdir(parents=True, exist_ok=True)
-        descriptor = os.open(file, os.O_RDWR | os.O_CREAT | os.O_APPEND | durable_files.BINARY, 0o666)
+        descriptor = os.open(file, os.O_RDWR | os.O_CREAT | os.O_APPEND | durable_files.BINARY, mode)
     try:
         try:
             durable_files.lock_if_possible(descriptor, directory)

@@ -253,7 +253,7 @@ def _run(arguments: Sequence[str] | None) -> int:
     try:
         _check_installed(words)
         with printing_warnings(cache(_print_warning)):  # each once, although a command can read a file twice
-            status = _application(usable=words)(args=words, prog_name=NAME, standalone_mode=False)
+            status = _application(usable=words)(args=words, prog_name=NAME, standalone_mode=False, obj=words)
         if sys.stdout is not None:
             sys.stdout.flush()  # a failure at exit could no longer be explained
     except ConfigurationError as exc:

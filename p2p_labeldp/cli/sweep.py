@@ -3,38 +3,60 @@
 import time
 from pathlib import Path
 
-from p2p_labeldp.api.sweeping import runs
+from p2p_labeldp.api.sweeping import runs, varied_tables
 from p2p_labeldp.api.sweeping.plan import Plan, plan_of
-from p2p_labeldp.api.sweeping.result import Sweep, plain
+from p2p_labeldp.api.sweeping.result import plain
 from p2p_labeldp.cli.output import answers, progress, table_notes
 from p2p_labeldp.cli.usage.sweep import SweepOptions
+from p2p_labeldp.config.saved_sweeps import SAVED
+from p2p_labeldp.data.user_tables.findings import quoted
 from p2p_labeldp.errors import LabelDPError, TransportError
 from p2p_labeldp.reports import sweep_answer
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.user_io.wording import duration
 
+_CONTINUES = "note: the finished runs are saved, so the same command continues"
+
 
 def main(options: SweepOptions) -> None:
     """Checks all points, runs those that are not saved, and prints the means."""
-    first = options.points.first
     out = None if options.out is None else Path(options.out)
-    with answers.refusing(**first.names):  # errors name the option, and not its key
-        if first.config.data.csv is not None:
-            table_notes.read_aloud(first.config, say=not options.quiet, brief=not options.verbose)
+    with answers.refusing(**options.points.first.names):  # errors name the option, and not its key
+        _read_tables(options)
         with progress.long_step("checking the settings", say=not options.quiet):
             plan = plan_of(options.points, options.engine, code=options.mechanism or "", directory=options.data_dir)
-        done = _run(options, plan, out)
-    files = layout.TextSection("Next", ["Add --out DIR to save the runs, and the figure with its intervals."])
-    if out is not None:
-        written = [str(out / name) for name in (runs.TABLE, *runs.FIGURES) if (out / name).exists()]
-        files = layout.TextSection("Saved", [", ".join(written)])
-    record = plain(done)
-    answers.answer(record, *sweep_answer.sections(record, verbose=options.verbose), files, as_json=options.as_json)
-    if failures := sweep_answer.failures(done.rows):
+        finished = _run(options, plan, out)
+    record = plain(finished.result)
+    means = sweep_answer.sections(record, verbose=options.verbose)
+    answers.answer(record, *means, *_about_files(options, finished), as_json=options.as_json)
+    if finished.write_error is not None:
+        layout.say(_CONTINUES)
+        raise finished.write_error
+    if failures := sweep_answer.failures(finished.result.rows):
         raise LabelDPError(failures)
 
 
-def _run(options: SweepOptions, plan: Plan, out: Path | None) -> Sweep:
+def _read_tables(options: SweepOptions) -> None:
+    """Prints the notes of each table that a point has."""
+    for prefix, config in varied_tables.each(options.points).items():
+        if config.data.csv is not None:
+            with varied_tables.naming(prefix):
+                table_notes.read_aloud(config, say=not options.quiet, brief=not options.verbose, prefix=prefix)
+
+
+def _about_files(options: SweepOptions, finished: runs.Finished) -> list[layout.TextSection]:
+    if options.out is None:
+        return [layout.TextSection("Next", ["Add --out DIR to save the runs, and the figure with its intervals."])]
+    if not finished.written:
+        return []
+    saved = ", ".join(map(str, finished.written)) + " and more"
+    if options.points.first.has_own_rows:
+        saved += f"; do not share {SAVED}"
+    return [layout.TextSection("Saved", [saved])]
+
+
+def _run(options: SweepOptions, plan: Plan, out: Path | None) -> runs.Finished:
+    command = quoted(["p2p-labeldp", *options.command_words]) if options.command_words else ""
     began = time.monotonic()
     with progress.long_step(f"starting on the {plan.engine} engine", say=not options.quiet) as step:
 
@@ -44,8 +66,8 @@ def _run(options: SweepOptions, plan: Plan, out: Path | None) -> Sweep:
             step.update(f"{done:,} of {missing:,} new runs done, {rest}", done / missing)
 
         try:
-            return runs.run_all(plan, out, jobs=options.jobs, dask=options.dask, on_run=on_run)
-        except (KeyboardInterrupt, TransportError):
+            return runs.run_all(plan, out, jobs=options.jobs, dask=options.dask, command=command, on_run=on_run)
+        except (KeyboardInterrupt, TransportError, OSError):
             if out is not None:
-                layout.say("note: the finished runs are saved, so the same command continues")
+                layout.say(_CONTINUES)
             raise

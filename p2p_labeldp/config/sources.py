@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from p2p_labeldp.config import key_checks, saved_runs, text_files
+from p2p_labeldp.config import key_checks, saved_runs, saved_sweeps, text_files
 from p2p_labeldp.config.changes import Change
 from p2p_labeldp.config.origins import GIVEN, KEYS, Origin, changed, flat, value_of
 from p2p_labeldp.config.saved_runs import SavedSettings
@@ -156,6 +156,7 @@ def locate(name_or_path: str | Path) -> Path:
         return bundled_file(text)
     if is_saved_run:
         return Path(text, saved_runs.FILE)
+    saved_sweeps.refuse(text, field="configuration")
     if isinstance(name_or_path, Path) or "/" in text or "\\" in text or text.endswith((".toml", ".json")):
         return Path(text)
     raise ConfigurationError(f"{reprlib.repr(text)} given; {_advice_for_name(text)}", field="configuration")

@@ -9,6 +9,8 @@
 - ``compared_scores``: which scores a comparison shows, and how many trials each mean has
 - ``curve_lines``, ``curves_plot``: the lines of a comparison at several epsilons, and their figure
 - ``sweep_answer``, ``sweep_plot``: the printed means and advice of a sweep, and its figure
+- ``sweep_table``, ``sweep_score_panel``: the rows and columns of those means, and the panel of one score
+- ``sweep_names``, ``sweep_scores``: what both call a setting, and which scores they show
 - ``adversary_view``: what a party, or a coalition, saw of a round
 - ``summary``: whether the model is of use, and how the round went, in the words that all of them show
 - ``run_differences``: the settings and costs that tell several runs apart

@@ -43,6 +43,7 @@ from pathlib import Path
 from typing import Any
 
 from p2p_labeldp import events
+from p2p_labeldp.config import saved_sweeps
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event, Name, members_in
 
@@ -106,6 +107,7 @@ def read_run(directory: str | Path) -> tuple[list[Event], dict[Name, tuple[float
             event.peer: tuple(float(value) for value in row[:-2]) for event, row in zip(accepted, rows, strict=same)
         }
     except OSError as exc:
+        saved_sweeps.refuse(path, field="RUN")
         raise ConfigurationError(
             f"{str(path)!r} is not the directory of a saved run: {exc.strerror or exc}", field="RUN"
         ) from exc

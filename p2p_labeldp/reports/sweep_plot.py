@@ -1,79 +1,135 @@
 """The figure of a sweep. The first varied setting is the horizontal axis, and the others give the lines."""
 
 import math
-import re
 import textwrap
 from collections.abc import Iterator, Sequence
 from typing import Any
 
 import numpy as np
 
-from p2p_labeldp.common_settings import CLUSTER_SIZE, EPSILON, LOSS
-from p2p_labeldp.config import Config
-from p2p_labeldp.config.fields import walk
-from p2p_labeldp.reports import curves_plot, plots, sweep_answer
+from p2p_labeldp.reports import curves_plot, plots, sweep_answer, sweep_score_panel, sweep_scores, sweep_table
 from p2p_labeldp.reports.curve_lines import Record
-from p2p_labeldp.reports.sweep_answer import GUARANTEES, name_of, text_of, values_of
+from p2p_labeldp.reports.sweep_answer import GUARANTEES, values_of
+from p2p_labeldp.reports.sweep_names import figure_name_of, text_of
+from p2p_labeldp.reports.sweep_score_panel import Line
+from p2p_labeldp.results.leading_score import Score
 
-BASELINES = {"accuracy_non_private": ("without privacy", ":"), "accuracy_majority": ("best constant", "-.")}
 COSTS = {"round_seconds": "duration ({clock} seconds)", "messages_per_peer": "messages for each peer"}
-_PANELS = {
-    "reported_share": "share of peers that reported",
-    "accuracy": "held-out accuracy",
-    "auc": "held-out AUC",
+_AFTER_SCORES = {
+    "reported_share": "share of the peers that reported",
     **COSTS,
-    "epsilon": "largest ε against the learner",
-    "delta": "largest δ",
+    "epsilon": "ε against the learner\n(smaller is more private)",
+    "delta": "δ (smaller is more private)",
 }
-_AXIS_NAMES = {key: field.with_unit(re.sub("[._]", " ", name_of(key))) for key, field in walk(Config)}
-_AXIS_NAMES |= {LOSS.key: "share of the messages lost", EPSILON.key: "target ε", CLUSTER_SIZE.key: "cluster size"}
-_STYLE = plots.STYLE | {"font.size": 10, "legend.fontsize": 9, "text.parse_math": False}  # users' text is no formula
+"""The panels that follow those of the scores, with the names of their axes."""
+_STYLE = plots.STYLE | {
+    "font.size": 10,
+    "legend.fontsize": 9,
+    "legend.title_fontsize": 9,
+    "text.parse_math": False,  # users' text is no formula
+}
 _MARKERS = "os^DvP"
+_INCOMPLETE = {"marker": "x", "linestyle": "none", "markersize": 6}
+_UNPROVED = {"linestyle": "none", "markerfacecolor": "white"}
 _MOST_LINES = 30
 _MOST_TICKS = 9
+_LONGEST_AXIS_NAME = 42  # letters in one line
 
 
 def figure(record: Record) -> Any:
-    """Returns a Matplotlib figure with a panel for each of the main figures that the runs have."""
-    key, *others = record["varied"]
-    count = len(record["means"]) // len(record["varied"][key])
-    lines = [record["means"][start::count] for start in range(min(count, _MOST_LINES))]
-    names = [name for name in _PANELS if _has_panel(record, name)] or ["reported_share"]
+    """Returns a Matplotlib figure with a panel for each of the main figures that the runs have, the scores first."""
+    lines = _lines(record)
+    further = [name for name in _AFTER_SCORES if _has_panel(record, name)]
+    names = [*sweep_scores.shown(record), *further] or ["reported_share"]
     columns = 2 if len(names) == 4 else min(len(names), 3)
     rows = math.ceil(len(names) / columns)
     width = 4 + 2 * columns
-    labels = [", ".join(f"{name_of(other)} = {text_of(line[0][other])}" for other in others) for line in lines]
-    legend_columns = max(1, 13 * width // (max(15, *map(len, labels)) + 8))  # an inch holds about 13 letters
-    caption = textwrap.wrap(" ".join(_caption(record, count)), 16 * width)
+    entries = {line.label: line.style for line in lines} | dict(_special_markers(record))
+    legend_columns = max(1, 13 * width // (max([15, *map(len, entries)]) + 8))  # an inch holds about 13 letters
+    caption = textwrap.wrap(" ".join(_caption(record)), 16 * width)
     below = 0.1 + 0.14 * len(caption)  # inches
-    height = 0.6 + 2.8 * rows + 0.2 * math.ceil((len(lines) + len(BASELINES)) / legend_columns) + below
+    height = 0.7 + 2.9 * rows + 0.2 * math.ceil(len(entries) / legend_columns) + below
     with plots.new_figure((width, height), _STYLE) as made:
         made.get_layout_engine().set(w_pad=0.1, h_pad=0.07)
         main, foot = made.subfigures(2, height_ratios=(height - below, below))
-        entries = {}
         for number, name in enumerate(names, start=1):
-            axes = main.add_subplot(rows, columns, number)
-            places = _set_horizontal_axis(axes, key, record["varied"][key])
-            for index, line in enumerate(lines):
-                style = _style(record, index)
-                artists = _draw_line(axes, places, line, name, style)
-                curves_plot.shift(axes, artists, points=(index - (len(lines) - 1) / 2) * min(6, 18 / len(lines)))
-                entries[labels[index] or "simulated rounds"] = artists[0]
-            if name == "accuracy":
-                entries |= dict(_draw_baselines(axes, places, lines, record))
-            _set_vertical_axis(axes, record, name)
+            _draw_panel(main.add_subplot(rows, columns, number), record, name, lines)
         main.align_ylabels()
-        main.suptitle(sweep_answer.title(record))
-        main.legend(entries.values(), entries, loc="outside lower center", ncols=legend_columns, handlelength=2.6)
+        main.suptitle(_title(record))
+        handles = [main.axes[0].plot([], [], **style)[0] for style in entries.values()]
+        place = {"loc": "outside lower center", "ncols": legend_columns, "handlelength": 2.6}
+        main.legend(handles, entries, title=_explained_settings(record), **place)
         foot.text(0.015, 0.95, "\n".join(caption), va="top", fontsize=8, color=plots.LOCAL)
     return made
+
+
+def _title(record: Record) -> str:
+    trials = record["trials"]
+    runs = f"means of {trials} simulated runs" if trials > 1 else "single simulated runs"
+    return f"{sweep_answer.title(record)}, {runs}"
+
+
+def _count_of_lines(record: Record) -> int:
+    _, *others = record["varied"].values()
+    return math.prod(map(len, others))
+
+
+def _lines(record: Record) -> list[Line]:
+    _, *others = record["varied"]
+    is_private = math.inf not in values_of(record["means"], "local_epsilon")
+    only_label = "with privacy" if is_private else "simulated rounds"
+    count = _count_of_lines(record)
+    lines = []
+    for index in range(min(count, _MOST_LINES)):
+        points = record["means"][index::count]
+        settings = (f"{_name_and_meaning(key)[0]} = {text_of(points[0][key])}" for key in others)
+        lines.append(Line(points, ", ".join(settings) or only_label, _style(record, index)))
+    return lines
+
+
+def _name_and_meaning(key: str) -> tuple[str, str]:
+    name, _, meaning = figure_name_of(key).partition(" (")
+    return name, meaning.removesuffix(")")
+
+
+def _explained_settings(record: Record) -> str | None:
+    """Returns the heading of the legend, which has the units or meanings of the settings that tell the lines apart."""
+    _, *others = record["varied"]
+    return "; ".join(f"{name}: {meaning}" for name, meaning in map(_name_and_meaning, others) if meaning) or None
+
+
+def _special_markers(record: Record) -> Iterator[tuple[str, dict[str, Any]]]:
+    """Yields the label and the style of each marker that some points have in place of that of their line."""
+    means = record["means"]
+    if any(point["accuracy"] is not None and sweep_scores.lacks_models(record, point) for point in means):
+        yield "too optimistic: omits the failed runs", _INCOMPLETE | {"color": plots.LOCAL}
+    if False in values_of(means, "epsilon_proved"):
+        label = sweep_answer.what_is_proved(record).replace("epsilon", "ε")
+        yield label, _UNPROVED | {"color": plots.LOCAL, "marker": "o"}
+
+
+def _draw_panel(axes: Any, record: Record, name: str, lines: Sequence[Line]) -> None:
+    key, values = next(iter(record["varied"].items()))
+    places = _set_horizontal_axis(axes, key, values)
+    distinct = {tuple((point[name], point["epsilon_proved"]) for point in line.points) for line in lines}
+    if name in GUARANTEES and len(distinct) == 1 < len(lines):  # side by side, they would seem to differ
+        lines = [lines[0]._replace(style=lines[0].style | {"color": "black"})]
+        axes.set_title("the same for all lines", fontsize=9)
+    for index, line in enumerate(lines):
+        artists = _draw_line(axes, record, name, places, line)
+        curves_plot.shift(axes, artists, points=(index - (len(lines) - 1) / 2) * min(6, 18 / len(lines)))
+    if isinstance(name, Score):
+        sweep_score_panel.complete(axes, record, name, places, lines)
+    else:
+        _set_vertical_axis(axes, record, name)
+    axes.minorticks_off()
 
 
 def _has_panel(record: Record, name: str) -> bool:
     values = list(filter(math.isfinite, values_of(record["means"], name)))
     must_vary = name in GUARANTEES or (name == "reported_share" and record["engine"] == "population")
     varies = bool(values) and max(values) > 1.01 * min(values)
-    return sweep_answer.is_shown(record, name) and (varies or not must_vary)
+    return sweep_table.is_shown(record, name) and (varies or not must_vary)
 
 
 def _are_numbers(values: Sequence[Any]) -> bool:
@@ -91,7 +147,7 @@ def _style(record: Record, index: int) -> dict[str, Any]:
 
 def _set_horizontal_axis(axes: Any, key: str, values: Sequence[Any]) -> Any:
     """Names the axis and its values, and returns the place of each. Values such as 10, 20, 40, 80 get a log scale."""
-    axes.set_xlabel(_AXIS_NAMES[key])
+    axes.set_xlabel(textwrap.fill(figure_name_of(key), _LONGEST_AXIS_NAME))
     texts = list(map(text_of, values))
     if not _are_numbers(values):
         slant = {"rotation": 25, "ha": "right"} if len(texts) * max(map(len, texts)) > 40 else {}
@@ -114,70 +170,60 @@ def _set_horizontal_axis(axes: Any, key: str, values: Sequence[Any]) -> Any:
 
 def _set_vertical_axis(axes: Any, record: Record, name: str) -> None:
     """Chooses a range that does not magnify noise."""
-    axes.set_ylabel(_PANELS[name].format(clock=record["clock"]))
+    axes.set_ylabel(_AFTER_SCORES[name].format(clock=record["clock"]))
     low, high = axes.dataLim.intervaly
     if name in COSTS:  # the interval of a few skewed runs can be vast, and may then leave the panel
         runs = np.concatenate(values_of(record["means"], f"{name}_runs"))
         low, high = max(low, runs.min() / 2), min(high, 1.5 * runs.max())
-    if name == "auc":
-        axes.axhline(0.5, color=plots.LOCAL, linestyle=BASELINES["accuracy_majority"][1], linewidth=1, zorder=1)
-    elif name == "reported_share":
+    if name == "reported_share":
         axes.set_ylim(-0.04, 1.04)
-    elif name != "accuracy" and 0 < 50 * low < high:
+    elif 0 < 50 * low < high:
         axes.set(yscale="log", ylim=(low / 1.4, 1.4 * high))
         axes.yaxis.set_major_formatter("{x:g}")
-    elif name != "accuracy":
+    else:
         axes.set_ylim(-0.04 * high, 1.08 * high)
-    axes.minorticks_off()
 
 
-def _draw_line(axes: Any, places: Any, line: Sequence[Record], name: str, style: dict[str, Any]) -> list[Any]:
-    """Draws the means, their intervals and the single runs. Returns all that it has drawn, the means first."""
-    low, mean, high = (np.array([one.get(name + end) for one in line], dtype=float) for end in ("_low", "", "_high"))
+def _draw_line(axes: Any, record: Record, name: str, places: Any, line: Line) -> list[Any]:
+    """Draws the means, their intervals and the single runs, and returns all that it has drawn.
+
+    A mean that leaves out the runs without a model gets a cross, and neither a line nor an interval, so that it does
+    not seem to continue a trend.
+    """
+    is_score = isinstance(name, Score)
+    points = [{} if is_score and sweep_scores.is_misleading(record, one, Score(name)) else one for one in line.points]
+    low, mean, high = (np.array([one.get(name + end) for one in points], dtype=float) for end in ("_low", "", "_high"))
+    needs_model = is_score or name == "round_seconds"
+    is_incomplete = np.array([needs_model and sweep_scores.lacks_models(record, point) for point in line.points])
+    is_unproved = np.array([point["epsilon_proved"] is False for point in line.points])
+    complete_mean = np.where(is_incomplete, np.nan, mean)
     order = np.argsort(places)
-    unproved = np.array([point["epsilon_proved"] is False for point in line])
-    runs = [point.get(f"{name}_runs", []) for point in line]
-    dots = {"color": style["color"], "alpha": 0.35, "markersize": 3.5, "zorder": 1}
+    runs = [point.get(f"{name}_runs", []) for point in points]
+    colour = line.style["color"]
+    dots = {"color": colour, "alpha": 0.35, "markersize": 3.5, "zorder": 1}
+    bars = {"color": colour, "alpha": 0.6, "linewidth": 1, "zorder": 1}
     return [
-        *axes.plot(places[order], mean[order], **style),
-        *axes.plot(places[unproved], mean[unproved], **style | {"linestyle": "none", "markerfacecolor": "white"}),
+        *axes.plot(places[order], complete_mean[order], **line.style),
+        *axes.plot(places[is_unproved], complete_mean[is_unproved], **line.style | _UNPROVED),
+        *axes.plot(places[is_incomplete], mean[is_incomplete], **line.style | _INCOMPLETE),
         *axes.plot(np.repeat(places, list(map(len, runs))), np.concatenate(runs), ".", **dots),
-        axes.vlines(places, low, high, color=style["color"], linewidth=1, alpha=0.6, zorder=1),
+        axes.vlines(places[~is_incomplete], low[~is_incomplete], high[~is_incomplete], **bars),
     ]
 
 
-def _draw_baselines(axes: Any, places: Any, lines: list[list[Record]], record: Record) -> Iterator[tuple[str, Any]]:
-    """Yields the name and a line of each baseline. If it differs between the lines, each gets its own in its colour."""
-    order = np.argsort(places)
-    for name, (label, dashes) in BASELINES.items():
-        style = {"color": plots.LOCAL, "linestyle": dashes, "linewidth": 1, "zorder": 1}
-        distinct = {tuple(point[name] for point in line): index for index, line in enumerate(lines)}
-        for values, index in distinct.items():
-            scores = np.array(values, dtype=float)
-            own = style | {"color": _style(record, index)["color"]} if len(distinct) > 1 else style
-            if len(set(values) - {None}) == 1:
-                axes.axhline(np.nanmax(scores), **own)
-            elif _are_numbers(next(iter(record["varied"].values()))):
-                axes.plot(places[order], scores[order], **own)
-            else:
-                axes.hlines(scores, places - 0.4, places + 0.4, **own)
-        yield label, axes.plot([], [], **style)[0]
-
-
-def _caption(record: Record, lines: int) -> Iterator[str]:
-    """Yields what a reader must know who has only the figure."""
-    trials = record["trials"]
-    several = f"Means of {trials} trials with approximate 95 % intervals; small dots are single runs."
-    yield several if trials > 1 else "Each point is a single run."
-    for sentence in sweep_answer.guarantee(record, mark="hollow points"):
+def _caption(record: Record) -> Iterator[str]:
+    """Yields what a reader must know to quote the figure. The panels can be read without it."""
+    if record["trials"] > 1:
+        yield "Bars are approximate 95 % intervals, and dots single runs."
+    for sentence in sweep_answer.guarantee(record):
         yield sentence.replace("epsilon", "ε").replace("delta", "δ")
-    if lines > 1:
-        yield "Points at the same value are drawn side by side."
-    if lines > _MOST_LINES:
-        yield f"Only the first {_MOST_LINES} of {lines:,} lines are drawn."
+    if _count_of_lines(record) > _MOST_LINES:
+        yield f"Only the first {_MOST_LINES} of {_count_of_lines(record):,} lines are drawn."
     if errors := values_of(record["rows"], "error"):
-        yield f"{len(errors)} of {len(record['rows'])} runs could not start, and are left out."
+        yield f"{len(errors)} of {len(record['rows'])} runs could not start."
     for entry in record["advice"]:
-        if entry["code"] == sweep_answer.LOST_CLUSTERS and entry["settings"]:  # the tolerated loss explains a cliff
+        explains_cliff = entry["code"] == sweep_answer.LOST_CLUSTERS and entry["settings"]
+        if explains_cliff and not entry["settings"].keys() & record["varied"].keys():  # or else the lines show it
             yield f"{sweep_answer.where(record, entry['points'])}, {entry['problem']}."
-    yield from (*sweep_answer.cautions(record), sweep_answer.NOT_PRIVATE)
+    yield from sweep_answer.cautions(record)
+    yield "The simulation itself is not private."

@@ -23,6 +23,7 @@ import numpy as np
 import numpy.typing as npt
 from scipy.special import softmax
 
+from p2p_labeldp.config import saved_sweeps
 from p2p_labeldp.data.user_tables import NewRows, TableReading
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
@@ -176,6 +177,7 @@ def load(directory: str | Path) -> SavedModel:
     """
     folder = Path(directory)
     if not (folder / MODEL).is_file():
+        saved_sweeps.refuse(directory, field="DIR")
         raise ConfigurationError(f"{str(directory)!r} {_why_no_model(folder)}", field="DIR")
     try:
         reading = msgspec.json.decode((folder / COLUMNS).read_bytes(), type=TableReading)

@@ -14,6 +14,7 @@ from typing import Any
 import msgspec
 
 from p2p_labeldp import events
+from p2p_labeldp.config import saved_sweeps
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import (
     Accepted,
@@ -101,6 +102,7 @@ def read(directory: str | Path) -> SavedRun:
     Raises:
         ConfigurationError: A file is missing or invalid.
     """
+    saved_sweeps.refuse(directory, field="DIR")
     path = Path(directory)
     try:
         result = results.from_json((path / "result.json").read_bytes())

@@ -11,7 +11,7 @@ import pytest
 
 from p2p_labeldp import compare, experiment, load, sweep
 from p2p_labeldp.api import own_mechanism
-from p2p_labeldp.api.sweeping import order, runs
+from p2p_labeldp.api.sweeping import one_run, order
 from p2p_labeldp.config import from_mapping
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import UserTable
@@ -164,7 +164,7 @@ def test_a_worker_shares_the_work_of_its_batch(monkeypatch, calls):
     first, second = divide(plan, missing, jobs=2, dask=None)
     assert ([task.point for task in first], len(second)) == ([(1, 20), (2, 20), (3, 20)], 3)
     assert [len(batch) for batch in divide(plan, missing, jobs=6, dask=None)] == [1] * 6
-    runs.run_batch(plan, first)
+    one_run.run_batch(plan, first)
     assert (calls["fit"], calls["non_private_model"]) == (1, 1)
 
 

@@ -15,7 +15,8 @@ from p2p_labeldp.common_settings import ADVERSARY, CLUSTER_SIZE, CLUSTERS, EPSIL
 from p2p_labeldp.config.changes import parsed
 from p2p_labeldp.config.grid import Grid, Point
 from p2p_labeldp.reports import losses, result_warnings
-from p2p_labeldp.reports.sweep_answer import LOST_CLUSTERS, name_of, text_of
+from p2p_labeldp.reports.sweep_answer import LOST_CLUSTERS
+from p2p_labeldp.reports.sweep_names import name_of, text_of
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.user_io.remedies import Wording, with_options
 

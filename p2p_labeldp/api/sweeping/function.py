@@ -11,7 +11,8 @@ from p2p_labeldp.api import array_warnings
 from p2p_labeldp.api.arguments import own_errors, warn
 from p2p_labeldp.api.chosen_data import Frame, data_arguments
 from p2p_labeldp.api.common_arguments import changes_of
-from p2p_labeldp.api.sweeping.plan import plan_of
+from p2p_labeldp.api.sweeping import varied_tables
+from p2p_labeldp.api.sweeping.plan import Plan, plan_of
 from p2p_labeldp.api.sweeping.result import Sweep
 from p2p_labeldp.api.sweeping.runs import run_all
 from p2p_labeldp.config import grid
@@ -49,7 +50,7 @@ def sweep(
             leave. If they only leave, ``population`` gives the same reports much sooner.
         jobs: Number of local worker processes.
         dask: Address of a Dask scheduler, whose workers run the rounds instead. They get your table with its labels.
-        out: Directory for ``runs.csv`` and the figure. A run that is saved there is not repeated.
+        out: Directory for ``runs.csv``, the figure and the settings. A run that is saved there is not repeated.
 
     Raises:
         ConfigurationError: A value is wrong, or a varied setting has no effect. A combination that only does not suit
@@ -70,8 +71,21 @@ def sweep(
     changes = [*changes_of(source.settings_beside(settings)), *grid.changes_at(varied)]
     first = source.resolved(changes, "sweep()", seed=seed)
     plan = plan_of(grid.Grid.of(first, varied, seed=seed, trials=trials), engine, table=source.table(first))
-    array_warnings.warn_of_table(plan.table_for(first.config), names=False)
-    done = run_all(plan, None if out is None else Path(out), jobs=jobs, dask=dask)
+    for prefix, config in varied_tables.each(plan.grid).items():
+        array_warnings.warn_of_table(plan.table_for(config), names=False, prefix=prefix)
+    done = _run(plan, None if out is None else Path(out), jobs=jobs, dask=dask)
     if failures := sweep_answer.failures(done.rows):
         warn(failures)
     return done
+
+
+def _run(plan: Plan, out: Path | None, *, jobs: int, dask: str | None) -> Sweep:
+    try:
+        finished = run_all(plan, out, jobs=jobs, dask=dask)
+        if finished.write_error is not None:
+            raise finished.write_error
+    except OSError as exc:
+        if out is not None:
+            exc.add_note("The finished runs are saved, so the same call continues.")
+        raise
+    return finished.result

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from p2p_labeldp import experiment
 from p2p_labeldp.api import own_mechanism
+from p2p_labeldp.api.sweeping import varied_tables
 from p2p_labeldp.config import Config, Data, config_hash, text_files
 from p2p_labeldp.config.grid import Grid, Point
 from p2p_labeldp.config.origins import with_value
@@ -72,17 +73,18 @@ def plan_of(
     classes = {}
     for point in grid.points():
         config = grid.at(point).config
-        whole = _with_all_rows(config)
-        if whole.data not in plan.tables:
-            plan.tables[whole.data] = table or experiment.own_table(whole)
-            split = experiment.split_of(whole, seed=0, table=table, data_directory=directory)
-            digest = hashlib.sha256(repr((split.feature_names, engine, fingerprint, versions())).encode())
-            for array in (split.train_features, split.train_labels, split.test_features, split.test_labels):
-                digest.update(array.tobytes())
-            plan.digests[whole.data] = digest.hexdigest()
-            classes[whole.data] = len(split.label_space)
-            plan.training_rows[whole.data] = len(split.train_labels)
-        _check(plan, config, classes[whole.data], plan.training_rows[whole.data])
+        with varied_tables.naming(varied_tables.prefix(grid, config)):
+            whole = _with_all_rows(config)
+            if whole.data not in plan.tables:
+                plan.tables[whole.data] = table or experiment.own_table(whole)
+                split = experiment.split_of(whole, seed=0, table=table, data_directory=directory)
+                digest = hashlib.sha256(repr((split.feature_names, engine, fingerprint, versions())).encode())
+                for array in (split.train_features, split.train_labels, split.test_features, split.test_labels):
+                    digest.update(array.tobytes())
+                plan.digests[whole.data] = digest.hexdigest()
+                classes[whole.data] = len(split.label_space)
+                plan.training_rows[whole.data] = len(split.train_labels)
+            _check(plan, config, classes[whole.data], plan.training_rows[whole.data])
     warn_caller(map(grid.first.entry.reader, warnings), UserWarning)
     return plan
 

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from functools import cached_property
 from statistics import fmean
 from typing import Any
@@ -12,6 +12,8 @@ from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.reports import sweep_answer, sweep_plot
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.user_io.remedies import for_python
+
+_AVERAGED_COLUMNS = ("accuracy", "auc", "round_seconds", "accuracy_non_private", "accuracy_majority", "auc_non_private")
 
 
 @dataclass(frozen=True, repr=False)
@@ -28,6 +30,7 @@ class Sweep(Tabular):
         rows: One dictionary for each run, with the columns of ``runs.csv``.
         advice: What ``run`` would advise, once for all runs. Each dictionary has a ``code``, the ``points`` that it
             applies to, the ``problem`` and the ``remedy`` in words, and the ``settings`` that would help.
+        learner_method: How the models were trained, if a fixed setting says so.
 
     Example:
         >>> from p2p_labeldp import sweep
@@ -43,16 +46,19 @@ class Sweep(Tabular):
     changing_defaults: dict[str, list[Any]]
     rows: list[dict[str, Any]]
     advice: Sequence[dict[str, Any]] = ()
+    learner_method: str | None = None
 
     @cached_property
     def means(self) -> list[dict[str, Any]]:
-        """One dictionary for each point, with its settings, its means and its weakest guarantee, as in ``--json``."""
-        has_auc = any(row["auc"] is not None for row in self.rows)
+        """One dictionary for each point, with its settings, its means and its weakest guarantee, as in ``--json``.
+
+        The mean of a score has only the runs that gave a model, and is None if no run did.
+        """
         means = []
         for start in range(0, len(self.rows), self.trials):
             point = {key: self.rows[start][key] for key in self.varied}
             rows = [row for row in self.rows[start : start + self.trials] if row["error"] is None]
-            for name, values in _averaged(rows, has_auc=has_auc).items():
+            for name, values in _averaged(rows).items():
                 point |= _estimate(name, [value for value in values if value is not None])
             rostered = [row for row in rows if row["epsilon"] is not None]
             for name in sweep_answer.GUARANTEES:  # a mean of bounds would be no guarantee
@@ -68,26 +74,26 @@ class Sweep(Tabular):
     def _rows(self) -> list[dict[str, Any]]:
         return self.rows
 
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        """Restores a pickled sweep without its cached means, because an earlier version computed others."""
+        vars(self).update({name: value for name, value in state.items() if name != "means"})
+
     def __repr__(self) -> str:
         return layout.as_text(sweep_answer.sections(plain(self), reader=for_python), width=80)
 
 
 def plain(done: Sweep) -> dict[str, Any]:
     """Returns a sweep as a dictionary for JSON output. Infinities are still floats."""
-    return {"warning": sweep_answer.NOT_PRIVATE, **vars(done), "advice": done.advice, "means": done.means}
+    values = {field.name: getattr(done, field.name) for field in fields(done)}
+    return {"warning": sweep_answer.NOT_PRIVATE, **values, "means": done.means}
 
 
-def _averaged(rows: Sequence[dict[str, Any]], *, has_auc: bool) -> dict[str, list[float | None]]:
-    """Returns the values behind each mean.
-
-    A round without a model scores like the best constant. If it were left out, a worse network could seem better.
-    """
+def _averaged(rows: Sequence[dict[str, Any]]) -> dict[str, list[float | None]]:
+    """Returns the values behind each mean. A run that lacks a figure has None, as have rows of an earlier version."""
     return {
         "reported_share": [row["reported"] / row["peers"] for row in rows],
-        "accuracy": [row["accuracy"] if row["reported"] else row["accuracy_majority"] for row in rows],
-        "auc": [0.5 if has_auc and not row["reported"] else row["auc"] for row in rows],
         "messages_per_peer": [row["messages"] and row["messages"] / row["peers"] for row in rows],
-        **{name: [row[name] for row in rows] for name in ("round_seconds", *sweep_plot.BASELINES)},
+        **{name: [row.get(name) for row in rows] for name in _AVERAGED_COLUMNS},
     }
 
 

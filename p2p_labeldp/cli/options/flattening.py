@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 import typing
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import MISSING, dataclass, field, fields, is_dataclass
 from importlib import import_module
 from typing import Annotated, Any, TypeVar
@@ -27,6 +27,8 @@ class Options:
 
     given: frozenset[str] = frozenset()
     """Names of the fields that the user has typed, even if their value is the default."""
+    command_words: Sequence[str] = ()
+    """The words after the program's name, as they were typed. A program that calls the command directly has none."""
 
     @property
     def is_dialogue(self) -> bool:
@@ -60,7 +62,7 @@ class Usage:
         """Makes this a command of ``program``. The ``summary`` is the first line of its help, if that lacks one."""
 
         def command(context: typer.Context, **values: Any) -> Any:
-            return self.start(values, typed_in(context))
+            return self.start({**values, "command_words": context.obj or ()}, typed_in(context))
 
         context = inspect.Parameter("context", inspect.Parameter.KEYWORD_ONLY, annotation=typer.Context)
         function = with_parameters(command, [context, *parameters_of(self.options)])

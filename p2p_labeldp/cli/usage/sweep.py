@@ -20,9 +20,9 @@ HELP = """\
 --vary takes a common setting, such as loss, epsilon or cluster-size, or a key of the configuration. Several give every
 combination, and the first is the horizontal axis of the figure. The data and the fixed settings are those of `run`.
 
---out gets runs.csv, with a row for each run, and the figure sweep.png. The same command continues after an
-interruption, and with more values or trials it runs only what is missing. The exit status is 1 if some combinations do
-not suit the data; their rows have the reason.
+--out gets runs.csv, with a row for each run, the figure sweep.png, and the settings. The same command continues after
+an interruption, and with more values or trials it runs only what is missing. The exit status is 1 if some combinations
+do not suit the data; their rows have the reason.
 
 A sweep uses seeds and the true labels, so it is not private. With --dask, the workers get your table with its labels.
 

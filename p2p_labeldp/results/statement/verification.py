@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Generic, Protocol, TypeVar
 
+from p2p_labeldp.config import saved_sweeps
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, PrivacyError, cause, renaming_field
 from p2p_labeldp.network.store import KeptReceipt
 from p2p_labeldp.results.adversaries import weakest
@@ -76,6 +77,7 @@ def verify(
         with suppress(OSError, ValueError, ConfigurationError):
             if claim := from_json(untrusted_files.content_of(file.with_name("result.json"), longest=MAX_BYTES)).claim:
                 raise PrivacyError(f"this run has no {content.NAME}, because its guarantee is {claim}") from exc
+        saved_sweeps.refuse(path, field="DIR")
         reason = exc.strerror if isinstance(exc, OSError) else exc
         raise ConfigurationError(f"{str(file)!r} cannot be read: {reason}", field="DIR") from exc
     with renaming_field({} if place.is_dir() else {content.NAME: repr(str(file))}):  # name the user's file

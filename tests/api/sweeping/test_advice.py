@@ -9,7 +9,7 @@ from dataclasses import replace
 import pytest
 
 from p2p_labeldp import sweep
-from p2p_labeldp.api.sweeping import runs
+from p2p_labeldp.api.sweeping import one_run
 from p2p_labeldp.cli import main
 from p2p_labeldp.reports import sweep_answer
 
@@ -107,7 +107,7 @@ def test_a_finished_or_continued_sweep_has_the_same_advice(typed, monkeypatch):
     whole = advice_of(typed(f"sweep {LEAVING} --json"))
     typed(f"sweep {LEAVING} --trials 1 --out out")
     assert advice_of(typed(f"sweep {LEAVING} --json --out out")) == whole != []
-    monkeypatch.delattr(runs, "run_one")
+    monkeypatch.delattr(one_run, "run_one")
     assert advice_of(typed(f"sweep {LEAVING} --json --out out")) == whole
 
 
@@ -117,7 +117,8 @@ def test_the_cliff_is_on_the_screen_and_under_the_figure():
     done = sweep("iris", vary=vary, engine="population", trials=1)
     lines = repr(done).splitlines()
     assert (len(done.advice), len(lines) <= 22) == (3, True)
-    assert {line.split()[0] for line in lines[2:6]} == {"0", "0.1", "0.3", "0.45"}
+    rows = [line.split()[:3] for line in lines if "%" in line]
+    assert [set(column) for column in zip(*rows, strict=True)] == [set(map(str, values)) for values in vary.values()]
     assert " ".join(lines).count(CLIFF) == 1
     crowded = repr(replace(done, advice=done.advice * 3)).splitlines()
     assert (len(crowded) <= 22, ".advice has more advice" in " ".join(crowded)) == (True, True)

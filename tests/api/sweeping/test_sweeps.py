@@ -12,8 +12,8 @@ import pytest
 
 from p2p_labeldp import ConfigurationError, sweep
 from p2p_labeldp.api.sweeping import plan
+from p2p_labeldp.api.sweeping.one_run import run_one
 from p2p_labeldp.api.sweeping.result import Sweep
-from p2p_labeldp.api.sweeping.runs import run_one
 from p2p_labeldp.cli import main
 from p2p_labeldp.reports import plots
 
@@ -41,7 +41,7 @@ def started(monkeypatch):
     """The point and the seed of each run that starts. No figure is drawn, because that takes most of the time."""
     tasks = []
     monkeypatch.setattr(
-        "p2p_labeldp.api.sweeping.runs.run_one",
+        "p2p_labeldp.api.sweeping.one_run.run_one",
         lambda planned, task: tasks.append((*task[0], task[2])) or run_one(planned, task),
     )
     monkeypatch.setattr(Sweep, "figure", lambda done: None)
@@ -87,6 +87,8 @@ def test_each_row_equals_its_run(typed, fixed, varied, engine):
             "reported": run["outcomes"].get("reported", 0),
             "accuracy": run["accuracy"]["private"],
             "accuracy_non_private": run["accuracy"]["non_private"],
+            "auc": run["accuracy"].get("auc"),
+            "auc_non_private": run["accuracy"].get("auc_non_private"),
             "clusters": len(run["clusters"]),
         }
         assert {name: row[name] for name in expected} == expected
@@ -193,13 +195,13 @@ def test_a_point_that_does_not_suit_the_data_is_a_row(typed):
 
 
 @pytest.mark.slow
-def test_rounds_without_a_report_count_like_the_constant():
+def test_rounds_without_a_report_have_no_score():
     done = sweep("t.csv", label="ill", vary={"conditions.leaving": [0, 0.9]}, settings=SMALL, trials=2)
     lost = done.means[1]
     assert [row["accuracy"] for row in done.rows[2:]] == [None, None]
-    assert (lost["reported_share"], lost["auc"], lost["round_seconds"]) == (0, 0.5, None)
-    assert lost["accuracy"] == lost["accuracy_majority"] >= 0.5
-    assert "In 2 of 4 rounds no report came" in repr(done)
+    assert (lost["reported_share"], lost["auc"], lost["round_seconds"]) == (0, None, None)
+    assert (lost["accuracy"], lost["auc_runs"], lost["auc_non_private"] > 0.5) == (None, [], True)
+    assert repr(done).splitlines()[3].split()[:6] == ["0.9", "-", "0", "of", "2", "-"]
     assert done.changing_defaults == {"mechanism.tolerated_loss": [0.05, 0.25]}
     assert len({axes.get_xlim() for axes in done.figure().axes}) == 1
 

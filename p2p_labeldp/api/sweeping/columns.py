@@ -1,0 +1,68 @@
+"""The columns of ``runs.csv``. One table gives its header and its rows, and docs/reference/files.md explains them."""
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from p2p_labeldp.experiment import Run
+from p2p_labeldp.reports import losses, privacy_answer
+
+
+def _epsilon(run: Run) -> float | None:
+    learner = privacy_answer.decided(run.result).learner
+    return None if learner is None else learner.epsilon
+
+
+def _delta(run: Run) -> float | None:
+    learner = privacy_answer.decided(run.result).learner
+    return None if learner is None else learner.delta
+
+
+def _is_proved(run: Run) -> bool | None:
+    claims = privacy_answer.decided(run.result)
+    return None if claims.learner is None else not (claims.outside_proof or run.result.claim)
+
+
+COLUMNS: dict[str, Callable[[Run], Any] | None] = {
+    "seed": None,
+    "peers": lambda run: run.result.peers,
+    "reported": lambda run: losses.outcomes(run.result).get("reported", 0),
+    "accuracy": lambda run: run.result.accuracy.private,
+    "auc": lambda run: run.result.accuracy.auc,
+    "accuracy_non_private": lambda run: run.result.accuracy.non_private,
+    "accuracy_majority": lambda run: run.result.accuracy.majority,
+    "epsilon": _epsilon,
+    "delta": _delta,
+    "epsilon_proved": _is_proved,
+    "local_epsilon": lambda run: max((cluster.local_epsilon for cluster in run.result.clusters), default=None),
+    "clusters": lambda run: len(run.result.clusters),
+    "smallest_cluster": lambda run: min((cluster.size for cluster in run.result.clusters), default=None),
+    "tolerated_loss": lambda run: float(run.config.mechanism.tolerated_loss),
+    "messages": lambda run: run.result.messages,
+    "round_seconds": lambda run: run.result.round_seconds,
+    "knew_cluster": lambda run: run.result.gossip and run.result.gossip.knew_cluster,
+    "periods": lambda run: run.result.gossip and run.result.gossip.periods,
+    "error": None,
+    "auc_non_private": lambda run: run.result.accuracy.auc_non_private,
+    "private": None,
+}
+"""The columns after the varied settings, each with the function that reads its cell from a finished run.
+
+``row`` fills those without a function, because a run that could not start has them too. A new column comes last, since
+programs may count columns.
+"""
+
+
+def figures_of(run: Run) -> dict[str, Any]:
+    """Returns the cells that a finished run fills, by their column."""
+    return {name: read(run) for name, read in COLUMNS.items() if read is not None}
+
+
+def are_complete(figures: Mapping[str, Any]) -> bool:
+    """Returns whether a saved run has all of today's figures. Otherwise it has to be run again."""
+    return all(name in figures for name, read in COLUMNS.items() if read is not None)
+
+
+def row(settings: Mapping[str, Any], figures: Mapping[str, Any], *, seed: int, error: str | None) -> dict[str, Any]:
+    """Returns the row of a run at the point with these ``settings``."""
+    cells = {**figures, "seed": seed, "error": error, "private": False}  # the file may be passed on alone
+    return {**settings, **{name: cells.get(name) for name in COLUMNS}}

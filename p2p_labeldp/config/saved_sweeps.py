@@ -1,0 +1,24 @@
+"""The files in the directory of a sweep. A command that expects a saved run recognises the directory by them."""
+
+import os
+from pathlib import Path
+
+from p2p_labeldp.errors import ConfigurationError
+
+SAVED = "sweep.jsonl"
+TABLE = "runs.csv"
+FIGURES = ("sweep.png", "sweep.svg")
+SETTINGS = "sweep-settings.txt"
+
+
+def refuse(directory: str | Path, *, field: str) -> None:
+    """Raises ``ConfigurationError`` if a directory holds a sweep, and no run beside it."""
+
+    def has(name: str) -> bool:
+        return os.path.isfile(os.path.join(directory, name))
+
+    if not str(directory) or not has(SAVED) or has("result.json"):
+        return
+    contents = {TABLE: "its results", SETTINGS: "how to repeat it"}
+    found = "".join(f"; see {name} for {content}" for name, content in contents.items() if has(name))
+    raise ConfigurationError(f"{str(directory)!r} holds a sweep, and not a saved run{found}", field=field)

@@ -1,0 +1,69 @@
+"""What the table and the figure of a sweep call a setting and its values. The names are those of docs/glossary.md."""
+
+import re
+from typing import Any
+
+from p2p_labeldp.user_io.wording import shortened
+
+_LONGEST_VALUE = 28
+_NAMES = {
+    "data.name": "data set",
+    "data.csv": "table",
+    "data.test_share": "held-out share",
+    "clusters.count": "clusters",
+    "clusters.size": "cluster size",
+    "clusters.minimum_size": "minimum cluster size",
+    "topology.kind": "graph of contacts",
+    "topology.degree": "contacts",
+    "topology.path": "file of contacts",
+    "mechanism.kind": "mechanism",
+    "mechanism.flip_probability": "flip",
+    "mechanism.target_epsilon": "epsilon",
+    "mechanism.delta": "target delta",
+    "exchange.kind": "exchange",
+    "exchange.deadlines.join": "join phase",
+    "exchange.deadlines.exchange": "exchange phase",
+    "exchange.deadlines.closing": "closing phase",
+    "exchange.deadlines.report": "report phase",
+    "conditions.message_loss": "loss",
+    "conditions.outage_seconds": "outage length",
+}
+"""The short name of each key whose last part is not clear by itself."""
+_IN_FIGURES = {
+    "data.peers": "number of peers",
+    "data.test_share": "share of the rows held out",
+    "clusters.count": "number of clusters",
+    "clusters.size": "cluster size (peers)",
+    "topology.degree": "contacts of each peer",
+    "mechanism.flip_probability": "flip probability (larger is more private)",
+    "mechanism.target_epsilon": "target ε (smaller is more private)",
+    "mechanism.delta": "target δ (smaller is more private)",
+    "mechanism.tolerated_loss": "tolerated loss (share of a cluster that may be missing)",
+    "exchange.adversary": "adversary (kind of learner)",
+    "exchange.quorum": "quorum (peers)",
+    "conditions.message_loss": "share of the messages lost",
+    "conditions.leaving": "share of the peers that leave",
+    "conditions.outage_share": "share of the time offline",
+    "conditions.without_port": "share of the peers without a port",
+}
+"""Longer names, for a reader who has not typed the command. An explanation stands in parentheses."""
+_IN_SECONDS = re.compile(r"deadlines\.|delay$|seconds$|patience$|mail$|period$")
+
+
+def name_of(key: str) -> str:
+    """Returns the short name of a setting, for a heading or a sentence."""
+    section, _, last = key.rpartition(".")
+    words = last.replace("_", " ")
+    return _NAMES.get(key, f"peers' limit of {words}" if section == "policy" else words)
+
+
+def figure_name_of(key: str) -> str:
+    """Returns the name of a setting on an axis or above a legend, with its unit or meaning in parentheses."""
+    unit = " (seconds)" if _IN_SECONDS.search(key) else ""
+    return _IN_FIGURES.get(key) or name_of(key) + unit
+
+
+def text_of(value: Any) -> str:
+    """Returns a setting's value as one short line. Of a long path, the end is kept."""
+    text = f"{value:.10g}" if isinstance(value, float) else value if isinstance(value, str) else str(value).lower()
+    return shortened(text[::-1], _LONGEST_VALUE)[::-1]
