@@ -146,9 +146,9 @@ def auc(scores: Accuracy, risk: RiskFigures, *, key: str) -> str:
     """Draws the AUC of a run's model and of its baselines. Only a seeded run has one without privacy."""
     baselines = {"without privacy": scores.auc_non_private, Score.AUC.baseline_name: Score.AUC.without_knowledge(None)}
     lines = [auc_dot("this model", risk)]
-    lines += [
-        Row(name=name, value=value, text=f"{value:.2f}") for name, value in baselines.items() if value is not None
-    ]
+    for name, value in baselines.items():
+        if value is not None:  # rounded like the model's AUC, which could otherwise seem to be the higher one
+            lines.append(Row(name=name, value=round(value, 2), text=f"{value:.2f}"))
     return _dots(lines, key=f"{key}-auc", title="AUC on held-out rows", caption="AUC: {}.", label=RANKED)
 
 
