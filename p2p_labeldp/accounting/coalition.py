@@ -165,18 +165,30 @@ def _bounded_epsilon(coalition: Coalition, target: float, local: float) -> float
     Evaluating g takes seconds in a large cluster. Since g decreases, the result lies between e and g(e), so each
     evaluation moves both ends of the search interval. The next e is a secant step towards g(e) = e, or the midpoint if
     the interval shrinks slowly.
+
+    The search begins just above the epsilon at which a selected victim alone uses up ``target``. At the delta of the
+    learner alone that is usually the result, so one evaluation is enough.
     """
     pool, reports, tail_mass = not_hit(coalition)
+    exposed = coalition.hit * (1 - coalition.flip_probability)  # probability that colluders get the true label
+    low = max(0.0, local + math.log1p(-target / exposed)) if target < exposed else 0.0
+    high = local
+    point = min(high, low * (1 + PRECISION / 2))
+
+    def remaining_delta(point: float) -> float:
+        first = coalition.hit * coalition.members(1, 1).local_delta(point)
+        return (target - first) / (1 - coalition.hit) - tail_mass
+
+    if coalition.num_classes > 2 and low > 0:  # one of the three bounds of ``inverse`` is far quicker than the others
+        quick_bound = multiclass.pool_delta(coalition.members(pool, reports), point)
+        if quick_bound <= remaining_delta(point):
+            return point
     inverse = _epsilon_by_delta(coalition, pool, reports)
 
     def needed(point: float) -> float:
-        first = coalition.hit * coalition.members(1, 1).local_delta(point)
-        remaining_delta = (target - first) / (1 - coalition.hit) - tail_mass
-        return inverse(remaining_delta) if remaining_delta > 0 else local
+        remaining = remaining_delta(point)
+        return inverse(remaining) if remaining > 0 else local
 
-    low = 0.0
-    high = local
-    point = 0.0
     width = math.inf
     last_point = last_gap = math.nan
     while high - low > PRECISION * high:

@@ -27,6 +27,7 @@ n and delta grows with N.
 import math
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from functools import lru_cache
 
 import numpy as np
 
@@ -93,6 +94,7 @@ def delta(classes: Classes, epsilon: float) -> float:
     return min(simpler, pool_delta(classes, point))
 
 
+@lru_cache(maxsize=1024)  # `account` asks again when it states the guarantee against colluders at a second delta
 def epsilon(classes: Classes, delta: float) -> float:
     """Returns epsilon at ``delta``: the smallest of the bounds for resampling, shuffling and randomized response.
 

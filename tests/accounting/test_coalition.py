@@ -127,6 +127,15 @@ def test_the_bound_is_inverted_from_few_evaluations(monkeypatch, colluders, flip
     assert inversion.call_count < 60
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("classes", "flip"), [(2, 0.1), (2, 0.001), (3, 0.3)])
+def test_at_the_learners_delta_the_bound_is_inverted_to_its_precision(classes, flip):
+    group = Coalition(cluster_size=120, colluders=20, flip_probability=flip, num_classes=classes)
+    assert not coalition.is_exact(group)
+    epsilon = coalition.epsilon(group, 1 / 120**2)
+    assert coalition.delta(group, epsilon) <= 1 / 120**2 < coalition.delta(group, epsilon * (1 - 2e-6))
+
+
 def test_many_colluders_are_bounded_without_their_distribution(monkeypatch):
     group = Coalition(cluster_size=400, colluders=150, flip_probability=0.1)
     by_law = coalition.delta(group, 0.7)
