@@ -11,7 +11,8 @@ victim's flipped label.
 
 A coalition of t members gains little beyond that. Let p = 1 - (1-1/s)^t be the probability that it requests the
 victim's label. At delta = p (1-f) + 1/s^2, one colluding member has no larger epsilon than the learner alone at 1/s^2,
-and no coalition here has more than 1.3 times as much.
+and no coalition here has more than 1.3 times as much. Only the CSV file has these epsilons. The figure and the printed
+lines compare all coalitions at 1/s^2.
 
 At 1/s^2, knowing who requested their labels adds nothing to the members' own answers. At the larger delta it does, most
 in small clusters: 0.431 with and 0.276 without it for s = 20, f = 0.1, t = 10. A guarantee without it would therefore
@@ -177,7 +178,7 @@ def cell(size: int, flip: float, colluders: int, seen: Sequence[Seen]) -> Cell:
 
 
 def draw(table: Sequence[Cell], simulation: Simulation) -> None:
-    """Draws a panel for each size and flip probability, by the number of colluding members."""
+    """Draws a panel for each size and flip probability, by the number of colluders, at one delta."""
     sizes = sorted({cell.cluster_size for cell in table})
     with simulation.figure(len(FLIPS), len(sizes), size=(9, 5.6), sharex=True, sharey="row", squeeze=False) as (
         figure,
@@ -188,34 +189,23 @@ def draw(table: Sequence[Cell], simulation: Simulation) -> None:
                 axis = axes[row][column]
                 chosen = [cell for cell in table if (cell.cluster_size, cell.flip_probability) == (size, flip)]
                 x = np.arange(len(chosen))
-                axis.axhline(chosen[0].local_epsilon, color="0.35", linestyle="--", label="local: everyone")
+                axis.axhline(chosen[0].local_epsilon, color="0.35", linestyle="--", label=r"local $\varepsilon$")
                 axis.plot(
                     x, [cell.epsilon_with_logs for cell in chosen], "v-", color="tab:red",
-                    label=r"$\varepsilon$ at $1/s^2$, with query logs",
-                )  # fmt: skip
-                axis.plot(
-                    x, [cell.epsilon_without_logs for cell in chosen], "x:", color="black",
-                    label=r"$\varepsilon$ at $1/s^2$, without",
+                    label=r"calculated $\varepsilon$",
                 )  # fmt: skip
                 axis.plot(  # without a colluder there is nothing to measure
                     x[1:], [cell.epsilon_lower for cell in chosen[1:]], "^", color="tab:red", mfc="white",
-                    label=r"measured at $1/s^2$",
+                    label="measured lower bound",
                 )  # fmt: skip
-                axis.plot(
-                    x, [cell.epsilon_at_meaningful_delta for cell in chosen], "o-", color="tab:blue", ms=4,
-                    label=r"$\varepsilon$ at $p(1-f) + 1/s^2$, with query logs",
-                )  # fmt: skip
-                axis.plot(
-                    x, [cell.epsilon_without_logs_at_meaningful_delta for cell in chosen], "x:", color="tab:blue", ms=4,
-                    label=r"$\varepsilon$ at $p(1-f) + 1/s^2$, without",
-                )  # fmt: skip
-                axis.set(title=f"s = {size}, f = {flip:g}", ylim=(0, None))
+                axis.set_title(f"{size:,} members, flip probability {flip:g}", fontsize=10)
+                axis.set_ylim(0, 1.08 * chosen[0].local_epsilon)
                 axis.set_xticks(x, [str(cell.colluders) for cell in chosen])
                 axis.grid(alpha=0.25)
                 if column == 0:
-                    axis.set_ylabel(r"$\varepsilon$ of one label")
+                    axis.set_ylabel(r"$\varepsilon$ at $\delta = 1/\mathrm{members}^2$" + "\n(smaller is more private)")
                 if row == len(FLIPS) - 1:
-                    axis.set_xlabel("members that collude with the learner")
+                    axis.set_xlabel("colluders")
         legend_below(figure, columns=3)
 
 
@@ -235,9 +225,7 @@ def main() -> int:
                 print(
                     f"s {size:<5d} f {flip:<5g} t {found.colluders:<3d}{found.epsilon_lower:8.4f} <= "
                     f"{found.epsilon_with_logs:7.4f} <= {found.local_epsilon:7.4f}  "
-                    f"without logs {found.epsilon_without_logs:7.4f}  "
-                    f"at {found.meaningful_delta:.2e} {found.epsilon_at_meaningful_delta:7.4f}, without logs "
-                    f"{found.epsilon_without_logs_at_meaningful_delta:7.4f}  {found.method}",
+                    f"without logs {found.epsilon_without_logs:7.4f}  {found.method}",
                     flush=True,
                 )
     simulation.write_table(asdict(cell) for cell in table)
