@@ -20,6 +20,7 @@ Entry points:
 
 - ``guarantee``: one (epsilon, delta) and the adversary it holds against
 - ``views``: all guarantees of a cluster or of a planned roster, one for each adversary
+- ``one_delta``: these guarantees at the delta of the learner alone, so that a table can compare them
 - ``planning``: the smallest flip probabilities of rosters whose members can fail, and what a peer checks
 - ``remaining_pool``: how many members report if some leave, and the tolerated loss that this needs
 - ``targets``: the smallest flip probability for several targets; the smallest cluster for a flip probability

@@ -3,7 +3,7 @@
 - ``learner``: the learner alone, at delta (1/s^2 unless given).
 - ``learner+t``: with t members that follow the protocol and keep query logs. One of them asks the victim with
   probability p = 1 - (1-1/s)^t, about t/s, so epsilon at 1/s^2 is nearly the local one. The default delta is therefore
-  p (1-f) + 1/s^2.
+  p (1-f) + 1/s^2. To compare this epsilon with the learner's, give the learner's delta (see ``one_delta``).
 - ``learner+all``: with all other members, or with one that asks every member: the local epsilon, at delta 0.
 - ``mates``: members without the learner. Labels are encrypted, so they learn nothing from the exchange. The coalition's
   guarantee covers anything that the learner publishes.

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, Literal
 
-from p2p_labeldp.accounting import planning, views
+from p2p_labeldp.accounting import one_delta, planning, views
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.rule import Rule
@@ -19,29 +20,38 @@ from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.results.rounding import digits_up, places_up
+from p2p_labeldp.user_io.added_fields import fills_added_fields
 
 DEFAULT_COALITION = (1,)
 
 
+@fills_added_fields
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class AccountResult(Tabular):
     """Result of ``account``: the guarantees of one cluster. ``frame()`` has a row for each adversary.
 
+    Compare adversaries by ``at_learner_delta``, or by the frame's column ``epsilon_at_learner_delta``.
+
     Args:
-        guarantees: One for each adversary, the learner alone first.
+        guarantees: One for each adversary, the learner alone first. Unless a delta was given, those against colluders
+            have a much larger delta than the learner's.
         accountant: An accountant that holds these releases, to which further releases can be added.
         rule: The ``Rule`` under which the guarantees hold.
+        at_learner_delta: The same adversaries at the delta of the learner alone. The local epsilon keeps delta 0.
 
     Example:
         >>> from p2p_labeldp import account
         >>> found = account(cluster_size=25, flip_probability=0.1, adversary="malicious")
         >>> [guarantee.view for guarantee in found.guarantees]
         ['learner', 'learner+1', 'learner+all', 'mates']
+        >>> [round(guarantee.epsilon, 2) for guarantee in found.at_learner_delta]
+        [0.82, 2.15, 2.2, 0.0]
     """
 
     guarantees: tuple[Guarantee, ...]
     accountant: Accountant | None = None
     rule: Rule = Rule.ALL_ANSWER
+    at_learner_delta: tuple[Guarantee, ...] = ()
 
     @property
     def epsilon(self) -> float:
@@ -53,9 +63,21 @@ class AccountResult(Tabular):
         """Delta of the guarantee against the learner alone."""
         return self.guarantees[0].delta
 
+    def _compared(self) -> Sequence[Guarantee]:
+        """Returns ``at_learner_delta``, or bounds in its place if an earlier version has pickled the result."""
+        return self.at_learner_delta or one_delta.comparable(self.guarantees)
+
+    def _row(self, guarantee: Guarantee) -> dict[str, Any]:
+        return {key: getattr(guarantee, key) for key in ("view", "epsilon", "delta", "method")} | {"rule": self.rule}
+
     def _rows(self) -> list[dict[str, Any]]:
-        shown = ("view", "epsilon", "delta", "method")
-        return [{key: getattr(guarantee, key) for key in shown} | {"rule": self.rule} for guarantee in self.guarantees]
+        return [
+            self._row(guarantee) | {"epsilon_at_learner_delta": compared.epsilon}
+            for guarantee, compared in zip(self.guarantees, self._compared(), strict=True)
+        ]
+
+    def _shown_rows(self) -> list[dict[str, Any]]:
+        return [self._row(guarantee) for guarantee in self._compared()]
 
     def __repr__(self) -> str:
         others = ", ".join(guarantee.view for guarantee in self.guarantees[1:])
@@ -122,10 +144,10 @@ def account(
     anew = fresh and rounds > 1
     if colluders == DEFAULT_COALITION and (anew or reports not in (None, cluster_size)):
         colluders = ()
-    guarantees = views.views(
+    guarantees_at = partial(
+        views.views,
         cluster_size=cluster_size,
         flip_probability=flip_probability,
-        delta=delta,
         num_classes=num_classes,
         colluders=colluders,
         exchange=exchange,
@@ -135,6 +157,10 @@ def account(
         tolerated_loss=tolerated_loss,
         rule=rule,
     )
+    guarantees = guarantees_at(delta=delta)
+    learner_delta = guarantees[0].delta
+    has_larger_delta = any(guarantee.delta > learner_delta for guarantee in guarantees)
+    compared = one_delta.comparable(guarantees_at(delta=learner_delta) if has_larger_delta else guarantees)
     if colluders is not DEFAULT_COALITION:
         too_many = [count for count in colluders if count >= cluster_size]
         if too_many:
@@ -154,4 +180,6 @@ def account(
     accountant = Accountant()
     release_count = rounds if anew else 1
     accountant.record(*[release] * release_count)
-    return AccountResult(guarantees=tuple(guarantees), accountant=accountant, rule=rule)
+    return AccountResult(
+        guarantees=tuple(guarantees), accountant=accountant, rule=rule, at_learner_delta=tuple(compared)
+    )

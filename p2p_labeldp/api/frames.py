@@ -46,10 +46,14 @@ class Tabular:
     def _rows(self) -> Iterable[Mapping[str, Any]]:
         raise NotImplementedError  # abstract; each subclass has its own columns
 
+    def _shown_rows(self) -> Iterable[Mapping[str, Any]]:
+        """Returns the rows that a notebook shows."""
+        return self._rows()
+
     def _html_table(self) -> str:
         """Returns the table that a notebook shows."""
         try:
-            return str(self.frame().to_html(index=False, max_rows=20))
+            return str(frame_of(self._shown_rows()).to_html(index=False, max_rows=20))
         except ConfigurationError:  # pandas is not installed
             return ""
 

@@ -31,10 +31,9 @@ Examples:
 
 RESAMPLING_HELP = """Guarantee of one cluster whose members report each other's flipped labels.
 
-Epsilon holds against the learner alone, delta is 1/s^2 unless given. The table also has the guarantees against other
-adversaries, such as a learner with members that follow the protocol: one member, or --colluders. Without --delta, this
-guarantee is stated at 1/s^2 plus the probability that such a member receives the protected label unchanged. Against a
-malicious member, only the local epsilon holds.
+The table compares adversaries at one delta, which is 1/s^2 unless given: the learner alone, and the learner with
+members that follow the protocol (one, or --colluders). Against a malicious member only the local epsilon holds, which
+needs no delta. --verbose adds the smaller epsilon that holds against colluders at a larger delta.
 
 Without --colluders their row is left out if no accountant covers it, or if it takes long: above 20,000 members,
 above 1000 if members may fail, or above 100 with more than two classes.
@@ -170,7 +169,7 @@ def resampling(
     with refusing("adversary"), long_step("computing the guarantees"):
         rule, tolerated_loss = completed(adversary, tolerated_loss)
         options |= {"tolerated_loss": tolerated_loss, "rule": rule}
-        record = _resampling_record(options, delta, colluders, epsilons or [])
+        record = _resampling_record(options, delta, colluders, epsilons or [], with_larger_delta=verbose or as_json)
     if rule.pool:
         record |= {
             "holding_minimum": _holding_minimum(options),
@@ -184,8 +183,15 @@ def resampling(
 
 
 def _resampling_record(
-    options: dict[str, Any], delta: float | None, colluders: int | None, epsilons: list[float]
+    options: dict[str, Any],
+    delta: float | None,
+    colluders: int | None,
+    epsilons: list[float],
+    *,
+    with_larger_delta: bool,
 ) -> dict[str, Any]:
+    """Returns the keys of ``--json``. The colluders' epsilon at their larger delta takes a search of its own."""
+    from p2p_labeldp.accounting.one_delta import comparable
     from p2p_labeldp.accounting.ranges import check_epsilon
     from p2p_labeldp.accounting.views import views
 
@@ -198,7 +204,10 @@ def _resampling_record(
         colluders = _default_colluders(options)
     else:
         answers.check_colluders(colluders, size)
-    guarantees = views(**options, delta=delta, colluders=(colluders,))
+    guarantees = views(**options, delta=stated_delta, colluders=(colluders,))
+    compared = comparable(guarantees)
+    if with_larger_delta and delta is None and colluders:
+        guarantees = views(**options, colluders=(colluders,))
     learner = guarantees[0]
     everyone = guarantees[-2]
     worst_ones, direction = _worst(options, stated_delta, learner)
@@ -209,7 +218,10 @@ def _resampling_record(
         "worst_ones": worst_ones,
         "direction": direction,
         "profile": _profile(options, points) if points else [],
-        "views": [asdict(guarantee) for guarantee in guarantees],
+        "views": [
+            asdict(guarantee) | {"epsilon_at_learner_delta": shown.epsilon}
+            for guarantee, shown in zip(guarantees, compared, strict=True)
+        ],
     }
 
 

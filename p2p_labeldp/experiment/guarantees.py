@@ -51,6 +51,7 @@ def guarantees_of(
         clusters = masked_rounds.of_clusters(groups, counted)
     else:
         clusters, views = central_mechanisms.guarantees(prepared.kind, mechanism, prepared.sizes.tolist())
+    views = adversaries.with_epsilons_at_learner_delta(views)
     sums = [list(event.counts) for event in counted]
     rule = adversaries.stated_rule(clusters, config, open_to_all=open_to_all)
     return Guarantees(clusters=clusters, views=views, groups=groups, sums=sums, rule=rule)

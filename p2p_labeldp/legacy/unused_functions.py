@@ -61,9 +61,9 @@ from p2p_labeldp.optional.updates.learner import served
 from p2p_labeldp.randomness import RoundRandomness, Secret
 from p2p_labeldp.reports import explanations, losses, privacy_answer
 from p2p_labeldp.reports.html import markup
-from p2p_labeldp.results.adversaries import NAMES
+from p2p_labeldp.results.adversaries import LEARNER, NAMES
 from p2p_labeldp.results.central_mechanisms import of_labels
-from p2p_labeldp.results.result import Result
+from p2p_labeldp.results.result import Result, ViewResult
 from p2p_labeldp.results.rounding import digits_up
 from p2p_labeldp.results.statement.content import Statement, _canonical, _plain
 from p2p_labeldp.runtime.address import Address
@@ -315,3 +315,17 @@ def population_events(played: population.Round, taking_part: npt.NDArray[np.bool
             yield event
         elif isinstance(event, Ended):
             yield Ended(peer=event.peer, outcome=Outcome.ABSTAINED, reason=Reason.CLUSTER_TOO_SMALL)
+
+
+def ordered(views: Iterable[ViewResult]) -> list[ViewResult]:
+    """Gives each adversary at least the epsilon and the delta of the weaker one before it. A delta of 0 stays."""
+    stated: list[ViewResult] = []
+    epsilon = delta = 0.0
+    for view in views:
+        if view.view.startswith(LEARNER):
+            epsilon = max(epsilon, view.epsilon)
+            delta = max(delta, view.delta)
+            stated.append(msgspec.structs.replace(view, epsilon=epsilon, delta=delta if view.delta else 0.0))
+        else:
+            stated.append(view)
+    return stated

@@ -1,6 +1,7 @@
 """Explains guarantees to readers who do not know differential privacy. ``chances`` computes the figures."""
 
 import math
+from collections.abc import Iterable
 
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports.chances import FALSE_ALARMS, found_in_100
@@ -18,8 +19,7 @@ TEST = (
 
 SEES = {
     "learner": "It receives one changed label from each participant and does not know whose label it is.",
-    "learner+1": "The member tells the learner what it sees, such as whose label it requested. It requests only one"
-    " label.",
+    "learner+1": "The member tells the learner what it sees, and may happen to request this person's label.",
     "learner+site": "A site can request every changed label, and the office can invent sites.",
     "learner+relay": "A relay cannot read messages. It sees which sites exchange them and when, which can show whose"
     " changed label is in which report.",
@@ -56,13 +56,18 @@ REAL_PEERS = (
 """The same for a real round."""
 
 
-def promise(view: ViewResult) -> str:
-    """Explains a guarantee in a sentence: how often, at most, an adversary's test can detect a person's label."""
+def promise(view: ViewResult, later: Iterable[ViewResult] = ()) -> str:
+    """Explains a guarantee in a sentence: how often, at most, an adversary's test can detect a person's label.
+
+    The ``later`` rows of a table have the stronger adversaries, whose limits hold for this one too.
+    """
     if math.isinf(view.epsilon):
         return "No protection: this party can learn the labels."
     if view.epsilon == 0 and view.delta == 0:
         return "Unless the encryption is broken, they learn nothing about a label."
-    return f"The test correctly says “yes” at most {found_in_100(view.epsilon, view.delta)} times in 100."
+    stronger = [one for one in later if one.view.startswith("learner")]
+    most = min(found_in_100(one.epsilon, one.delta) for one in (view, *stronger))
+    return f"The test correctly says “yes” at most {most} times in 100."
 
 
 def guarantee(epsilon: float, delta: float, *, against: str, neighbours: str) -> str:

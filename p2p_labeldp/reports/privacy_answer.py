@@ -16,7 +16,7 @@ from p2p_labeldp.data.user_tables.findings import about_several_rows
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports import chances, explanations, losses
 from p2p_labeldp.results import epsilon_scale, masked_rounds, peer_guarantee
-from p2p_labeldp.results.adversaries import LEARNER, NAMES, RULES, RuleClaims, ordered
+from p2p_labeldp.results.adversaries import LEARNER, NAMES, RULES, RuleClaims, at_one_delta
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.results.result import Result, ViewResult, with_codes
 from p2p_labeldp.results.rounding import digits_up, places_up
@@ -84,10 +84,7 @@ class Claims:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Protection:
-    """The guarantee against one adversary, as it is shown: its name, what it sees, and the plain name of the method.
-
-    Epsilon and delta are made comparable with those of weaker adversaries.
-    """
+    """The guarantee against one adversary, as it is shown: its name, what it sees, and the plain name of the method."""
 
     adversary: str
     sees: str
@@ -126,7 +123,7 @@ def rated_subject(seed: int | None, notes: Iterable[str]) -> tuple[str, str]:
 def decided(result: Result) -> Claims:
     """Decides what may be claimed for a result."""
     mechanism = str(with_codes(result).mechanism)
-    views = {view.view: view for view in ordered(result.views)}
+    views = {view.view: view for view in at_one_delta(result.views)}
     clusters = result.groups or result.clusters
     guarantee = peer_guarantee.of_clusters(clusters, open_to_all=result.open_to_all, exchange=mechanism == "resampling")
     outside_proof = result.conditions is not None and result.conditions.outside_proof
@@ -166,15 +163,14 @@ def _older_rule(result: Result, guarantee: PeerGuarantee | None) -> list[str]:
 
 
 def protections(result: Result) -> list[Protection]:
-    """Returns the guarantee of the worst cluster against each adversary."""
+    """Returns the guarantee of the worst cluster against each adversary, at the delta of the learner alone."""
     claims = decided(result)
     entries = []
-    for stored, shown in zip(with_codes(result).views, ordered(result.views), strict=True):
-        name, sees = explanations.adversary(stored.view, claims.mechanism)
-        name = claims.whom if stored.view == LEARNER else name
-        loosened = stored.method_code == "exact" and (shown.epsilon, shown.delta) != (stored.epsilon, stored.delta)
-        method = result.claim or METHODS["bound" if loosened else stored.method_code or "bound"]
-        entries.append(Protection(adversary=name, sees=sees, guarantee=shown, method=method))
+    for view in at_one_delta(with_codes(result).views):
+        name, sees = explanations.adversary(view.view, claims.mechanism)
+        name = claims.whom if view.view == LEARNER else name
+        method = result.claim or METHODS[view.method_code or "bound"]
+        entries.append(Protection(adversary=name, sees=sees, guarantee=view, method=method))
     return entries
 
 

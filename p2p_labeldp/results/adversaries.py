@@ -1,4 +1,4 @@
-"""The adversaries that guarantees hold against: their printed names, their order, and those of a cross-silo study.
+"""The adversaries that guarantees hold against: their printed names, their numbers in a table, and those of a study.
 
 Saved files have the names of their views, such as ``learner+1``.
 
@@ -8,12 +8,13 @@ words for each rule. Signed guarantees contain them as ``RuleClaims.signed``, an
 changes those after a release must add the earlier words to ``legacy.statements``.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import cast
 
 import msgspec
 
+from p2p_labeldp.accounting import one_delta
 from p2p_labeldp.config import Config
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms import kinds
@@ -159,26 +160,33 @@ def name_of(view: str, mechanism: str, rule: RuleClaims | None = None) -> str:
     return NAMES.get(view, f"learner and {helpers} members that follow the protocol")
 
 
-def ordered(views: Iterable[ViewResult]) -> list[ViewResult]:
-    """Loosens the guarantees so that a stronger adversary does not seem to learn less.
+def at_one_delta(views: Sequence[ViewResult]) -> list[ViewResult]:
+    """Returns the guarantees as every table shows them: at the delta of the learner alone, and with rising epsilons.
 
-    Each guarantee is calculated at a delta of its own. Thus the learner with one member can have a smaller epsilon than
-    the learner alone, at a much larger delta, and readers take collusion for an improvement. A guarantee also holds for
-    every larger epsilon and delta, so each adversary gets at least the numbers of the weaker one before it. A delta of
-    0 stays: the local epsilon needs no delta, and readers who rely on it must see that.
-
-    ``views`` begin with the learner alone, then have more and more members. Those without the learner stay unchanged.
+    ``accounting.one_delta`` explains why they hold. An exact epsilon that has changed becomes an upper bound.
     """
-    stated: list[ViewResult] = []
-    epsilon = delta = 0.0
-    for view in views:
-        if view.view.startswith(LEARNER):
-            epsilon = max(epsilon, view.epsilon)
-            delta = max(delta, view.delta)
-            stated.append(msgspec.structs.replace(view, epsilon=epsilon, delta=delta if view.delta else 0.0))
-        else:
-            stated.append(view)
-    return stated
+    shown = []
+    for view, (epsilon, delta) in zip(views, one_delta.at_learner_delta(views), strict=True):
+        has_changed = (epsilon, delta) != (view.epsilon, view.delta)
+        code = "bound" if has_changed and view.method_code == "exact" else view.method_code
+        shown.append(msgspec.structs.replace(view, epsilon=epsilon, delta=delta, method_code=code))
+    return shown
+
+
+def with_epsilons_at_learner_delta(views: Sequence[ViewResult]) -> list[ViewResult]:
+    """Returns the guarantees as a result has them: unchanged, but each with its epsilon from ``at_one_delta``."""
+    return [
+        msgspec.structs.replace(view, epsilon_at_learner_delta=shown.epsilon)
+        for view, shown in zip(views, at_one_delta(views), strict=True)
+    ]
+
+
+def within_local_epsilon(clusters: Iterable[ClusterResult]) -> list[ClusterResult]:
+    """Returns the clusters as every table shows them, with an epsilon that is at most their local epsilon.
+
+    A cluster states the round's target. If its members have demanded more flips, the local epsilon can be below that.
+    """
+    return [msgspec.structs.replace(one, epsilon=min(one.epsilon, one.local_epsilon)) for one in clusters]
 
 
 def among_sites(views: Iterable[ViewResult], *, relay: bool) -> list[ViewResult]:

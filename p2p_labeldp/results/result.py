@@ -90,6 +90,9 @@ class ViewResult(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The method for programs: ``exact``, ``bound``, ``local`` (the peer's own flip), ``own_noise`` (its share of a
     sum's noise), ``encryption``, ``trusted``, ``unchanged`` (no privacy) or ``claimed`` (by a user's mechanism). Left
     out in signed statements."""
+    epsilon_at_learner_delta: float | None = None
+    """Upper bound at the delta of ``learner``. Compare adversaries by this number, as the printed tables do. Left out
+    in signed statements, and in results that were saved without it."""
 
 
 class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):

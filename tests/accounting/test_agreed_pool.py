@@ -11,7 +11,7 @@ import pytest
 from scipy import stats
 from support import depth
 
-from p2p_labeldp.accounting import planning, targets, views
+from p2p_labeldp.accounting import one_delta, planning, targets, views
 from p2p_labeldp.accounting.distributions import roster_blocks
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.accounting.two_class_rosters import TwoClassRoster
@@ -219,6 +219,20 @@ def test_the_default_bound_covers_enumeration_with_stand_ins(size, minimum, coll
     exact = enumerated_delta(size, minimum, 0.02, 2.0, colluders, classes, marked)
     bound = planning.roster_profile(size, minimum, 0.02, 2.0, colluders, num_classes=classes, pool=True)
     assert exact * (1 - 1e-12) <= bound < 2 * exact
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("rule", ["malicious", "curious"])
+@pytest.mark.parametrize(("size", "colluders", "classes"), [(3, 1, 3), (4, 1, 2), (4, 2, 2)])
+def test_the_epsilon_against_colluders_at_the_learners_delta_covers_enumeration(size, colluders, classes, rule):
+    flip, delta = 0.1, 1 / size**2
+    calls = math.ceil(math.log2(size)) if rule == "curious" else 0
+    marked = 1 - math.comb(size - 1 - colluders, calls) / math.comb(size - 1, calls)
+    cluster = {"cluster_size": size, "flip_probability": flip, "num_classes": classes, "colluders": (colluders,)}
+    for asked_delta in (delta, None):  # epsilon is searched, or it follows from that at the larger delta
+        stated = views.views(**cluster, delta=asked_delta, tolerated_loss=0.4, rule=rule)
+        epsilon = one_delta.comparable(stated)[1].epsilon
+        assert 0 < enumerated_delta(size, size - 1, flip, epsilon, colluders, classes, marked) <= delta
 
 
 def test_a_colluder_that_is_called_as_a_stand_in_exposes_the_victim():

@@ -23,7 +23,8 @@ def test_json_object_has_the_documented_keys_in_order(capsys):
     record = resampling(capsys, 10, 0.1, "--epsilon", "1", "--epsilon", "0.1")
     assert list(record) == KEYS
     assert [list(point) for point in record["profile"]] == [["epsilon", "delta"]] * 2
-    assert [list(stated) for stated in record["views"]] == [["view", "epsilon", "delta", "method", "method_code"]] * 4
+    keys_of_views = ["view", "epsilon", "delta", "method", "method_code", "epsilon_at_learner_delta"]
+    assert [list(stated) for stated in record["views"]] == [keys_of_views] * 4
     assert [stated["view"] for stated in record["views"]] == ["learner", "learner+1", "learner+all", "mates"]
 
 
@@ -61,6 +62,7 @@ def test_numbers_equal_reference_values_and_profile_keeps_the_given_order(
         "delta": 0.0,
         "method": "local: randomized response",
         "method_code": "local",
+        "epsilon_at_learner_delta": record["local_epsilon"],
     }
     assert view(record, "mates")["epsilon"] == 0.0
 
@@ -83,12 +85,6 @@ def test_rounds_without_fresh_flips_count_as_more_reports(capsys):
     assert record["profile"][0]["delta"] == pytest.approx(0.2998074441931466, abs=1e-9)
     assert resampling(capsys, 4, 0.1, "--reports", "8")["epsilon"] == record["epsilon"]
     assert (record["worst_ones"], record["direction"]) == (0, "add")
-
-
-@pytest.mark.medium
-def test_a_smaller_epsilon_with_a_colluding_member_is_explained(capsys):
-    assert main(["account", "resampling", "--cluster-size", "100", "--flip", "0.1"]) == 0
-    assert "their smaller epsilon comes with a larger delta" in capsys.readouterr().out
 
 
 def test_fewer_reports_give_a_smaller_epsilon(capsys):

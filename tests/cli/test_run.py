@@ -54,7 +54,8 @@ def test_stdout_has_only_the_json_object(capsys, engine):
         "local_epsilon",
         "adversary",
     }
-    assert [set(view) for view in said["views"]] == [{"view", "epsilon", "delta", "method", "method_code"}] * 4
+    keys_of_views = {"view", "epsilon", "delta", "method", "method_code", "epsilon_at_learner_delta"}
+    assert [set(view) for view in said["views"]] == [keys_of_views] * 4
     assert [view["view"] for view in said["views"]] == ["learner", "learner+1", "learner+all", "mates"]
     assert all(0.99 < cluster["epsilon"] <= 1 < cluster["local_epsilon"] for cluster in said["clusters"])
     assert set(said["accuracy"]) == {"private", "non_private", "majority", "held_out"}

@@ -105,6 +105,7 @@ def learn_from_sites(
     clusters = round_guarantees.of_clusters(collected.rosters, settings, len(classes))
     views = round_guarantees.of_views(collected.rosters, clusters, settings, len(classes))
     views = adversaries.among_sites(views, relay=relay)
+    views = adversaries.with_epsilons_at_learner_delta(views)
     rule = adversaries.stated_rule(clusters, settings)
     guarantees = Guarantees(clusters=clusters, views=views, groups=[], sums=[], rule=rule)
     played = _as_played(settings, collected, events, noisy, (sent.messages_sent, sent.bytes_sent))

@@ -11,6 +11,7 @@ from p2p_labeldp.reports.html import markup, svg_charts
 from p2p_labeldp.reports.html.svg_charts import Row, Series
 from p2p_labeldp.reports.size_bands import Band
 from p2p_labeldp.results import privacy_curves
+from p2p_labeldp.results.adversaries import within_local_epsilon
 from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.results.privacy_curves import Profile
 from p2p_labeldp.results.result import Accuracy
@@ -61,7 +62,7 @@ def sizes(ascending: Sequence[int], *, key: str) -> str:
 
 def by_size(run: SavedRun, *, key: str) -> str:
     """Draws epsilon by cluster size."""
-    clusters = run.result.clusters
+    clusters = within_local_epsilon(run.result.clusters)
     alone = [(cluster.size, cluster.epsilon) for cluster in clusters]
     everyone = [(cluster.size, cluster.local_epsilon) for cluster in clusters]
     series = [Series(name="learner alone", style="learner", points=alone, line=False)]

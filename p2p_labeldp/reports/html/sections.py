@@ -11,7 +11,7 @@ from p2p_labeldp.reports.html import figures, markup
 from p2p_labeldp.reports.html.svg_charts import Row
 from p2p_labeldp.reports.size_bands import Band
 from p2p_labeldp.results import privacy_curves, worst_cluster
-from p2p_labeldp.results.adversaries import SITE
+from p2p_labeldp.results.adversaries import SITE, within_local_epsilon
 from p2p_labeldp.results.result import ClusterResult, Result
 from p2p_labeldp.results.saved_run import SavedRun
 from p2p_labeldp.results.verdict import mechanisms_by_trust
@@ -67,6 +67,7 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
         privacy=privacy_answer.statements(run.result),
         claims=privacy_answer.decided(run.result),
         protections=privacy_answer.protections(run.result),
+        shown_clusters=within_local_epsilon(run.result.clusters),
         bad_network=losses.of_bad_network(run.result, plainly),
         losses=losses.of_real_round(run.result, plainly),
         outcome_counts=losses.outcomes(run.result),

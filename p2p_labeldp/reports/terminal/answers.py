@@ -21,7 +21,6 @@ _ALL_TAKE_PART = (
     "The first row is proved for a cluster in which all members take part and the learner follows the protocol. For a"
     " round in which members may fail, give --cluster-size and --adversary."
 )
-_LARGER_DELTA = "Members that help the learner do not improve privacy: their smaller epsilon comes with a larger delta."
 _BINDING = {
     "learner": "the target against the learner alone",
     "local": "the target for the local epsilon",
@@ -41,20 +40,24 @@ def accounted(record: Mapping[str, Any], *, mechanism: str = "resampling", verbo
     """Returns the answer of ``account resampling``. ``mechanism`` is ``permute`` with a trusted shuffler."""
     rule = _rule(record)
     views = record["views"]
-    rows = [privacy_section.row(name_of(one["view"], mechanism, rule), one["epsilon"], one["delta"]) for one in views]
+    rows = []
+    for view in views:
+        adversary = name_of(view["view"], mechanism, rule)
+        delta = min(view["delta"], record["delta"])
+        rows.append(privacy_section.row(adversary, view["epsilon_at_learner_delta"], delta))
     condition = _conditions(rule, verbose=verbose) if mechanism == "resampling" else privacy_section.SHUFFLER
     local = f"The local epsilon, {places_up(record['local_epsilon'])}, holds whatever all others do."
     if math.isinf(record["local_epsilon"]):
         local = privacy_section.NO_LOCAL
     privacy: list[Part] = [privacy_section.SMALLER_IS_BETTER.format("label"), *privacy_section.rated_table(rows)]
     privacy.append(f"{condition} {local} {privacy_section.PUBLIC_FEATURES}")
-    if any(view["view"].startswith("learner+") and view["epsilon"] < record["epsilon"] for view in views):
-        privacy.append(_LARGER_DELTA)
     if math.isinf(record["local_epsilon"]):
         privacy.append(layout.warning("inf means no privacy at this flip probability."))
     if verbose:
         methods = "; ".join(METHODS[view.get("method_code", "bound")] for view in views)
         privacy.append(f"How the rows were calculated: {methods}.")
+        with_larger_delta = [view for view in views if view["delta"] > record["delta"]]
+        privacy += [privacy_section.at_larger_delta(view["epsilon"], view["delta"]) for view in with_larger_delta]
     if verbose and record["worst_ones"] is not None:
         privacy.append(
             f"Epsilon is largest if {record['worst_ones']} of the other members have label 1"

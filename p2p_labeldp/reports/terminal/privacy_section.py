@@ -114,6 +114,11 @@ def about_last_row(local_epsilon: float) -> str:
     return NO_LOCAL if math.isinf(local_epsilon) else LOCAL_ROW
 
 
+def at_larger_delta(epsilon: float, delta: float) -> str:
+    """States the other guarantee against colluders. No table has it, because readers would compare its epsilon."""
+    return f"The second row can also be stated as epsilon {places_up(epsilon)} at the larger delta {digits_up(delta)}."
+
+
 def _is_essential(protection: Protection, claims: Claims) -> bool:
     """Whether the short form has this adversary. That of a masked sum has all, because its proof names colluders."""
     view = protection.guarantee.view
@@ -170,7 +175,9 @@ def _about_local(claims: Claims, claim: str, verbose: bool) -> str:
 def _details(result: Result, protections: Sequence[Protection], strict_epsilon: float | None) -> list[Part]:
     worst = f", each in the worst of {len(result.clusters):,} clusters" if len(result.clusters) > 1 else ""
     methods = "; ".join(one.method for one in protections)
-    parts: list[Part] = [f"How the rows were calculated{worst}: {methods}.", epsilon_scale.DESCRIPTION]
+    parts: list[Part] = [f"How the rows were calculated{worst}: {methods}."]
+    parts += [at_larger_delta(view.epsilon, view.delta) for view in result.views if view.delta > result.views[0].delta]
+    parts.append(epsilon_scale.DESCRIPTION)
     if strict_epsilon is not None:
         parts.append(privacy_answer.at_one_in_n(strict_epsilon, result.peers))
     return parts

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from p2p_labeldp.reports import losses, summary
 from p2p_labeldp.reports.terminal import layout, privacy_section
 from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSection, TextTable, Tone
+from p2p_labeldp.results.adversaries import within_local_epsilon
 from p2p_labeldp.results.result import Accuracy, ClusterResult, Result
 from p2p_labeldp.results.risk_figures import RiskFigures
 from p2p_labeldp.results.rounding import digits_up, places_up
@@ -154,7 +155,7 @@ def _clusters(clusters: Sequence[ClusterResult]) -> Iterator[Part]:
     by_size = sorted(clusters, key=lambda cluster: cluster.size)
     listed = [by_size[0], by_size[-1]] if len(clusters) > MOST_CLUSTERS else clusters
     rows = []
-    for one in listed:
+    for one in within_local_epsilon(listed):
         flip = "-" if one.flip_probability is None else f"{one.flip_probability:.5g}"
         bounds = places_up(one.epsilon), digits_up(one.delta), places_up(one.local_epsilon)
         rows.append([str(one.id), str(one.size), flip, *bounds])

@@ -247,8 +247,8 @@ def parsed(data: bytes, kind: type[_S], plain: Callable[[_S], Any]) -> tuple[_S,
 
 
 def as_signed(views: Iterable[ViewResult]) -> list[ViewResult]:
-    """Returns guarantees without their codes. Earlier versions would refuse a statement that has a further key."""
-    return [msgspec.structs.replace(view, method_code=None) for view in views]
+    """Returns guarantees without their later keys, because earlier versions would refuse a statement with them."""
+    return [msgspec.structs.replace(view, method_code=None, epsilon_at_learner_delta=None) for view in views]
 
 
 def _canonical(value: Any) -> bytes:

@@ -26,7 +26,16 @@ from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import central_mechanisms, masked_rounds, round_guarantees
-from p2p_labeldp.results.adversaries import LEARNER, NAMES, RELAY, SITE, among_sites, mechanism_code, name_of, ordered
+from p2p_labeldp.results.adversaries import (
+    LEARNER,
+    NAMES,
+    RELAY,
+    SITE,
+    among_sites,
+    at_one_delta,
+    mechanism_code,
+    name_of,
+)
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 from p2p_labeldp.results.statement.check_result import Check, failed, passed
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
@@ -39,8 +48,8 @@ MAX_CLUSTER_SIZE = MAX_ACCOUNTED_SIZE
 def checks(statement: Statement, saved: Sequence[ViewResult] = ()) -> Iterator[Check]:
     """Checks the stated settings, each cluster's parameters and epsilons, and the guarantee against each adversary.
 
-    ``saved`` has the views in ``result.json``. Their ``method_code`` names how epsilon was computed. It is not signed,
-    so it must agree with the signed text ``method``.
+    ``saved`` has the views in ``result.json``. Their ``method_code`` and ``epsilon_at_learner_delta`` are not signed,
+    so they must agree with what is.
     """
     try:
         config = statement.read_config()
@@ -235,10 +244,14 @@ def _views(
     for saved_view, recalculated in zip(saved, views, strict=False):
         if saved_view.method_code not in (None, recalculated.method_code):
             return failed("views", "result.json has a method_code that contradicts the stated method")
+    for saved_view, shown in zip(saved, at_one_delta(statement.views), strict=False):
+        saved_epsilon = saved_view.epsilon_at_learner_delta
+        if saved_epsilon is not None and not _same(saved_epsilon, shown.epsilon):
+            return failed("views", "result.json has an epsilon_at_learner_delta that contradicts the stated guarantees")
     texts = []
     mechanism = mechanism_code(statement.mechanism.kind, statement.exchange)
     guarantee = statement.guarantee_of(*statement.clusters)
-    for view, true in zip(ordered(views), ordered(corrected), strict=True):
+    for view, true in zip(at_one_delta(views), at_one_delta(corrected), strict=True):
         correction = f" (corrected: {_number(true.epsilon)})" if true.epsilon > view.epsilon else ""
         whom = guarantee.learner if guarantee is not None and view.view == LEARNER else name_of(view.view, mechanism)
         texts.append(f"{whom}: {_number(view.epsilon)}{correction} at {_number(view.delta)}")

@@ -52,7 +52,7 @@ def test_the_verbose_form_has_all_bounds_rounded_up():
     ]
     assert rows[-4:] == [
         "learner alone, if it follows the protocol 1.235 1.24e-2 not proved",
-        "learner and 1 member that follows the protocol 1.235 1.13e-1 not proved",
+        "learner and 1 member that follows the protocol 2.810 1.24e-2 not proved",
         "learner and one or more malicious members 2.905 0 moderate",
         "members without the learner 0.000 0 strong",
     ]

@@ -215,6 +215,7 @@ def test_an_unsigned_statement_with_evidence_fails(saved, unsigned_run, tmp_path
     [
         ("virtual", '"method_code": "local"', '"method_code": "exact"', "views"),
         ("cluster_rr", '"method_code": "bound"', '"method_code": "exact"', "views"),
+        ("virtual", '"epsilon_at_learner_delta": 0.0', '"epsilon_at_learner_delta": 0.5', "views"),
         ("permutation", '"mechanism": "permute"', '"mechanism": "resampling"', "result.json"),
     ],
 )
