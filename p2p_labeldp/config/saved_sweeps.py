@@ -20,5 +20,6 @@ def refuse(directory: str | Path, *, field: str) -> None:
     if not str(directory) or not has(SAVED) or has("result.json"):
         return
     contents = {TABLE: "its results", SETTINGS: "how to repeat it"}
-    found = "".join(f"; see {name} for {content}" for name, content in contents.items() if has(name))
-    raise ConfigurationError(f"{str(directory)!r} holds a sweep, and not a saved run{found}", field=field)
+    found = ", and ".join(f"{name} for {content}" for name, content in contents.items() if has(name))
+    remedy = f"; see {found}" if found else ""
+    raise ConfigurationError(f"{str(directory)!r} holds a sweep, and not a saved run{remedy}", field=field)

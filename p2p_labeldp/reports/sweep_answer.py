@@ -40,7 +40,7 @@ def cautions(record: Record) -> Iterator[str]:
     """Yields what a reader must know to compare the points."""
     rows = record["rows"]
     if single := sum(row["clusters"] == 1 and bool(row["delta"]) for row in rows):  # flipping alone has no delta
-        yield f"{single} of {len(rows)} rounds had a single cluster, where resampling learns no model."
+        yield f"{single} of {len(rows)} rounds had a single cluster, where resampling learns nothing."
     if exposed := {row.get("mechanism.kind") or "these settings" for row in rows if row["local_epsilon"] == math.inf}:
         yield f"With {' or '.join(sorted(exposed))}, some party can see true labels."
     changing = record["changing_defaults"].items()

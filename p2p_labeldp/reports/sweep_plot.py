@@ -33,7 +33,7 @@ _INCOMPLETE = {"marker": "x", "linestyle": "none", "markersize": 6}
 _UNPROVED = {"linestyle": "none", "markerfacecolor": "white"}
 _MOST_LINES = 30
 _MOST_TICKS = 9
-_LONGEST_AXIS_NAME = 42  # letters in one line
+_LONGEST_AXIS_NAME = 36  # letters in one line
 
 
 def figure(record: Record) -> Any:
@@ -48,7 +48,7 @@ def figure(record: Record) -> Any:
     legend_columns = max(1, 13 * width // (max([15, *map(len, entries)]) + 8))  # an inch holds about 13 letters
     caption = textwrap.wrap(" ".join(_caption(record)), 16 * width)
     below = 0.1 + 0.14 * len(caption)  # inches
-    height = 0.7 + 2.9 * rows + 0.2 * math.ceil(len(entries) / legend_columns) + below
+    height = 0.7 + 3 * rows + 0.2 * math.ceil(len(entries) / legend_columns) + below
     with plots.new_figure((width, height), _STYLE) as made:
         made.get_layout_engine().set(w_pad=0.1, h_pad=0.07)
         main, foot = made.subfigures(2, height_ratios=(height - below, below))
@@ -111,8 +111,7 @@ def _special_markers(record: Record) -> Iterator[tuple[str, dict[str, Any]]]:
 def _draw_panel(axes: Any, record: Record, name: str, lines: Sequence[Line]) -> None:
     key, values = next(iter(record["varied"].items()))
     places = _set_horizontal_axis(axes, key, values)
-    distinct = {tuple((point[name], point["epsilon_proved"]) for point in line.points) for line in lines}
-    if name in GUARANTEES and len(distinct) == 1 < len(lines):  # side by side, they would seem to differ
+    if name in GUARANTEES and _coincide(record, name, lines):  # side by side, they would seem to differ
         lines = [lines[0]._replace(style=lines[0].style | {"color": "black"})]
         axes.set_title("the same for all lines", fontsize=9)
     for index, line in enumerate(lines):
@@ -122,13 +121,41 @@ def _draw_panel(axes: Any, record: Record, name: str, lines: Sequence[Line]) -> 
         sweep_score_panel.complete(axes, record, name, places, lines)
     else:
         _set_vertical_axis(axes, record, name)
+    if name in GUARANTEES:
+        _mark_no_privacy(axes, places, lines)
     axes.minorticks_off()
 
 
+def _coincide(record: Record, name: str, lines: Sequence[Line]) -> bool:
+    """Returns whether there are several lines, and all would look the same in this panel."""
+
+    def look(point: Record) -> tuple[Any, ...]:
+        return point[name], point["epsilon_proved"], _would_mislead(record, point, name)
+
+    return len(lines) > 1 and len({tuple(map(look, line.points)) for line in lines}) == 1
+
+
+def _mark_no_privacy(axes: Any, places: Any, lines: Sequence[Line]) -> None:
+    """Writes "no privacy" at the points with an infinite epsilon, in the colour of their line if it is the only one."""
+    upright = {"transform": axes.get_xaxis_transform(), "rotation": 90, "ha": "center", "va": "top"}
+    for index, place in enumerate(places):
+        colours = [line.style["color"] for line in lines if line.points[index]["epsilon"] == math.inf]
+        if colours:
+            axes.text(place, 0.98, "no privacy", color=colours[0] if len(colours) == 1 else "black", **upright)
+
+
+def _would_mislead(record: Record, point: Record, name: str) -> bool:
+    """Returns whether a panel leaves out a point. The delta of an infinite epsilon can be 0, but protects nothing."""
+    if isinstance(name, Score):
+        return sweep_scores.is_misleading(record, point, name)
+    return name in GUARANTEES and point["epsilon"] == math.inf
+
+
 def _has_panel(record: Record, name: str) -> bool:
-    values = list(filter(math.isfinite, values_of(record["means"], name)))
+    values = values_of([point for point in record["means"] if not _would_mislead(record, point, name)], name)
     must_vary = name in GUARANTEES or (name == "reported_share" and record["engine"] == "population")
-    varies = bool(values) and max(values) > 1.01 * min(values)
+    has_infinity = name == "epsilon" and math.inf in values_of(record["means"], name)
+    varies = bool(values) and (max(values) > 1.01 * min(values) or has_infinity)
     return sweep_table.is_shown(record, name) and (varies or not must_vary)
 
 
@@ -147,10 +174,11 @@ def _style(record: Record, index: int) -> dict[str, Any]:
 
 def _set_horizontal_axis(axes: Any, key: str, values: Sequence[Any]) -> Any:
     """Names the axis and its values, and returns the place of each. Values such as 10, 20, 40, 80 get a log scale."""
-    axes.set_xlabel(textwrap.fill(figure_name_of(key), _LONGEST_AXIS_NAME))
+    name = figure_name_of(key)
+    axes.set_xlabel(name if len(name) <= _LONGEST_AXIS_NAME else name.replace(" (", "\n("))
     texts = list(map(text_of, values))
     if not _are_numbers(values):
-        slant = {"rotation": 25, "ha": "right"} if len(texts) * max(map(len, texts)) > 40 else {}
+        slant = {"rotation": 25, "ha": "right"} if len(texts) * max(map(len, texts)) > 28 else {}
         axes.set_xticks(range(len(texts)), texts, **slant)
         axes.set_xlim(-0.5, len(texts) - 0.5)
         return np.arange(len(texts))
@@ -190,10 +218,9 @@ def _draw_line(axes: Any, record: Record, name: str, places: Any, line: Line) ->
     A mean that leaves out the runs without a model gets a cross, and neither a line nor an interval, so that it does
     not seem to continue a trend.
     """
-    is_score = isinstance(name, Score)
-    points = [{} if is_score and sweep_scores.is_misleading(record, one, Score(name)) else one for one in line.points]
+    points = [{} if _would_mislead(record, point, name) else point for point in line.points]
     low, mean, high = (np.array([one.get(name + end) for one in points], dtype=float) for end in ("_low", "", "_high"))
-    needs_model = is_score or name == "round_seconds"
+    needs_model = isinstance(name, Score) or name == "round_seconds"
     is_incomplete = np.array([needs_model and sweep_scores.lacks_models(record, point) for point in line.points])
     is_unproved = np.array([point["epsilon_proved"] is False for point in line.points])
     complete_mean = np.where(is_incomplete, np.nan, mean)

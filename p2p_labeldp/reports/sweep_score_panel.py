@@ -40,6 +40,7 @@ def _draw_baselines(axes: Any, record: Record, score: Score, places: Any, lines:
     levels = {}
     for name, dashes in zip(sweep_scores.baselines(lines[0].points[0], score), _DASHES, strict=True):
         by_values = {_baseline_along(record, line, score, name): line for line in lines}
+        by_values.pop((None,) * len(places), None)  # no run of that line could start
         for values, line in by_values.items():  # a baseline that differs between the lines has the colour of each
             colour = line.style["color"] if len(by_values) > 1 else plots.LOCAL
             style = {"color": colour, "linestyle": dashes, "linewidth": 1, "zorder": 1}

@@ -93,6 +93,15 @@ def test_a_mean_says_how_many_runs_have_an_auc():
     assert [text.get_text() for text in done.figure().axes[0].texts[2:]] == ["runs without an AUC, out of 3:", "1"]
 
 
+@pytest.mark.medium
+def test_a_point_without_privacy_does_not_get_the_best_delta():
+    guarantees = [(1, 0.01), (1, 0.001), (np.inf, 0)]
+    runs = [[GOOD | {"epsilon": epsilon, "delta": delta, "epsilon_proved": True}] for epsilon, delta in guarantees]
+    *_, of_epsilon, of_delta = sweep_of({"mechanism.kind": ["a", "b", "none"]}, *runs).figure().axes
+    np.testing.assert_allclose(of_delta.lines[0].get_ydata(), [0.01, 0.001, np.nan])
+    assert [text.get_text() for axes in (of_epsilon, of_delta) for text in axes.texts] == ["no privacy"] * 2
+
+
 def test_a_pickle_does_not_bring_back_the_means_of_an_earlier_version():
     done = sweep_of({LEAVING: [0.9]}, [LOST])
     del done.rows[0]["auc_non_private"]
