@@ -12,9 +12,9 @@ from p2p_labeldp.reports.size_bands import Band
 FAILED = "tab:red"
 _COLLUDER = "tab:pink"
 _PAPER = "tab:brown"
-_TITLE = "Privacy: smaller is better"
+_TITLE = "Privacy: lower ε is better"
 _SIZE = "cluster size s"
-_AT_LEAST = "lower bound from an attack"
+_AT_LEAST = "measured lower bound"
 _EPSILON = "ε of one label"
 _LOCAL = "against the learner and all members (local ε)"
 _POINTS: Any = {"fmt": "o", "color": "black", "markersize": 2.5, "capsize": 3, "elinewidth": 1}

@@ -10,7 +10,7 @@ from p2p_labeldp.results.leading_score import Score
 
 _STYLE = plots.STYLE | {"axes.titlesize": 10}
 _OVERVIEW_STYLE = _STYLE | {"font.size": 10, "legend.fontsize": 9, "axes.titlesize": 11}
-_MODEL = "Model: larger is better"
+_MODEL = "Model quality"
 
 
 def bands_against_size(

@@ -28,7 +28,7 @@ def test_the_figure_has_measured_exact_shuffler_and_local_epsilon():
     assert labels(figure)[-1] == "measured"
     by_label = {line.get_label(): list(line.get_ydata()) for line in axis.lines}
     assert by_label["against the learner alone, exact"] == [0.3]
-    assert by_label["lower bound from an attack"] == [0.2]
+    assert by_label["measured lower bound"] == [0.2]
     assert by_label["trusted shuffler, same flips"] == [0.5]
     assert by_label["against the learner and one colluding member"] == [2.1]
     assert (axis.get_xscale(), axis.get_yscale(), ratio.get_xscale()) == ("log", "log", "log")
@@ -40,7 +40,7 @@ def test_the_figure_has_measured_exact_shuffler_and_local_epsilon():
 @pytest.mark.parametrize(("bound", "is_visible"), [(0.0, False), (0.01, False), (0.2, True)])
 def test_the_legend_has_lower_bounds_only_if_one_is_visible(bound, is_visible):
     figure = bands_against_size([replace(ESTIMATED, measured=bound)], title="t")
-    assert ("lower bound from an attack" in labels(figure)) == is_visible
+    assert ("measured lower bound" in labels(figure)) == is_visible
 
 
 def test_the_flip_probability_has_an_axis_if_it_depends_on_the_size():

@@ -8,6 +8,7 @@ from p2p_labeldp.api.chosen_data import data_name
 from p2p_labeldp.api.measuring import captions, model_quality, scores
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.measuring.settings import MeasureSettings
+from p2p_labeldp.mechanisms import uniform_rr
 from p2p_labeldp.reports import size_plots
 from p2p_labeldp.reports.measurements import percent
 from p2p_labeldp.reports.size_bands import Band, Estimate
@@ -32,9 +33,17 @@ def epsilon_panel(rows: Sequence[Row], *, note: str, axes: Any) -> Any:
 
 def subject_of(settings: MeasureSettings) -> str:
     """Returns the words of a title that name the data and the mechanism."""
-    mechanism = settings.code or settings.kind
-    names = f"{data_name(settings.config)}: {mechanism.name if mechanism else 'resampling'}"
+    names = f"{data_name(settings.config)}: {_name_of_mechanism(settings)}"
     return names if settings.fixed_epsilon is None else f"{names}, planned for ε = {settings.fixed_epsilon:g}"
+
+
+def _name_of_mechanism(settings: MeasureSettings) -> str:
+    """Returns the name of a user's code, or else the glossary's name of the mechanism if it has one."""
+    if settings.code is not None:
+        return settings.code.name
+    if settings.kind is None:
+        return "resampling"
+    return "flipping alone" if settings.kind == uniform_rr.KIND else settings.kind.name
 
 
 def band(row: Row) -> Band:

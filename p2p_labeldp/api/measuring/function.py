@@ -73,7 +73,7 @@ def measure(
     lower bound, but no estimate, and there is no AUC.
 
     The epsilon is that of a cluster in which all members take part, or of one pool. For the guarantee of a roster, use
-    ``account`` with ``adversary``. The accuracy is the mean of five runs of ``simulate`` with that ``cluster_size`` and
+    ``account`` with ``adversary``. Each score is the mean of five runs of ``simulate`` with that ``cluster_size`` and
     the seeds from ``seed`` on. Runs that give no model are left out and counted. The clusters of these runs can be
     larger than the size, and ``accuracy_cluster_size`` says how large they were.
 
