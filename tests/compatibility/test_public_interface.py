@@ -22,7 +22,10 @@ RECORDED = (HERE / "public.txt").read_text().splitlines()
 FOR_CONTRIBUTORS = ("architecture.md",)  # explains the internal modules, and promises nothing about them
 PAGES = [ROOT / "README.md", ROOT / "SECURITY.md", *ROOT.glob("docs/**/*.md")]
 EXAMPLES = [*ROOT.glob("examples/**/*.py"), *ROOT.glob("examples/*.ipynb")]
-MANUAL = sorted(path for path in [*PAGES, *EXAMPLES] if path.name not in FOR_CONTRIBUTORS)
+SMALL_ROUND = ROOT / "examples" / "small_round"  # explains them too, and says that they can change
+MANUAL = sorted(
+    path for path in [*PAGES, *EXAMPLES] if path.name not in FOR_CONTRIBUTORS and path.parent != SMALL_ROUND
+)
 
 
 def changes():

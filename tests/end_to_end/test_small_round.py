@@ -77,8 +77,11 @@ def real_peer(learner, row):
 
 
 @pytest.mark.parametrize("name", ["peer.py", "learner.py"])
-def test_a_program_can_be_read_in_one_sitting(name):
-    assert len((FOLDER / name).read_text(encoding="utf-8").splitlines()) <= 300
+def test_a_program_can_be_read_in_one_sitting_and_begins_with_its_warnings(name):
+    lines = (FOLDER / name).read_text(encoding="utf-8").splitlines()
+    assert len(lines) <= 300
+    beginning = " ".join(lines[:8])
+    assert all(words in beginning for words in ("stores nothing", "NOT FOR REAL LABELS", "uses internal modules"))
 
 
 # -- the three pairings -----------------------------------------------------------------------------------------------
