@@ -118,7 +118,7 @@ def test_a_run_without_privacy_says_so_and_rates_nothing(capsys):
 def test_a_figure_from_the_true_labels_is_marked_and_stays_out_of_stdout(capsys):
     assert main(f"run {TABLE} --engine population".split()) == 0
     out, err = capsys.readouterr()
-    assert "not private or saved): accuracy with the true labels" in err
+    assert "not private or saved): AUC with the true labels" in err
     assert "true labels" not in out
     assert "seed" not in out
     assert HELD_OUT in out

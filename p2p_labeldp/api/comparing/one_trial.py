@@ -103,11 +103,10 @@ def _score_baselines(trial: PreparedRun) -> dict[str, TrialScores]:
     split = trial.split
     with convergence.watched() as fits:
         non_private = training.non_private_scores(trial, _score_model)
+    constant_auc = 0.5 if training.has_auc(split) else None
     return {
         no_privacy.KIND.key: non_private._replace(converged=fits.converged),
-        methods.MAJORITY.key: TrialScores(
-            constant_accuracy(split.test_labels), 0.5 if training.has_auc(split) else None
-        ),
+        methods.MAJORITY.key: TrialScores(constant_accuracy(split.test_labels), constant_auc),
     }
 
 

@@ -145,7 +145,7 @@ def score_cells(record: Record) -> list[Sequence[str]]:
         f"{record['confidence']:.0%} interval": [f"{row['low']:.3f} to {row['high']:.3f}" for row in rows],
     }
     columns = {
-        "mechanism": [_name_in_table(row, leading(record)) for row in rows],
+        "mechanism": [_name_in_table(row, Score.ACCURACY) for row in rows],
         **(auc | accuracy if leading(record) is Score.AUC else accuracy | auc),
         "epsilon": [places_up(row["epsilon"]) for row in rows],
         "at delta": [digits_up(row["delta"]) for row in rows],

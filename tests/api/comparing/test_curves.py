@@ -106,7 +106,7 @@ def test_a_rare_class_gets_only_the_auc_and_its_mean_says_how_many_trials_it_has
     verbose = layout.as_text(comparison_table.compared(plain(comparison), title="t", verbose=True), width=200)
     for text in (words_in(figure), repr(found), comparison._repr_html_(), verbose):
         assert f"{comparison.auc_trials} of the 5 trials" in text
-        assert "guessing" in text
+        assert ("best constant" if text is verbose else "guessing") in text  # that table also has the accuracy
     assert {row["auc_trials"] for row in csv.DictReader(io.StringIO(table_of(found)))} == {str(comparison.auc_trials)}
     assert "judge by the AUC" in found.plot(Figure().subplots()).get_ylabel()
 
