@@ -16,7 +16,7 @@ _TITLE = "Privacy: lower ε is better"
 _SIZE = "cluster size s"
 _AT_LEAST = "measured lower bound"
 _EPSILON = "ε of one label"
-_LOCAL = "against the learner and all members (local ε)"
+_LOCAL = "against the learner and a malicious member (local ε)"
 _POINTS: Any = {"fmt": "o", "color": "black", "markersize": 2.5, "capsize": 3, "elinewidth": 1}
 
 
@@ -75,7 +75,7 @@ def _draw_all_epsilons(axis: Any, bands: Sequence[Band], stated: str, measured: 
         _draw_line(axis, bands, "shuffle", "-.", color=plots.SHUFFLE, linewidth=1, label="trusted shuffler, same flips")
     with_rate = [band for band in bands if band.paper is not None and math.isfinite(band.paper)]
     if with_rate:
-        _draw_line(axis, with_rate, "paper", ".:", color=_PAPER, linewidth=1, label="paper's rate, no guarantee")
+        _draw_line(axis, with_rate, "paper", ".:", color=_PAPER, linewidth=1, label="paper's asymptotic rate, no guarantee")
     least = min(band.exact for band in bands)
     if has_shuffler and least > 0:
         axis.set_yscale("log", subs=(2, 5))

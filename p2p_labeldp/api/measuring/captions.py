@@ -69,7 +69,7 @@ def what_ran(rows: Sequence[Row], *, with_reasons: bool = True) -> Iterator[str]
     first = rows[0]
     if first.peers is None:
         if not first.mechanism:
-            yield "arrays ran in place of peers"
+            yield "simulated without real peers"
         return
     if first.adversary is None:  # a result from before 0.9.0
         yield f"real peers ran on the {first.engine} engine"
