@@ -108,7 +108,7 @@ def test_a_printed_result_is_the_answer_of_its_command_without_the_time(command,
 @pytest.mark.slow
 def test_a_notebook_shows_only_the_main_table_of_a_measurement():
     page = p2p_labeldp.measure(data="breast-cancer", sizes=[64], trials=500, steps=0)._repr_html_()
-    assert page.count("</th>") == 5
+    assert page.count("</th>") == 6  # with the size at which the score was measured
     assert "<strong>Passed:</strong>" in page
 
 
