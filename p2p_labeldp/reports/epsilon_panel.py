@@ -75,7 +75,9 @@ def _draw_all_epsilons(axis: Any, bands: Sequence[Band], stated: str, measured: 
         _draw_line(axis, bands, "shuffle", "-.", color=plots.SHUFFLE, linewidth=1, label="trusted shuffler, same flips")
     with_rate = [band for band in bands if band.paper is not None and math.isfinite(band.paper)]
     if with_rate:
-        _draw_line(axis, with_rate, "paper", ".:", color=_PAPER, linewidth=1, label="paper's asymptotic rate, no guarantee")
+        _draw_line(
+            axis, with_rate, "paper", ".:", color=_PAPER, linewidth=1, label="paper's asymptotic rate, no guarantee"
+        )
     least = min(band.exact for band in bands)
     if has_shuffler and least > 0:
         axis.set_yscale("log", subs=(2, 5))

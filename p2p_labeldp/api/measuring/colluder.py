@@ -14,11 +14,12 @@ def guarantee(settings: MeasureSettings, size: int, flip: float, *, delta: float
     """Returns the guarantee against the learner and one colluder, by default at the larger delta of ``views``."""
     pool = settings.pool_at(size)
     if pool is None:
-        classes = settings.classes
-        return views(cluster_size=size, flip_probability=flip, delta=delta, num_classes=classes, rule=Rule.ALL_ANSWER)[
-            1
-        ]
+        ideal = views(
+            cluster_size=size, flip_probability=flip, delta=delta, num_classes=settings.classes, rule=Rule.ALL_ANSWER
+        )
+        return ideal[1]
     rule = Rule.of(settings.adversary_at(size) or settings.config.exchange.adversary or "curious")
+    # Peers can leave a measured cluster only if it has two classes, which is the default of a plan.
     plan = RosterPlan(size=size, delta=roster_delta(size), holding_minimum=pool, flip_probability=flip)
     return roster_views(plan=plan.under(rule), coalition_delta=delta)[1]
 
