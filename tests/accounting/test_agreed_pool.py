@@ -221,7 +221,6 @@ def test_the_default_bound_covers_enumeration_with_stand_ins(size, minimum, coll
     assert exact * (1 - 1e-12) <= bound < 2 * exact
 
 
-@pytest.mark.medium
 @pytest.mark.parametrize("rule", ["malicious", "curious"])
 @pytest.mark.parametrize(("size", "colluders", "classes"), [(3, 1, 3), (4, 1, 2), (4, 2, 2)])
 def test_the_epsilon_against_colluders_at_the_learners_delta_covers_enumeration(size, colluders, classes, rule):
