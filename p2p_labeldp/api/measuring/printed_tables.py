@@ -40,6 +40,7 @@ COLUMNS = {
     "AUC": "auc",
     "at size": "accuracy_cluster_size",
     "models": "runs_without_model",
+    "non-private": "accuracy_non_private",  # no table of ours has this heading, but released programs can ask for it
 }
 _PRIVACY = ("size", "flip", "delta", "measured", "interval", "exact", "at least", "conforms")
 _COMPARED = ("size", "learner alone", "1 colluder", "local", "shuffle", "paper ~", "trials")
