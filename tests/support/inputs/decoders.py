@@ -297,7 +297,7 @@ ROW = row.Row(
         name: {int: 3, int | None: 3, str: "pass", str | None: "text", bool | None: True}.get(kind, 0.5)
         for name, kind in typing.get_type_hints(row.Row, include_extras=False).items()
     }
-    | {"accuracy_runs": (0.5, 0.75), "split_sizes": (8, 4)}
+    | {"accuracy_runs": (0.5, 0.75), "auc_runs": (0.5, 0.75), "split_sizes": (8, 4)}
 )
 FACT = events.Ended(peer=3, at=1.5, outcome=events.Outcome.ABSTAINED, reason=events.Reason.MATE_TIMEOUT)
 POOL_FACTS = (
