@@ -59,7 +59,7 @@ def start(running: ExitStack, program: str, *arguments: object, output: int | No
     command = [sys.executable, "-u", str(HERE / program), *map(str, arguments), "--classes", ",".join(CLASSES)]
     environment = os.environ | {"OPENBLAS_NUM_THREADS": "1"}  # otherwise each process starts a thread for each core
     # In a session of its own, a party does not get Ctrl-C, at which each would print a traceback.
-    process = subprocess.Popen(command, stdout=output, text=True, env=environment, start_new_session=True)  # noqa: S603
+    process = subprocess.Popen(command, stdout=output, text=True, env=environment, start_new_session=True)  # noqa: S603  our own program
     running.enter_context(process)
     running.callback(process.kill)
     return process
