@@ -32,6 +32,7 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import PreparedRun, Run
 from p2p_labeldp.experiment.real_round import deployed_learner, learner_start
 from p2p_labeldp.experiment.real_round.organiser import Organiser
+from p2p_labeldp.experiment.real_round.promised_flips import promised_flip
 from p2p_labeldp.experiment.real_round.public_round import PublicRound
 from p2p_labeldp.network.collector_host import Farewell, LearnerSetup, pending_manifest_envelope, signed_manifest
 from p2p_labeldp.network.options import bind_of, keys_in
@@ -173,7 +174,7 @@ def _lead_round(
     """
     farewells: list[Farewell] = []  # gets at most one
     if options.source.has_owners(learner.plan):
-        promising_setup = replace(learner.setup, least_flip=learner_start.promised_flip(prepared))
+        promising_setup = replace(learner.setup, least_flip=promised_flip(prepared))
         learner = replace(learner, setup=promising_setup)
     announce = partial(_announce_round, options, learner, prepared, warnings)  # called once the learner listens
     setup = replace(learner.setup, announce=announce, on_missing=farewells.append)

@@ -31,7 +31,7 @@ class AnnouncedLimits:
 
 
 def of_labels(parameters: RoundParameters, least_flip: float) -> AnnouncedLimits:
-    """Returns the limits for a round of labels. ``least_flip`` is the one of ``learner_start.promised_flip``."""
+    """Returns the limits for a round of labels. ``least_flip`` is the one that ``promised_flips`` chooses."""
     limits = _of_resampling(parameters, least_flip) if parameters.masking is None else _of_masked_sums(parameters)
     if parameters.minimum_size >= DEFAULT_MINIMUM_SIZE:
         return limits

@@ -1,8 +1,8 @@
 """The learner of a real round, whose peers run elsewhere.
 
 - ``public_round``: all that it needs to open a round, without any label
-- ``learner_start``: prepares the round, or resumes it with its signed times; it also promises the fewest flips that the
-  learner will sign, so that owners can limit their local epsilon
+- ``learner_start``: prepares the round, or resumes it with its signed times
+- ``promised_flips``: the fewest flips that the learner will sign, so that owners can limit their local epsilon
 - ``deployed_learner``: runs the round, and names the settings that come too late for a resumed one
 - ``organiser``: shows who has joined, and starts the round early; ``low_turnout`` tells what absent peers would cost
 - ``learner_status``: its lines of progress; ``waiting_lines`` says what the waiting clusters will do

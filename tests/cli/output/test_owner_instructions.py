@@ -16,7 +16,8 @@ from p2p_labeldp.cli.output.owner_instructions import Joining
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.events import Ended, Outcome, Reason
-from p2p_labeldp.experiment.real_round import deployed_learner, learner_start
+from p2p_labeldp.experiment.real_round import deployed_learner
+from p2p_labeldp.experiment.real_round.promised_flips import promised_flip
 from p2p_labeldp.optional.updates import deployed_learner as update_learner
 from p2p_labeldp.runtime.address import Address
 
@@ -189,9 +190,7 @@ def test_a_terminal_or_a_container_gets_wrapped_sentences_and_a_whole_command(mo
 def test_what_weakens_the_protection_is_explained(settings, words):
     def sentences(*changes):
         prepared = experiment.prepare(config.load("by-hand", changes), engine="processes", seed=None)
-        return " ".join(
-            owner_limits.of_labels(prepared.deployed_parameters, learner_start.promised_flip(prepared)).sentences
-        )
+        return " ".join(owner_limits.of_labels(prepared.deployed_parameters, promised_flip(prepared)).sentences)
 
     assert words in sentences(*settings.split())
     assert words not in sentences()
