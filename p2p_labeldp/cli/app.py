@@ -1,7 +1,6 @@
 """All commands, and how an error becomes one line on stderr and an exit status."""
 
 import atexit
-import functools
 import gc
 import os
 import re
@@ -19,12 +18,11 @@ from typer.core import TyperCommand
 from p2p_labeldp._version import __version__
 from p2p_labeldp.cli import short_help
 from p2p_labeldp.cli.help_layout import Group, Layout
-from p2p_labeldp.cli.options import repeated
+from p2p_labeldp.cli.options import paths, repeated
 from p2p_labeldp.cli.output import streams
 from p2p_labeldp.common_settings import SETTINGS
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, printing_warnings
 from p2p_labeldp.runtime.sockets import open_files
-from p2p_labeldp.user_io import user_paths
 from p2p_labeldp.user_io.plain_values import plain
 
 NAME = "p2p-labeldp"
@@ -116,7 +114,6 @@ _STORAGE_HINT = (
     "; in Kubernetes, the storage class may ignore fsGroup: make the volume writable for the user and group 10001"
 )
 _LETTERS = {"--out": "-o", "--verbose": "-v"}
-PLACEHOLDERS = frozenset(("FILE", "DIR", "PATH", "TABLE", "PAGE", "CSV", "RUN", "EXAMPLE", "STUDY", "INVITATION"))
 
 
 class _Grouped(Group):
@@ -126,7 +123,7 @@ class _Grouped(Group):
 
     def __init__(self, **settings: Any) -> None:
         super().__init__(**settings)
-        _resolve_paths_for(self)
+        paths.resolve_for(self)
         repeated.warn_for(self)
         _add_letters(self)
         short_help.offer_in(self)
@@ -353,36 +350,3 @@ def _print_error(text: str, status: int) -> int:
         text += _STORAGE_HINT
     _say(f"{NAME}: {' '.join(text.split())}")
     return status
-
-
-def is_path(parameter: Any) -> bool:
-    """Returns whether a parameter can be a path, by a placeholder such as ``FILE``, ``DIR...`` or ``[NAME|PATH]``."""
-    return not PLACEHOLDERS.isdisjoint(re.sub(r"[\[\]]|\.\.\.", "", parameter.metavar or "").split("|"))
-
-
-def _resolve_paths_for(command: Any) -> None:
-    """Makes a command of typer, or each command of a group, get its paths as ``user_paths`` resolves them."""
-    for part in getattr(command, "commands", {}).values():
-        _resolve_paths_for(part)
-    paths = list(filter(is_path, command.params))
-    callback = command.callback
-    if not paths:
-        return
-
-    @functools.wraps(callback)
-    def with_paths(**given: Any) -> Any:
-        return callback(**given | {one.name: _resolve_paths(given[one.name], one) for one in paths})
-
-    command.callback = with_paths
-
-
-def _resolve_paths(value: Any, parameter: Any) -> Any:
-    if isinstance(value, list | tuple):
-        return type(value)(_resolve_paths(item, parameter) for item in value)
-    if not isinstance(value, str):
-        return value
-    field = parameter.opts[0] if parameter.opts[0].startswith("-") else parameter.metavar.strip("[].")
-    path = user_paths.resolved(value, field=field)
-    if (field, parameter.metavar) == ("--out", "DIR"):
-        user_paths.check_directory_name(path, field=field)
-    return path

@@ -4,7 +4,7 @@ A shell expands ``~`` only in some places: not in ``--out=~/round``, not in quot
 Taken as the name of a folder, it would make a path depend on the working directory. A peer would then find no state
 file, and release its label again.
 
-``cli/app.py`` calls ``resolved`` for every command, and ``plain_arguments`` for every public function. A path
+``cli/options/paths.py`` calls ``resolved`` for every command, and ``plain_arguments`` for every public function. A path
 in a configuration is resolved when its file is read, so that a saved configuration does not show the home directory.
 """
 
