@@ -18,7 +18,7 @@ from typer.core import TyperCommand
 from p2p_labeldp._version import __version__
 from p2p_labeldp.cli import short_help
 from p2p_labeldp.cli.help_layout import Group, Layout
-from p2p_labeldp.cli.options import paths, repeated
+from p2p_labeldp.cli.options import one_letter, paths, repeated
 from p2p_labeldp.cli.output import streams
 from p2p_labeldp.common_settings import SETTINGS
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, printing_warnings
@@ -113,7 +113,6 @@ _BEYOND_A_PEER = {
 _STORAGE_HINT = (
     "; in Kubernetes, the storage class may ignore fsGroup: make the volume writable for the user and group 10001"
 )
-_LETTERS = {"--out": "-o", "--verbose": "-v"}
 
 
 class _Grouped(Group):
@@ -125,7 +124,7 @@ class _Grouped(Group):
         super().__init__(**settings)
         paths.resolve_for(self)
         repeated.warn_for(self)
-        _add_letters(self)
+        one_letter.add_to(self)
         short_help.offer_in(self)
         for name in COMMANDS:  # commands that are not set up, for `-h` and the suggestions for a misspelt name
             self.commands.setdefault(name, TyperCommand(name, help=_SUMMARIES.get(name), hidden=name in _RENAMED))
@@ -144,17 +143,6 @@ class _Grouped(Group):
         for heading, summaries in _GROUPS.items():
             with formatter.section(heading):
                 formatter.write_dl([(name.ljust(width), summary) for name, summary in summaries.items()])
-
-
-def _add_letters(command: Any) -> None:
-    """Lets a command of typer, or each command of a group, take ``-o`` and ``-v`` if it has their long options."""
-    for part in getattr(command, "commands", {}).values():
-        _add_letters(part)
-    for option in command.params:
-        name = option.opts[0]
-        if name in _LETTERS:
-            option.opts = [*option.opts, _LETTERS[name]]  # our errors and the headings of the help use the first name
-            option.get_error_hint = lambda *_, name=name: repr(name)  # typer's errors would list all names
 
 
 def _show_version(wanted: bool) -> None:

@@ -19,6 +19,6 @@ Real rounds:
 Every command:
 
 - ``flattening``: gives Typer one parameter for each field of a dataclass of options
-- ``paths``: resolves the arguments that are paths
+- ``paths``: resolves the arguments that are paths; ``one_letter``: adds ``-o`` and ``-v``
 - ``misplaced``: what to type in place of an unknown option; ``repeated``: warns of an option that is given twice
 """
