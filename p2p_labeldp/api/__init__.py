@@ -4,7 +4,8 @@
 - ``arguments``: checks of arguments, and errors that name them; ``chosen_data`` reads and names the data,
   ``common_arguments`` those that stand for keys, and ``python_defaults`` has the defaults that replace a file
 - ``seeds`` reads ``seed`` and ``random_state``
-- ``array_warnings``: warns of features, groups and orders of rows that reveal labels
+- ``array_warnings``: warns of features, groups and orders of rows that reveal labels; ``explained_groups`` finds out
+  whether such groups reveal only what the public features do too
 - ``frames``: converts from and to pandas
 - ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``; ``inner_classifier`` finds
   mistakes in the user's classifier before a label is released, and ``given_parameters`` which parameters were given
