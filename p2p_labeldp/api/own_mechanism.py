@@ -26,7 +26,7 @@ from typing import Any
 
 import numpy as np
 
-from p2p_labeldp.api import own_files
+from p2p_labeldp.api import edited_code, own_files
 from p2p_labeldp.auditing import Mechanism
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, check_number, renaming_field
 from p2p_labeldp.mechanisms import kinds
@@ -109,7 +109,7 @@ class Code:
     def made(self, **offered: Any) -> Any:
         """Returns the user's object, or calls the class or function with those of the keywords that it takes."""
         maker = self.found
-        if self.must_be_current and (file := own_files.edited_file(maker)):
+        if self.must_be_current and (file := edited_code.edited_file(maker)):
             raise ConfigurationError(
                 f"{Path(file).name} has changed since Python imported it, so its old code would run; restart Python, or"
                 f" give the mechanism as 'FILE.py:{self.name}', which is read anew in each call",
