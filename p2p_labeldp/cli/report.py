@@ -53,7 +53,7 @@ def command(
         bool, typer.Option("--json", help="Print the page's path and the warnings as one JSON object.")
     ] = False,
 ) -> None:
-    from p2p_labeldp.results.statement.content import is_of_updates
+    from p2p_labeldp.results.pipelines import is_of_updates
 
     of_updates = [is_of_updates(directory) and Path(directory).is_dir() for directory in directories]
     if any(of_updates) and not all(of_updates):

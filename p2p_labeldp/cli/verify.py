@@ -57,11 +57,11 @@ def command(
     from p2p_labeldp.cli.output.progress import long_step
     from p2p_labeldp.network import store
     from p2p_labeldp.reports.terminal import checks_table, layout
-    from p2p_labeldp.results import statement
+    from p2p_labeldp.results import pipelines, statement
 
     learner = None if learner_key is None else peer_id(learner_key, field="--learner-key").hex()
     verdict: statement.Verification[Statement] | statement.Verification[UpdateStatement]
-    if statement.content.is_of_updates(directory, file=statement.content.NAME):
+    if pipelines.is_of_updates(directory, file=statement.content.NAME):
         from p2p_labeldp.optional.updates.statement import verify
 
         refuse_given({"receipt": receipt}, "given, but private updates have no receipts; leave it out")

@@ -13,6 +13,7 @@
 - ``gossip_spread``: how many peers knew their whole cluster when the rosters were signed
 - ``turnout``: who reported or fell silent and why clusters were lost, from the learner's events alone
 - ``run_directory``, ``saved_run``: write the files of a run, and read their totals
+- ``pipelines``: tells the files of private updates from those of a round of labels
 - ``versions``: the software that made a result
 - ``saved_model``: the fitted model of a user's table, and scores of new rows
 - ``spreadsheet_text``: escapes text that a spreadsheet would run as a formula

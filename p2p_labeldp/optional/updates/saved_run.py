@@ -16,7 +16,7 @@ from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.optional.updates import experiment, shared_result, statement
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms
 from p2p_labeldp.optional.updates.shared_result import Finished
-from p2p_labeldp.results import saved_model
+from p2p_labeldp.results import pipelines, saved_model
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.results.statement import Engine, content
 
@@ -39,7 +39,7 @@ def load(directory: str | Path) -> tuple[Finished, dict[str, bytes]]:
         ConfigurationError: The directory holds no such run.
     """
     folder = Path(directory)
-    if not (folder.is_dir() and content.is_of_updates(folder)):
+    if not (folder.is_dir() and pipelines.is_of_updates(folder)):
         raise ConfigurationError(
             f"{str(directory)!r} holds no run of private updates; give the directory that `save` or"
             " `federate --out` wrote; `load_model` reads the model of any run",

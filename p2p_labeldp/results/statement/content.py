@@ -10,10 +10,8 @@ message.
 import json
 import math
 from collections.abc import Callable, Iterable
-from contextlib import suppress
 from dataclasses import dataclass
 from enum import StrEnum
-from pathlib import Path
 from typing import Any, Literal, TypeVar
 
 import msgspec
@@ -29,7 +27,6 @@ from p2p_labeldp.results.adversaries import SITE, RuleClaims, mechanism_code
 from p2p_labeldp.results.masked_rounds import group_of
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.results.result import ViewResult
-from p2p_labeldp.results.statement import untrusted_files
 
 NAME = "guarantee.json"
 KIND = "guarantee"
@@ -281,12 +278,3 @@ def _hex(text: Any) -> bytes:
     if decoded.hex() != text:
         raise ConfigurationError("hex digits must be lower case and without spaces", field=NAME)
     return decoded
-
-
-def is_of_updates(path: str | Path, *, file: str = "result.json") -> bool:
-    """Returns whether a statement or result is one of private updates. For a directory, its ``file`` decides."""
-    with suppress(OSError, ValueError, AttributeError, RecursionError):  # the reader of the file names its fault
-        place = Path(path) / file if Path(path).is_dir() else Path(path)
-        fields = json.loads(untrusted_files.content_of(place, longest=MAX_BYTES))
-        return bool(fields.get("statement", fields).get("pipeline") == "updates")
-    return False
