@@ -17,8 +17,8 @@ gossip_check.py    checks that gossip has finished, if it had the time
 storms.py          notices if the parties keep each other sending
 pool_witness.py    records calls, votes and certificates for these checks
 letter_run.py      runs a round with relaying, whose faults letter_faults.py draws
-visit_faults.py    draws such a round of peers that connect hourly
-turnout_faults.py  draws such a round with merged clusters or an early start
+visit_run.py       runs such a round of peers that connect hourly, which visit_faults.py draws
+turnout_run.py     runs such a round with merged clusters or an early start, which turnout_faults.py draws
 sum_scenario.py    draws, runs and checks a round of masked counts
 studies/           the same for studies among sites
 node_faults.py     draws the faults of a seed for a user's own nodes

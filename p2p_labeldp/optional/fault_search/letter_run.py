@@ -1,51 +1,24 @@
-"""Simulates the scenarios with relaying: those of ``letter_faults``, ``visit_faults`` and ``turnout_faults``.
+"""Simulates a scenario of ``letter_faults``. The invariants are the same as for calls that travel directly."""
 
-The invariants are the same as for calls that travel directly. The last two kinds add ``checks.visit_invariants`` and
-``checks.turnout_invariants``.
-"""
-
-import math
 import random
 from collections import defaultdict
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import replace
 
 from msgspec import structs
 
 from p2p_labeldp.engines.virtual import Cast
-from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Away, Ended, Event, Name
+from p2p_labeldp.events import Away, Event, Name
 from p2p_labeldp.network.peer_setup import PeerSetup
-from p2p_labeldp.optional.fault_search.checks import turnout_invariants, visit_invariants
-from p2p_labeldp.optional.fault_search.checks.visit_invariants import Visit
 from p2p_labeldp.optional.fault_search.pool_witness import PoolWitness
 from p2p_labeldp.optional.fault_search.scenario import LIARS, Scenario, generator
 from p2p_labeldp.optional.fault_search.scenario_run import TO_FINISH, ScenarioRun
-from p2p_labeldp.optional.fault_search.visit_faults import HOUR
 from p2p_labeldp.protocol import letters, roster
 from p2p_labeldp.protocol.messages import AnyMessage, Mail, Message, PoolReply, Post
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import CommittedTo
-from p2p_labeldp.runtime import waiting
-from p2p_labeldp.runtime.address import MERGEABLE, NOWHERE
-from p2p_labeldp.runtime.virtual.faults import (
-    LEARNER,
-    Absence,
-    EarlyStart,
-    Lie,
-    Partition,
-    Restart,
-    Sleep,
-    Staggering,
-    Stop,
-    Tampering,
-    Visits,
-)
-
-_JITTER_SECONDS = 60.0  # a scheduler starts the visits of one hour in any order
-_LONGEST_VISIT_SECONDS = 30.0
-_WILLING_SHARE = 0.9  # of the outbound-only peers; the others have an earlier version, or a limit on the local epsilon
+from p2p_labeldp.runtime.address import NOWHERE
+from p2p_labeldp.runtime.virtual.faults import LEARNER, Lie, Partition, Sleep, Stop, Tampering, Visits
 
 
 class LetterWitness(PoolWitness):
@@ -170,100 +143,3 @@ class LetterScenarioRun(ScenarioRun):
                 case "replays":
                     letters[place] = rng.choice(earlier)
         return letters
-
-
-class VisitScenarioRun(LetterScenarioRun):
-    """Starts each peer once an hour. A connection (*visit*) that fails is not retried before the next hour."""
-
-    def __init__(self, scenario: Scenario) -> None:
-        super().__init__(scenario)
-        peers = range(len(self.study))
-        spread = max((fault.seconds for fault in scenario.faults if isinstance(fault, Staggering)), default=0.0)
-        self._visits = dict.fromkeys(peers, HOUR)
-        self._offsets = [self._rng.uniform(0.0, spread) for _ in peers]
-        self._absences = [fault for fault in scenario.faults if isinstance(fault, Absence)]
-        self._made: defaultdict[Name, list[Visit]] = defaultdict(list)
-        self._ended: set[Name] = set()
-
-    def _start(self, party: int) -> None:
-        if party == LEARNER:
-            super()._start(party)
-            return
-        for hour in range(0, int(self._limit) + 2 * HOUR, HOUR):
-            at = self.network.now + hour + self._offsets[party] + self._rng.uniform(0.0, _JITTER_SECONDS)
-            if not any(absence.party == party and absence.start <= at < _end_of(absence) for absence in self._absences):
-                self.network.at(at, self._visit, party)
-
-    def _visit(self, peer: int) -> None:
-        if peer in self._ended:
-            return
-        if self.network.alive(self._ids[LEARNER]) and self.collector.complete:  # a real learner has ended by now
-            self.network.close(self._ids[LEARNER])
-        self._made[peer].append(Visit(self.network.now, return_by=None))
-        super()._start(peer)
-        self.network.at(self.network.now + _LONGEST_VISIT_SECONDS, self._end_visit, peer, self._starts[peer])
-
-    def _ask_again(self, peer: int) -> None:
-        """Leaves that to the next visit."""
-
-    def _end_visit(self, peer: int, start: int) -> None:
-        if self._starts[peer] == start and self.network.alive(self._ids[peer]):
-            self._next_start[peer] = None, False
-            self.network.kill(self._ids[peer])
-
-    def happened(self, party: bytes, fact: Event) -> None:
-        super().happened(party, fact)
-        if isinstance(fact, Ended):
-            self._ended.add(fact.peer)
-        elif isinstance(fact, Away):
-            made = self._made[fact.peer]
-            made[-1] = made[-1]._replace(return_by=self.network.now + fact.seconds)
-
-    def _all_came_back(self) -> bool:
-        """The guide promises that a cluster waits for a day."""
-        faults = self._scenario.faults
-        ends = [_end_of(fault) for fault in faults if isinstance(fault, Absence | Partition)]
-        ends += [fault.start + fault.away for fault in faults if isinstance(fault, Restart)]
-        return max(ends, default=0.0) + HOUR + _JITTER_SECONDS < self._ends.join + waiting.PATIENCE_SECONDS
-
-    def _check_invariants(self) -> tuple[int, list[str], list[tuple[int, int]]]:
-        reports, broken, shifts = super()._check_invariants()
-        wasted = visit_invariants.violations(self._collect_observations(), self._made, mail=self.study.terms.mail)
-        return reports, [*broken, *wasted], shifts
-
-
-def _end_of(fault: Absence | Partition) -> float:
-    return math.inf if fault.seconds is None else fault.start + fault.seconds
-
-
-class TurnoutScenarioRun(LetterScenarioRun):
-    """Lets most outbound-only peers agree to merging, and lets the learner's operator end joining early."""
-
-    def __init__(self, scenario: Scenario) -> None:
-        super().__init__(scenario)
-        without_port = [peer for peer in range(len(self.study)) if not self.study.conditions.has_port(peer)]
-        self._willing: set[Name] = {peer for peer in without_port if self._rng.random() < _WILLING_SHARE}
-        self._started_at: float | None = None  # by the learner's clock
-        for fault in scenario.faults:
-            if isinstance(fault, EarlyStart):
-                self.network.at(fault.start, self.network.act, self._ids[LEARNER], self._start_early)
-
-    def _start_early(self, now: float) -> None:
-        early_start = self.collector.early_start
-        if early_start.is_joining():
-            with suppress(ConfigurationError):
-                early_start.start(now)
-                self._started_at = now
-
-    def _peer_setup(self, party: int, starts: int) -> PeerSetup:
-        setup = super()._peer_setup(party, starts)
-        if setup.has_port:
-            return setup
-        return replace(setup, port=MERGEABLE[1] if party in self._willing else NOWHERE[1])
-
-    def _check_invariants(self) -> tuple[int, list[str], list[tuple[int, int]]]:
-        reports, broken, shifts = super()._check_invariants()
-        further = turnout_invariants.violations(
-            self._collect_observations(), willing=self._willing, started_at=self._started_at
-        )
-        return reports, [*broken, *further], shifts

@@ -14,13 +14,15 @@ from p2p_labeldp.engines import tasks
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.fault_search import scenario, sum_scenario, turnout_faults, visit_faults
 from p2p_labeldp.optional.fault_search.checks import invariants
-from p2p_labeldp.optional.fault_search.letter_run import LetterScenarioRun, TurnoutScenarioRun, VisitScenarioRun
+from p2p_labeldp.optional.fault_search.letter_run import LetterScenarioRun
 from p2p_labeldp.optional.fault_search.scenario import Scenario, ScenarioResult
 from p2p_labeldp.optional.fault_search.scenario_run import ScenarioRun
 from p2p_labeldp.optional.fault_search.shrinking import needed_faults
 from p2p_labeldp.optional.fault_search.studies import run as study_run
 from p2p_labeldp.optional.fault_search.studies import scenario as study_scenario
 from p2p_labeldp.optional.fault_search.studies.scenario import StudyScenario
+from p2p_labeldp.optional.fault_search.turnout_run import TurnoutScenarioRun
+from p2p_labeldp.optional.fault_search.visit_run import VisitScenarioRun
 from p2p_labeldp.runtime.virtual.faults import AnyFault
 
 SCENARIOS_A_TASK = 50  # on Dask; about a second of work

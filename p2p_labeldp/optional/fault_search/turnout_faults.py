@@ -1,7 +1,7 @@
 """Scenarios of rounds with relaying to which fewer peers come than expected, so that the learner merges clusters.
 
 They are scenarios of ``pauses`` with several small clusters and an expected number of peers (``quorum``) that is never
-reached. In most of them the learner's operator ends joining early. ``letter_run`` simulates them.
+reached. In most of them the learner's operator ends joining early. ``turnout_run`` simulates them.
 """
 
 import random

@@ -2,7 +2,7 @@
 
 All peers are outbound-only, and nobody is Byzantine. Each peer connects briefly once an hour (a *visit*), mostly from a
 scheduler and so in the same minute. Some join late, are away for a night, or never come back. The learner's process
-keeps running while its network is down, which to the learner looks as if everybody had left. ``letter_run`` simulates
+keeps running while its network is down, which to the learner looks as if everybody had left. ``visit_run`` simulates
 these scenarios.
 """
 

@@ -5,7 +5,7 @@ from support import depth
 
 from p2p_labeldp.events import Signed
 from p2p_labeldp.optional.fault_search import search
-from p2p_labeldp.optional.fault_search.letter_run import TurnoutScenarioRun
+from p2p_labeldp.optional.fault_search.turnout_run import TurnoutScenarioRun
 from p2p_labeldp.protocol.gossip.directory import PeerRecord
 from p2p_labeldp.protocol.learner import merging
 from p2p_labeldp.protocol.learner.early_start import EarlyStart

@@ -1,0 +1,80 @@
+"""Simulates a scenario of ``visit_faults``, and checks ``checks.visit_invariants`` besides the usual invariants."""
+
+import math
+from collections import defaultdict
+
+from p2p_labeldp.events import Away, Ended, Event, Name
+from p2p_labeldp.optional.fault_search.checks import visit_invariants
+from p2p_labeldp.optional.fault_search.checks.visit_invariants import Visit
+from p2p_labeldp.optional.fault_search.letter_run import LetterScenarioRun
+from p2p_labeldp.optional.fault_search.scenario import Scenario
+from p2p_labeldp.optional.fault_search.visit_faults import HOUR
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.virtual.faults import LEARNER, Absence, Partition, Restart, Staggering
+
+_JITTER_SECONDS = 60.0  # a scheduler starts the visits of one hour in any order
+_LONGEST_VISIT_SECONDS = 30.0
+
+
+class VisitScenarioRun(LetterScenarioRun):
+    """Starts each peer once an hour. A connection (*visit*) that fails is not retried before the next hour."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        super().__init__(scenario)
+        peers = range(len(self.study))
+        spread = max((fault.seconds for fault in scenario.faults if isinstance(fault, Staggering)), default=0.0)
+        self._visits = dict.fromkeys(peers, HOUR)
+        self._offsets = [self._rng.uniform(0.0, spread) for _ in peers]
+        self._absences = [fault for fault in scenario.faults if isinstance(fault, Absence)]
+        self._made: defaultdict[Name, list[Visit]] = defaultdict(list)
+        self._ended: set[Name] = set()
+
+    def _start(self, party: int) -> None:
+        if party == LEARNER:
+            super()._start(party)
+            return
+        for hour in range(0, int(self._limit) + 2 * HOUR, HOUR):
+            at = self.network.now + hour + self._offsets[party] + self._rng.uniform(0.0, _JITTER_SECONDS)
+            if not any(absence.party == party and absence.start <= at < _end_of(absence) for absence in self._absences):
+                self.network.at(at, self._visit, party)
+
+    def _visit(self, peer: int) -> None:
+        if peer in self._ended:
+            return
+        if self.network.alive(self._ids[LEARNER]) and self.collector.complete:  # a real learner has ended by now
+            self.network.close(self._ids[LEARNER])
+        self._made[peer].append(Visit(self.network.now, return_by=None))
+        super()._start(peer)
+        self.network.at(self.network.now + _LONGEST_VISIT_SECONDS, self._end_visit, peer, self._starts[peer])
+
+    def _ask_again(self, peer: int) -> None:
+        """Leaves that to the next visit."""
+
+    def _end_visit(self, peer: int, start: int) -> None:
+        if self._starts[peer] == start and self.network.alive(self._ids[peer]):
+            self._next_start[peer] = None, False
+            self.network.kill(self._ids[peer])
+
+    def happened(self, party: bytes, fact: Event) -> None:
+        super().happened(party, fact)
+        if isinstance(fact, Ended):
+            self._ended.add(fact.peer)
+        elif isinstance(fact, Away):
+            made = self._made[fact.peer]
+            made[-1] = made[-1]._replace(return_by=self.network.now + fact.seconds)
+
+    def _all_came_back(self) -> bool:
+        """The guide promises that a cluster waits for a day."""
+        faults = self._scenario.faults
+        ends = [_end_of(fault) for fault in faults if isinstance(fault, Absence | Partition)]
+        ends += [fault.start + fault.away for fault in faults if isinstance(fault, Restart)]
+        return max(ends, default=0.0) + HOUR + _JITTER_SECONDS < self._ends.join + waiting.PATIENCE_SECONDS
+
+    def _check_invariants(self) -> tuple[int, list[str], list[tuple[int, int]]]:
+        reports, broken, shifts = super()._check_invariants()
+        wasted = visit_invariants.violations(self._collect_observations(), self._made, mail=self.study.terms.mail)
+        return reports, [*broken, *wasted], shifts
+
+
+def _end_of(fault: Absence | Partition) -> float:
+    return math.inf if fault.seconds is None else fault.start + fault.seconds
