@@ -26,7 +26,7 @@ import numpy as np
 import numpy.typing as npt
 
 from lib.frame import exit_status_of
-from p2p_labeldp.data import clustering
+from p2p_labeldp.data import kmeans_clusters
 from p2p_labeldp.data.datasets import split
 from p2p_labeldp.errors import ConfigurationError
 
@@ -84,7 +84,7 @@ def main() -> int:
     laws = one_hot(loaded.train_labels, len(loaded.label_space))
     print(NOT_PRIVATE)
     for count in counts:
-        fitted = clustering.fit(loaded.train_features, count=count, minimum_size=1, seed=given.seed)
+        fitted = kmeans_clusters.fit(loaded.train_features, count=count, minimum_size=1, seed=given.seed)
         phi = heterogeneity(laws, fitted.assign(loaded.train_features))
         print(line(f"{given.data}, {count} clusters", phi))
     return 0

@@ -30,7 +30,7 @@ import numpy.typing as npt
 
 from lib import figure1_data as images
 from lib.frame import RESULTS, Simulation, exit_status_of, read_table
-from p2p_labeldp.data import clustering, datasets
+from p2p_labeldp.data import datasets, kmeans_clusters
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
 from p2p_labeldp.experiment import central_release
 from p2p_labeldp.learning.corrected_loss import SoftLoss, minimise
@@ -88,7 +88,7 @@ def table_of(name: str, clusters: int, trial: int, work: Path) -> Table:
         cluster = images.clusters(name, images.CURVES, clusters, trial, work)
     else:
         split = datasets.load(name, seed=100 + trial, test_share=0.2)
-        fitted = clustering.fit(split.train_features, count=clusters, minimum_size=20, seed=trial)
+        fitted = kmeans_clusters.fit(split.train_features, count=clusters, minimum_size=20, seed=trial)
         mean, scale = split.train_features.mean(axis=0), np.maximum(split.train_features.std(axis=0), 1e-9)
         train, test = (split.train_features - mean) / scale, (split.test_features - mean) / scale
         labels, truth, num_classes = split.train_labels, split.test_labels, len(split.label_space)

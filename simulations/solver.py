@@ -50,7 +50,7 @@ from threadpoolctl import threadpool_limits
 import p2p_labeldp
 from lib.frame import Simulation, legend_below
 from p2p_labeldp import randomness
-from p2p_labeldp.data import clustering
+from p2p_labeldp.data import kmeans_clusters
 from p2p_labeldp.data.datasets import split
 from p2p_labeldp.learning.corrected_loss import SoftLoss, minimise, soft_targets
 from p2p_labeldp.learning.erm import l2_penalty
@@ -130,7 +130,7 @@ def mixture(rows: int) -> tuple[Reals, Integers]:
 def problems(quick: bool) -> Iterator[Problem]:
     """Yields all problems."""
     features, labels = digits()
-    groups = clustering.fit(features, count=30, minimum_size=1, seed=SEED)
+    groups = kmeans_clusters.fit(features, count=30, minimum_size=1, seed=SEED)
     clusters = groups.assign(features)
     by_cluster = ClusterRR.calibrated(num_classes=CLASSES, epsilon=1.0, floor=0.01).release(
         labels, clusters, count=groups.count, rng=randomness.curator(SEED)

@@ -30,7 +30,7 @@ from sklearn.pipeline import Pipeline, make_pipeline
 from sklearn.preprocessing import StandardScaler
 
 from p2p_labeldp.crypto import Keys
-from p2p_labeldp.data import clustering
+from p2p_labeldp.data import kmeans_clusters
 from p2p_labeldp.errors import LabelDPError
 from p2p_labeldp.protocol import manifest, messages, pool, report, roster_members
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of, contact_of, open_record
@@ -95,7 +95,7 @@ def publish_manifest(
     join, exchange, closing, end = (JOIN_SECONDS + step * STEP_SECONDS for step in range(4))
     settings = manifest.Manifest(
         classes=classes,
-        clustering=clustering.fit(public_features, count=CLUSTERS, minimum_size=MINIMUM_SIZE, seed=0).to_payload(),
+        clustering=kmeans_clusters.fit(public_features, count=CLUSTERS, minimum_size=MINIMUM_SIZE, seed=0).to_payload(),
         target_epsilon=EPSILON,
         flip_probability=None,  # each roster gets the smallest one that meets the target
         tolerated_loss=TOLERATED_LOSS,

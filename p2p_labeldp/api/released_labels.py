@@ -35,7 +35,7 @@ from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE, check_minimum, check
 from p2p_labeldp.config.conflicts import flip_with_epsilon
 from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
-from p2p_labeldp.data import clustering, sized_clusters
+from p2p_labeldp.data import kmeans_clusters, sized_clusters
 from p2p_labeldp.data.labels import MAX_CLASSES
 from p2p_labeldp.data.user_tables import vector_advice
 from p2p_labeldp.engines import population
@@ -414,7 +414,7 @@ def _assign_clusters(features: Floats, count: int, minimum_size: int, seed: int 
     """Clusters the features and returns each row's cluster. Clusters with too few rows are merged."""
     clustering_seed = PUBLIC_SEED if seed is None else seed
     with renaming_field({"clusters.count": "clusters", "features": "X"}):
-        fitted = clustering.fit(features, count=count, minimum_size=minimum_size, seed=clustering_seed)
+        fitted = kmeans_clusters.fit(features, count=count, minimum_size=minimum_size, seed=clustering_seed)
     return fitted.assign(features)
 
 

@@ -2,7 +2,8 @@
 
 - ``datasets/``: the built-in data sets; ``user_tables/``: reading a user's own table
 - ``labels``: the list of classes, and one peer's example; ``class_lists`` has the list as a command takes it
-- ``clustering``: the public clusters; ``given_clusters`` expresses those of a user in the same form
+- ``clustering``: the public rule that gives each peer its cluster; ``feature_scaling`` chooses its mean and scale
+- ``kmeans_clusters``: a given number of clusters; ``given_clusters`` expresses those of a user in the same form
 - ``sized_clusters``: clusters of a given size, whose ``centre_search`` uses ``equal_parts`` and ``borders``
 - ``row_order``: sorts the rows, so that their position reveals no label
 - ``topology``: which peers know each other at the start; ``edge_list`` reads such a graph from a file

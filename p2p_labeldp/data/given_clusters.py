@@ -11,7 +11,8 @@ from dataclasses import replace
 
 import numpy as np
 
-from p2p_labeldp.data.clustering import Clustering, Floats, Ids, mean_and_scale, standardise
+from p2p_labeldp.data.clustering import Clustering, Floats, Ids, standardise
+from p2p_labeldp.data.feature_scaling import mean_and_scale
 from p2p_labeldp.errors import ConfigurationError
 
 _WHY = "a real peer finds its cluster from its features and the centres in the learner's manifest"

@@ -17,9 +17,9 @@ from __future__ import annotations
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data import centre_search, clustering
+from p2p_labeldp.data import centre_search, clustering, feature_scaling, kmeans_clusters
 from p2p_labeldp.data.centre_search import Table
-from p2p_labeldp.data.clustering import Clustered, Clustering, Floats
+from p2p_labeldp.data.clustering import Clustered, Clustering, Floats, Ids
 from p2p_labeldp.errors import ConfigurationError
 
 _TYPICAL_ROWS = 500  # that give the origin and the unit of the search
@@ -34,7 +34,7 @@ def clustered(
     """Returns clusters of ``size`` rows or a few more, for public features of shape (n, d).
 
     Further centres are added only as long as there are at most ``most_centres`` in all. ``rescale`` is as for
-    ``clustering.clustered``.
+    ``kmeans_clusters.clustered``.
 
     Raises:
         ConfigurationError: There are fewer rows than one cluster needs, or features that are not finite numbers.
@@ -44,9 +44,9 @@ def clustered(
         raise ConfigurationError(
             f"{size} given; it must be from 1 to {len(rows)}, the number of rows", field="clusters.size"
         )
-    mean, scale = clustering.mean_and_scale(rows, rescale=rescale)
-    table, origin, unit = _distinct_rows(clustering.standardise(rows, mean, scale), size)
-    with clustering.thread_pools().limit(limits=1):  # the number of threads could change the rounding
+    mean, scale = feature_scaling.mean_and_scale(rows, rescale=rescale)
+    table, origin, unit = _joined_rows(clustering.standardise(rows, mean, scale), size)
+    with kmeans_clusters.thread_pools().limit(limits=1):  # the number of threads could change the rounding
         centres = centre_search.search(table, most_centres or len(rows))
 
     # The search has only estimated the distances. A peer computes them exactly, and that decides.
@@ -62,22 +62,22 @@ def clustered(
 
 def kept(earlier: Clustering, features: Floats, *, size: int, rescale: bool = True) -> Clustered | None:
     """Returns the ``earlier`` clusters if they were fitted to these rows and have the size, and otherwise None."""
-    if not clustering.is_fitted_to(earlier, features, rescale=rescale):
+    if not feature_scaling.is_fitted_to(earlier, features, rescale=rescale):
         return None
     clusters = earlier.assign(features)
     has_size = np.bincount(clusters, minlength=earlier.count).min() >= size
-    table, _, _ = _distinct_rows(clustering.standardise(features, earlier.mean, earlier.scale), size)
+    table, _, _ = _joined_rows(clustering.standardise(features, earlier.mean, earlier.scale), size)
     are_enough = earlier.count >= _KEPT_CLUSTERS * centre_search.count_without_dividing(table)
     return Clustered(clustering=earlier, clusters=clusters) if has_size and are_enough else None
 
 
-def _distinct_rows(rows: Floats, size: int) -> tuple[Table, Floats, float]:
+def _joined_rows(rows: Floats, size: int) -> tuple[Table, Floats, float]:
     """Joins equal rows. They count for at most one cluster, because they cannot be divided among several.
 
     Also returns the origin and the unit of the points, which follow the typical rows. One extreme value squeezes all
     other standardised values together, and single precision could otherwise not tell them apart.
     """
-    first, repeats = clustering.distinct_rows(rows)
+    first, repeats = distinct_rows(rows)
     sample = rows[first[:: 1 + len(first) // _TYPICAL_ROWS]]
     origin = np.median(sample, axis=0)
     unit = max(float(np.median(np.linalg.norm(sample - origin, axis=1))), 1e-30)
@@ -87,3 +87,13 @@ def _distinct_rows(rows: Floats, size: int) -> tuple[Table, Floats, float]:
     points /= unit
     points.clip(-_FARTHEST, _FARTHEST, out=points)
     return Table(points, np.minimum(repeats, size).astype(np.float64), size), origin, unit
+
+
+def distinct_rows(rows: Floats) -> tuple[Ids, Ids]:
+    """Returns the index of one of each set of equal standardised rows, and how many rows each set has.
+
+    Sorting whole rows is slow, so each gets one number as a key. The order of the result is that of these keys.
+    """
+    keys = np.einsum("ij,j->i", rows, np.cos(np.arange(1, rows.shape[1] + 1)))
+    _, first, repeats = np.unique(keys, return_index=True, return_counts=True)
+    return first, repeats

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from p2p_labeldp.config import Config
-from p2p_labeldp.data import clustering
+from p2p_labeldp.data import clustering, feature_scaling, sized_clusters
 from p2p_labeldp.data.clustering import Floats
 from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
 from p2p_labeldp.user_io.remedies import Wording
@@ -46,7 +46,8 @@ def about_size(size: int, sizes: Sequence[int], features: Floats) -> str:
     if mean_size <= _MUCH_LARGER * equal_size:
         return ""
     problem = f"a peer's cluster has {mean_size:,.0f} members on average instead of {size:,}"
-    _, repeats = clustering.distinct_rows(clustering.standardise(features, *clustering.mean_and_scale(features)))
+    standardised = clustering.standardise(features, *feature_scaling.mean_and_scale(features))
+    _, repeats = sized_clusters.distinct_rows(standardised)
     if repeats.max() == len(features):
         return f"{problem}, because all rows are equal, and equal rows always share a cluster"
     most_rows_repeat = len(repeats) <= len(features) / 2

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from p2p_labeldp.config import Clusters
-from p2p_labeldp.data import clustering, sized_clusters
+from p2p_labeldp.data import kmeans_clusters, sized_clusters
 from p2p_labeldp.data.clustering import Clustered, Clustering, Floats
 from p2p_labeldp.protocol import manifest_size
 
@@ -12,7 +12,7 @@ def fit(features: Floats, clusters: Clusters, classes: Sequence[str], *, seed: i
     """Returns the clusters of these rows, shape (n, d). The names of the ``classes`` take room in the manifest."""
     rescale = not clusters.pixels
     if clusters.size is None:
-        return clustering.clustered(
+        return kmeans_clusters.clustered(
             features, count=clusters.count, minimum_size=clusters.minimum_size, seed=seed, rescale=rescale
         )
     return of_size(features, clusters.size, classes, rescale=rescale)
@@ -22,7 +22,7 @@ def kept(signed: Clustering, features: Floats, clusters: Clusters) -> Clustered 
     """Returns the ``signed`` clusters if ``fit`` can have given them on another computer, and otherwise None."""
     rescale = not clusters.pixels
     if clusters.size is None:
-        return clustering.kept(
+        return kmeans_clusters.kept(
             signed, features, count=clusters.count, minimum_size=clusters.minimum_size, rescale=rescale
         )
     return sized_clusters.kept(signed, features, size=clusters.size, rescale=rescale)

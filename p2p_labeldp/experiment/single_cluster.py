@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 
 import msgspec
 
-from p2p_labeldp.data import clustering
+from p2p_labeldp.data import kmeans_clusters
 from p2p_labeldp.errors import PrivacyError
 from p2p_labeldp.experiment import suggested_clusters
 from p2p_labeldp.experiment.preparation import PreparedRun
@@ -80,7 +80,7 @@ def _advise_more_clusters(prepared: PreparedRun) -> str:
     size = usual_size
     while size >= prepared.config.policy.minimum_size:
         count = suggested_clusters.count_for(len(features), size)
-        tried = clustering.clustered(
+        tried = kmeans_clusters.clustered(
             features, count=count, minimum_size=size, seed=prepared.public_seed, rescale=rescale
         )
         if tried.clustering.count > 1:

@@ -37,7 +37,7 @@ import numpy.typing as npt
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.config import Config
-from p2p_labeldp.data import clustering
+from p2p_labeldp.data import kmeans_clusters
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.engines import table as engine_table
@@ -205,7 +205,7 @@ def suggest(
         most=most,
         most_to_save_calls=most_to_save_calls,
     )
-    fitted = clustering.clustered(features, count=count, minimum_size=minimum_size, seed=seed)
+    fitted = kmeans_clusters.clustered(features, count=count, minimum_size=minimum_size, seed=seed)
     sizes = sorted(np.bincount(fitted.clusters).tolist())
     plans = planning.plan_rosters(
         sorted(set(sizes)), target_epsilon, tolerated_loss, num_classes=num_classes, rule=Rule.CURIOUS

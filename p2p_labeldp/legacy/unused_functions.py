@@ -33,7 +33,7 @@ from p2p_labeldp.config import Clusters, Config, Learner, load
 from p2p_labeldp.config.changes import parsed
 from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.data import clustering
+from p2p_labeldp.data import clustering, kmeans_clusters
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.data.user_tables.files.csv_reader import parse
@@ -140,7 +140,7 @@ def learn_from_peers(
 
 def fit_clusters(config: Config, split: Split, *, seed: int) -> clustering.Clustering:
     """Fits the public clustering to the peers' features."""
-    return clustering.fit(
+    return kmeans_clusters.fit(
         split.train_features, count=config.clusters.count, minimum_size=config.clusters.minimum_size, seed=seed
     )
 

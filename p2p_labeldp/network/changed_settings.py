@@ -13,7 +13,8 @@ from typing import Any, NamedTuple
 import msgspec
 import numpy as np
 
-from p2p_labeldp.data.clustering import Clustering, differing_features
+from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.data.feature_scaling import differing_features
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest, Masking
 from p2p_labeldp.protocol.round_parameters import RoundParameters

@@ -14,7 +14,7 @@ from scipy.special import expit
 from lib.labels_or_updates_people import Integers, People, Reals, generator
 from p2p_labeldp.accounting import cluster
 from p2p_labeldp.accounting.planning import least_flip
-from p2p_labeldp.data import clustering
+from p2p_labeldp.data import kmeans_clusters
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.engines import population
 from p2p_labeldp.learning import erm
@@ -125,7 +125,7 @@ def clusters_of(people: People, count: int) -> Integers:
     n = len(people.y)
     rows = people.x[:FIT_ROWS]
     count = min(count, n // (2 * LEAST_MEMBERS))
-    fitted = clustering.fit(rows, count=count, minimum_size=LEAST_MEMBERS, seed=people.seed)
+    fitted = kmeans_clusters.fit(rows, count=count, minimum_size=LEAST_MEMBERS, seed=people.seed)
     found = fitted.assign(people.x)
     return np.unique(found, return_inverse=True)[1].astype(np.int64)
 

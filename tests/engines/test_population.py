@@ -12,7 +12,7 @@ from scipy import stats
 
 from p2p_labeldp import config, events, randomness
 from p2p_labeldp.accounting.planning import plan_roster
-from p2p_labeldp.data import clustering, datasets
+from p2p_labeldp.data import datasets, kmeans_clusters
 from p2p_labeldp.engines import population
 from p2p_labeldp.engines.population import count_ones, play
 from p2p_labeldp.errors import ConfigurationError
@@ -312,7 +312,7 @@ def test_the_default_experiment_learns_within_four_points_of_the_model_without_p
     private, plain = [], []
     for seed in range(20):
         d = datasets.load(c.data.name, seed=seed, test_share=c.data.test_share)
-        found = clustering.fit(
+        found = kmeans_clusters.fit(
             d.train_features, count=c.clusters.count, minimum_size=c.clusters.minimum_size, seed=seed
         ).assign(d.train_features)
         flips = [

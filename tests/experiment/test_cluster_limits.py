@@ -12,7 +12,7 @@ from support.network.free_ports import free_ports
 import p2p_labeldp
 from p2p_labeldp import ConfigurationError, open_round
 from p2p_labeldp.cli import main
-from p2p_labeldp.data import centre_search, clustering, sized_clusters
+from p2p_labeldp.data import centre_search, kmeans_clusters, sized_clusters
 from p2p_labeldp.deployment import kubernetes
 from p2p_labeldp.experiment import suggested_clusters
 from p2p_labeldp.experiment.real_round import deployed_learner, public_round
@@ -50,7 +50,7 @@ def counts(monkeypatch):
         asked.append(count)
         raise ConfigurationError("stopped by the test", field="test")
 
-    monkeypatch.setattr(clustering, "clustered", clustered)
+    monkeypatch.setattr(kmeans_clusters, "clustered", clustered)
     return asked
 
 

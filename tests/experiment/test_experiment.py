@@ -14,7 +14,7 @@ import p2p_labeldp
 from p2p_labeldp import config, events, experiment
 from p2p_labeldp.accounting import shuffle
 from p2p_labeldp.accounting.planning import holding_minimum, plan_roster, roster_epsilon
-from p2p_labeldp.data import clustering
+from p2p_labeldp.data import kmeans_clusters
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.errors import ConfigurationError
@@ -211,9 +211,11 @@ def test_reports_are_listed_only_when_asked_for():
 
 def test_only_features_are_clustered(monkeypatch):
     seen = []
-    clustered = clustering.clustered
+    clustered = kmeans_clusters.clustered
     monkeypatch.setattr(
-        clustering, "clustered", lambda features, **rest: seen.append((features, rest)) or clustered(features, **rest)
+        kmeans_clusters,
+        "clustered",
+        lambda features, **rest: seen.append((features, rest)) or clustered(features, **rest),
     )
     prepared = prepare(small(), engine="population", seed=0)
     [(features, rest)] = seen

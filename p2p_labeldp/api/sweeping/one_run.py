@@ -12,7 +12,7 @@ from p2p_labeldp.api.sweeping.order import Task
 from p2p_labeldp.api.sweeping.plan import Plan
 from p2p_labeldp.config.origins import changed
 from p2p_labeldp.config.resolved import Resolved
-from p2p_labeldp.data.clustering import thread_pools
+from p2p_labeldp.data.kmeans_clusters import thread_pools
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, printing_warnings
 from p2p_labeldp.experiment import PreparedRun, Run, default_count, run_experiment, shared_work

@@ -20,7 +20,7 @@ from p2p_labeldp import config as configs
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.changes import parsed
 from p2p_labeldp.config.origins import with_value
-from p2p_labeldp.data import clustering, datasets, sized_clusters, user_tables
+from p2p_labeldp.data import datasets, kmeans_clusters, sized_clusters, user_tables
 from p2p_labeldp.data.clustering import Clustered, Clustering
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.datasets.bundled import SOURCES
@@ -345,8 +345,8 @@ def of_features(
     if config.clusters.size is None:
         manifest_size.check_count(min(config.clusters.count, len(rows)), rows.shape[1], reading.classes)
         count = config.clusters.count
-        kept = None if signed is None else clustering.kept(signed, rows, count=count, minimum_size=minimum_rows)
-        clustered = kept or clustering.clustered(
+        kept = None if signed is None else kmeans_clusters.kept(signed, rows, count=count, minimum_size=minimum_rows)
+        clustered = kept or kmeans_clusters.clustered(
             rows, count=count, minimum_size=minimum_rows, seed=preparation.PUBLIC_SEED
         )
     else:

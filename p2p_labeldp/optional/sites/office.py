@@ -9,7 +9,7 @@ from pathlib import Path
 import numpy as np
 
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.data import clustering, user_tables
+from p2p_labeldp.data import kmeans_clusters, user_tables
 from p2p_labeldp.data.user_tables.findings import FIELD
 from p2p_labeldp.errors import (
     ConfigurationError,
@@ -72,7 +72,7 @@ def _centres(study: Study, folder: Path) -> list[list[float]]:
     with renaming_field({FIELD: "clusters.table"}):
         features = table.features_of(user_tables.read(file, label=[*study.features]), study)
     features = features[np.lexsort(features.T)]  # the centres must not depend on the order of the rows
-    fitted = clustering.fit(features, count=study.clusters.count, minimum_size=2, seed=0)
+    fitted = kmeans_clusters.fit(features, count=study.clusters.count, minimum_size=2, seed=0)
     if single_rows := fitted.single_row_centres(features):
         warning = (
             f"clusters.table: the centres in the invitation repeat the features of {counted(single_rows, 'row')}; if"

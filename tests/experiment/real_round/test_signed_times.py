@@ -12,7 +12,7 @@ from support.network.free_ports import free_ports
 
 from p2p_labeldp import ConfigurationError, open_round
 from p2p_labeldp.cli import main
-from p2p_labeldp.data import clustering
+from p2p_labeldp.data import kmeans_clusters
 from p2p_labeldp.runtime.sockets.host import Host
 
 pytestmark = [pytest.mark.medium, pytest.mark.filterwarnings("ignore::UserWarning")]
@@ -94,8 +94,8 @@ def test_the_function_resumes_with_other_cores(monkeypatch):
 @pytest.mark.parametrize("command", [ROUND, [*TABLE, "--clusters=4"], ["iris"]], ids=" ".join)
 def test_the_signed_centres_stay_if_k_means_ends_with_others(learner, monkeypatch, command):
     assert learner(*command)[0] == STOPPED
-    fit = clustering._fit_centroids
-    monkeypatch.setattr(clustering, "_fit_centroids", lambda rows, count, seed: fit(rows, count, seed + 1) + 1e-15)
+    fit = kmeans_clusters._fit_centroids
+    monkeypatch.setattr(kmeans_clusters, "_fit_centroids", lambda rows, count, seed: fit(rows, count, seed + 1) + 1e-15)
     assert learner(*command)[0] == STOPPED
 
 

@@ -17,7 +17,7 @@ import typer
 
 from p2p_labeldp.cli import app
 from p2p_labeldp.cli.output import progress
-from p2p_labeldp.data import clustering
+from p2p_labeldp.data import kmeans_clusters
 from p2p_labeldp.deployment import build_context
 from p2p_labeldp.optional.updates.accounting import epsilon
 from support import computer
@@ -84,7 +84,7 @@ def _save_time(patch):
     patch.setattr(app, "_application", lambda usable: program)
     patch.setattr(build_context, "files", cache(build_context.files))
     patch.setattr(build_context, "tag_of", lambda *arguments: "tag")
-    patch.setattr(clustering, "_fit_centroids", _remembering(clustering._fit_centroids))
+    patch.setattr(kmeans_clusters, "_fit_centroids", _remembering(kmeans_clusters._fit_centroids))
     # These formulas have no meaning, but the epsilon of the chosen noise is the target.
     patch.setattr(epsilon, "_multiplier_for", lambda rate, rounds, target, *rest: 8 / target)
     patch.setattr(epsilon.Rounds, "epsilons", lambda self, sigma, delta: {"pld": 8 / self.noise_multiplier(sigma)})
