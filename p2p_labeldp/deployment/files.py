@@ -15,7 +15,7 @@ import yaml
 from p2p_labeldp.config import Config
 from p2p_labeldp.data import row_order, user_tables
 from p2p_labeldp.errors import ConfigurationError, refusing_path
-from p2p_labeldp.experiment import preparation
+from p2p_labeldp.experiment import configured_data
 from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.results.spreadsheet_text import as_texts
 from p2p_labeldp.user_io import durable_files
@@ -76,7 +76,7 @@ def held_out_csv(config: Config) -> str:
     """
     if config.data.csv is None:
         return _held_out_bundled_rows(config)
-    source = user_tables.look(config.data.csv, label=config.data.label, choices=preparation.choices_of(config.data))
+    source = user_tables.look(config.data.csv, label=config.data.label, choices=configured_data.choices_of(config.data))
     table = source.table
     rows = source.rows
     assert table is not None
@@ -88,7 +88,7 @@ def held_out_csv(config: Config) -> str:
     row_numbers = np.flatnonzero(source.labelled)
     table_of_row_numbers = replace(table, features=row_numbers[:, None].astype(np.float64))
     order = row_order.sorted_rows(table)
-    split = table_of_row_numbers.split(seed=preparation.PUBLIC_SEED, test_share=config.data.test_share, rows=order)
+    split = table_of_row_numbers.split(seed=configured_data.PUBLIC_SEED, test_share=config.data.test_share, rows=order)
     held_out_rows = split.test_features[:, 0].astype(int).tolist()
 
     file = io.StringIO(newline="")
@@ -103,7 +103,7 @@ def held_out_csv(config: Config) -> str:
 
 
 def _held_out_bundled_rows(config: Config) -> str:
-    split = preparation.split_of(config, seed=None)
+    split = configured_data.split_of(config, seed=None)
     reading = public_round.numbers(split.test_features.shape[1], split.label_space)
     rows = [[*(column.name for column in reading.columns), reading.label]]
     for features, label in zip(split.test_features.tolist(), split.test_labels, strict=True):

@@ -19,6 +19,7 @@ gets there from ``run_experiment``, and a real round or a study from ``real_roun
 Before a round:
 
 - ``preparation``: turns a configuration into all that an engine needs; ``config_checks`` refuses impossible settings
+- ``configured_data``: reads and caches the table or data set of a configuration, and holds out rows
 - ``stronger_noise``: decides between a flip probability and an epsilon, if the user gave both
 - ``release_check``: the check before any label is released; ``repeat_check`` compares a repeat with its saved run
 - ``early_warnings``: the warnings of a result that are known before its round
@@ -37,7 +38,8 @@ The round and its result:
 """
 
 from p2p_labeldp.experiment.config_checks import ENGINES, MAX_PROCESSES, check_engine, with_kind
-from p2p_labeldp.experiment.preparation import PUBLIC_SEED, PreparedRun, minimum_size, own_table, prepare, split_of
+from p2p_labeldp.experiment.configured_data import PUBLIC_SEED, own_table, split_of
+from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size, prepare
 from p2p_labeldp.experiment.run_experiment import Run, accuracy, run, save_run, versions
 from p2p_labeldp.experiment.run_round import NoProgress, Progress, Release
 from p2p_labeldp.experiment.training import baseline_accuracies

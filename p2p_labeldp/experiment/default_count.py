@@ -16,7 +16,7 @@ from p2p_labeldp.config.sources import bundled_file
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import TOO_LARGE_FOR_PEERS, ConfigurationError
-from p2p_labeldp.experiment import config_checks, preparation, suggested_clusters
+from p2p_labeldp.experiment import config_checks, configured_data, preparation, suggested_clusters
 from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.user_io.remedies import Wording
@@ -53,7 +53,7 @@ def is_suggested(
         if note is not None and resolved.entry.is_command and config.resamples:
             _note_bundled_count(resolved, note)
         return False
-    split = preparation.split_of(config, seed=resolved.seed, table=table)
+    split = configured_data.split_of(config, seed=resolved.seed, table=table)
     is_open = resolved.has_other_data(len(split.train_labels)) or CLUSTERS.key in resolved.names
     if is_open and resolved.origins[CLUSTERS.key] is Origin.CHOSEN:
         return True
@@ -97,7 +97,7 @@ def within_restored_minimum(resolved: Resolved, note: Callable[[str], None]) -> 
     clusters = config.clusters
     if MINIMUM_SIZE not in resolved.restored or CLUSTERS.key not in resolved.given or clusters.size is not None:
         return config
-    peers = len(preparation.split_of(config, seed=resolved.seed).train_labels)
+    peers = len(configured_data.split_of(config, seed=resolved.seed).train_labels)
     most = max(peers // clusters.minimum_size, 1)
     if clusters.count <= most:
         return config
@@ -131,6 +131,6 @@ def with_suggested(
     file_bytes: int | None = None,
 ) -> Config:
     """Returns the configuration with the ``suggested`` number. Refuses a table that is too small for one cluster."""
-    split = preparation.split_of(config, seed=seed, table=table)
+    split = configured_data.split_of(config, seed=seed, table=table)
     config_checks.check_one_cluster(len(split.train_labels), config.clusters.minimum_size)
     return with_value(config, CLUSTERS.key, suggested(config, split, engine=engine, file_bytes=file_bytes))

@@ -13,7 +13,8 @@ from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.saved_runs import SavedResult
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError, warn_caller
-from p2p_labeldp.experiment.preparation import PUBLIC_SEED, PreparedRun, own_table, split_of
+from p2p_labeldp.experiment.configured_data import PUBLIC_SEED, own_table, split_of
+from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.result import Result
 

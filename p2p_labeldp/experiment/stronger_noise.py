@@ -18,7 +18,7 @@ from p2p_labeldp.config.changes import EXCLUSIVE
 from p2p_labeldp.config.origins import Origin, value_of
 from p2p_labeldp.config.resolved import LostValue, Resolved
 from p2p_labeldp.data.user_tables import UserTable
-from p2p_labeldp.experiment import default_count, fitted_clusters, preparation
+from p2p_labeldp.experiment import configured_data, default_count, fitted_clusters, preparation
 from p2p_labeldp.mechanisms import kinds
 
 
@@ -81,13 +81,13 @@ def _sizes_and_classes(
     smallest = [preparation.minimum_size(config)]  # nobody knows who will join a real round
     if classes is not None:
         return smallest, classes
-    split = preparation.split_of(config, seed=resolved.seed, table=table)
+    split = configured_data.split_of(config, seed=resolved.seed, table=table)
     names = split.label_space.classes
     if resolved.entry.deployed:
         return smallest, len(names)
     if default_count.is_suggested(resolved, engine=engine, table=table):
         config = default_count.with_suggested(config, engine=engine, seed=resolved.seed, table=table)
-    seed = preparation.PUBLIC_SEED if resolved.seed is None else resolved.seed
+    seed = configured_data.PUBLIC_SEED if resolved.seed is None else resolved.seed
     clustered = fitted_clusters.fit(split.train_features, config.clusters, names, seed=seed)
     return np.unique(np.bincount(clustered.clusters)).tolist(), len(names)
 

@@ -25,7 +25,8 @@ from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.datasets.split import Split, constant_accuracy
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.experiment import config_checks, shared_work, single_cluster
-from p2p_labeldp.experiment.preparation import PUBLIC_SEED, PreparedRun
+from p2p_labeldp.experiment.configured_data import PUBLIC_SEED
+from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.shared_work import Scores
 from p2p_labeldp.learning import cluster_means, convergence, erm, penalty
 from p2p_labeldp.learning.calibration import Calibration

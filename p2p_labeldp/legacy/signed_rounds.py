@@ -23,7 +23,7 @@ from p2p_labeldp.data.user_tables.column_description import quote_list
 from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
 from p2p_labeldp.defaults import LOSS_IF_ALL_STAY, LOSS_IF_PEERS_LEAVE
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
-from p2p_labeldp.experiment import preparation
+from p2p_labeldp.experiment import configured_data
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.experiment.real_round.public_round import PublicRound, prepare_deployed
@@ -57,7 +57,7 @@ def _with_unsorted_rows(
     # If no rows are held out, both splits fit the signed clusters, and only the centres themselves tell them apart.
     fits_today = planned.study.terms.clustering == signed.clustering
     kept = None if fits_today else Clustering.from_payload(signed.clustering)
-    earlier = prepare_deployed(source, seed=preparation.PUBLIC_SEED, signed=kept)
+    earlier = prepare_deployed(source, seed=configured_data.PUBLIC_SEED, signed=kept)
     if earlier.study.terms.clustering != signed.clustering:
         return planned
     say(

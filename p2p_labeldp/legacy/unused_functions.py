@@ -44,7 +44,15 @@ from p2p_labeldp.engines import population
 from p2p_labeldp.engines.peer_source import unwatched
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Event, Outcome, Reason
-from p2p_labeldp.experiment import PreparedRun, Progress, Run, config_checks, default_count, preparation
+from p2p_labeldp.experiment import (
+    PreparedRun,
+    Progress,
+    Run,
+    config_checks,
+    configured_data,
+    default_count,
+    preparation,
+)
 from p2p_labeldp.experiment.real_round.deployed_learner import lead
 from p2p_labeldp.experiment.real_round.learner_start import with_signed_defaults
 from p2p_labeldp.experiment.real_round.public_round import PublicRound
@@ -175,7 +183,7 @@ def chosen_clusters(config: Config, *, seed: int | None, fixed: bool, say: bool)
     The configuration gets the suggested number of clusters, unless the user gave one (``fixed``).
     """
     table_notes.read_aloud(config, say=say)
-    split = preparation.split_of(config, seed=seed)
+    split = configured_data.split_of(config, seed=seed)
     if fixed:
         config_checks.check_manifest(config.clusters.count, split, "processes")
     deployed = preparation.with_deployed_adversary(config)

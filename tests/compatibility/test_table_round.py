@@ -25,7 +25,7 @@ def _stored(tmp_path, monkeypatch):
         shutil.copytree(Path(__file__).with_name("stored-0.1.0.post3") / "table-round", tmp_path / "round")
     )
     Path("learner.key").chmod(0o600)
-    experiment.preparation._read_table_cached.cache_clear()
+    experiment.configured_data._read_table_cached.cache_clear()
 
 
 @pytest.fixture

@@ -62,7 +62,7 @@ def in_each_order(tmp_path, monkeypatch, capsys):
             Path("table.csv").write_text("\n".join(["dose,ward,diagnosis", *rows, ""]))
             Path("round.toml").write_text(ROUND)
             # The files have one name and size, and maybe one time.
-            experiment.preparation._read_table_cached.cache_clear()
+            experiment.configured_data._read_table_cached.cache_clear()
             with monkeypatch.context() as patch:
                 if number:
                     fixed = random.Random(2).randbytes

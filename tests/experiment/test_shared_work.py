@@ -15,7 +15,7 @@ from p2p_labeldp.api.sweeping import one_run, order
 from p2p_labeldp.config import from_mapping
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import UserTable
-from p2p_labeldp.experiment import fitted_clusters, preparation, run_experiment, shared_work, training
+from p2p_labeldp.experiment import configured_data, fitted_clusters, run_experiment, shared_work, training
 from p2p_labeldp.learning import convergence
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")  # of settings that some points do not use
@@ -51,7 +51,7 @@ def calls(monkeypatch):
         function = getattr(module, name)
         monkeypatch.setattr(module, name, lambda *args, **kwargs: counts.update([name]) or function(*args, **kwargs))
 
-    count(preparation, "_load_split")
+    count(configured_data, "_load_split")
     count(fitted_clusters, "fit")
     count(training, "non_private_model")
     return counts

@@ -22,7 +22,7 @@ from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.experiment import default_count, own_table, preparation
+from p2p_labeldp.experiment import configured_data, default_count, own_table
 from p2p_labeldp.learning import convergence
 
 P = ParamSpec("P")
@@ -54,7 +54,7 @@ def _checked_epsilons(epsilons: object, epsilon: float, settings: Mapping[str, A
 
 @_typed_by_epsilons
 @own_errors
-@preparation.forgetting_tables()
+@configured_data.forgetting_tables()
 def compare(
     X: Any = None,
     y: npt.ArrayLike | None = None,

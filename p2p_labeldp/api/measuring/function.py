@@ -29,7 +29,7 @@ from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.experiment.preparation import forgetting_tables, own_table
+from p2p_labeldp.experiment.configured_data import forgetting_tables, own_table
 from p2p_labeldp.learning import convergence
 
 SIZES = (8, 16, 32, 64, 128)

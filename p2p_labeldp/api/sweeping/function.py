@@ -17,12 +17,12 @@ from p2p_labeldp.api.sweeping.result import Sweep
 from p2p_labeldp.api.sweeping.runs import run_all
 from p2p_labeldp.config import grid
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment import preparation
+from p2p_labeldp.experiment import configured_data
 from p2p_labeldp.reports import sweep_answer
 
 
 @own_errors
-@preparation.forgetting_tables()
+@configured_data.forgetting_tables()
 def sweep(
     data: str | Path | Frame,
     *,

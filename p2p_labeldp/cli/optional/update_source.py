@@ -56,7 +56,7 @@ def of_learner(source: Subject, say: Callable[[str], None], *, label: str | None
 
     ``label`` names the label of a table that has none.
     """
-    from p2p_labeldp.experiment import preparation
+    from p2p_labeldp.experiment import configured_data
     from p2p_labeldp.experiment.real_round import public_round
     from p2p_labeldp.optional.updates import public_run
     from p2p_labeldp.optional.updates.public_rows import PublicRows
@@ -68,7 +68,7 @@ def of_learner(source: Subject, say: Callable[[str], None], *, label: str | None
     with renaming_field({**source.options, "data.csv": "TABLE"}):
         if "data.label" in source.resolved.typed:
             refuse_given({"label": label}, "given together with data.label, which names the label too; leave it out")
-            public = PublicRows.of_table(source.title, label=data.label or "", choices=preparation.choices_of(data))
+            public = PublicRows.of_table(source.title, label=data.label or "", choices=configured_data.choices_of(data))
             public_round.warn_of_published_cells(public.reading, public.features, say)
         else:
             rows, reading = public_round.read_features(config, say=say, label=label)

@@ -231,11 +231,11 @@ def _of_labels(
 def _of_configuration(asked: data_source.Subject, say: _Say) -> Config:
     """Says how the labelled table of a configuration is read, if it has one, and chooses the number of clusters."""
     from p2p_labeldp.data.user_tables.findings import merged
-    from p2p_labeldp.experiment import default_count, preparation
+    from p2p_labeldp.experiment import configured_data, default_count
     from p2p_labeldp.experiment.real_round import public_round
 
     config = asked.config if "data.peers" in asked.resolved.given else public_round.with_rows_for_quorum(asked.config)
-    table = preparation.own_table(config)
+    table = configured_data.own_table(config)
     for finding in merged(table.findings) if table else ():
         if not finding.reads_labels:  # the log of a learner is often kept
             say(f"note: {finding.text}")

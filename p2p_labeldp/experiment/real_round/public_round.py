@@ -32,7 +32,14 @@ from p2p_labeldp.data.user_tables.disclosure import published_cells
 from p2p_labeldp.data.user_tables.files import table_layout
 from p2p_labeldp.data.user_tables.findings import about_several_rows
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import cluster_remarks, config_checks, fitted_clusters, preparation, suggested_clusters
+from p2p_labeldp.experiment import (
+    cluster_remarks,
+    config_checks,
+    configured_data,
+    fitted_clusters,
+    preparation,
+    suggested_clusters,
+)
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.real_round import low_turnout
 from p2p_labeldp.protocol import manifest_size
@@ -104,7 +111,7 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         )
         known = Clustered(clustering=fitted, clusters=np.repeat(np.arange(fitted.count), self.sizes))
         if name in SOURCES and self.config.data.test_share:  # the learner can then test its model
-            split = preparation.split_of(self.config, seed=None)
+            split = configured_data.split_of(self.config, seed=None)
         config = preparation.with_deployed_adversary(self.config)
         local = preparation.prepare(config, engine="processes", seed=None, split=split, clustered=known)
         unset = [phase for phase in _MIN_PHASE_SECONDS if getattr(self.config.exchange.deadlines, phase) is None]
@@ -219,7 +226,7 @@ def read_features(
     assert config.data.csv is not None
     with renaming_field({"label space": "data.classes"}):
         classes = LabelSpace(classes=config.data.classes or ()).classes
-    choices = preparation.choices_of(config.data)
+    choices = configured_data.choices_of(config.data)
     try:
         inspection = user_tables.look(config.data.csv, choices=choices)
     except ConfigurationError as exc:
@@ -265,13 +272,13 @@ def with_rows_for_quorum(config: Config) -> Config:
     if config.clusters.size is None or quorum < 2:
         return config
     all_rows = with_value(config, "data.peers", None)
-    rows = min(quorum, len(preparation.split_of(all_rows, seed=None).train_labels))
+    rows = min(quorum, len(configured_data.split_of(all_rows, seed=None).train_labels))
     return with_value(config, "data.peers", rows)
 
 
 def warn_of_configured_table(config: Config, say: Callable[[str], None]) -> None:
     """Calls ``warn_of_published_cells`` for the labelled table of a configuration, if it has one."""
-    table = preparation.own_table(config)
+    table = configured_data.own_table(config)
     if table is not None and table.reading is not None:
         warn_of_published_cells(table.reading, table.features, say)
 
@@ -347,7 +354,7 @@ def of_features(
         count = config.clusters.count
         kept = None if signed is None else kmeans_clusters.kept(signed, rows, count=count, minimum_size=minimum_rows)
         clustered = kept or kmeans_clusters.clustered(
-            rows, count=count, minimum_size=minimum_rows, seed=preparation.PUBLIC_SEED
+            rows, count=count, minimum_size=minimum_rows, seed=configured_data.PUBLIC_SEED
         )
     else:
         size_in_rows = max(math.ceil(config.clusters.size * len(rows) / peers), minimum_rows)
@@ -391,7 +398,7 @@ def prepare_deployed(
     config = _without_limit_on_processes(preparation.with_deployed_adversary(source))
     kept = None
     if signed is not None:
-        features = preparation.split_of(config, seed=seed).train_features
+        features = configured_data.split_of(config, seed=seed).train_features
         kept = fitted_clusters.kept(signed, features, config.clusters)
     return preparation.prepare(config, engine="processes", seed=seed, clustered=kept)
 
@@ -400,7 +407,7 @@ def _without_limit_on_processes(config: Config) -> Config:
     """Lifts the limit that a local run sets on the rows of a table, because a learner starts no process for them."""
     if config.data.csv is None:
         return config
-    peers = len(preparation.split_of(config, seed=preparation.PUBLIC_SEED).train_labels)
+    peers = len(configured_data.split_of(config, seed=configured_data.PUBLIC_SEED).train_labels)
     if peers <= config_checks.MAX_PROCESSES * config.network.peers_per_process:
         return config
     return with_value(config, "network.peers_per_process", peers)
