@@ -22,7 +22,15 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.user_tables.findings import about_several_rows
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, check_number, renaming_field, warn_caller
-from p2p_labeldp.optional.updates import experiment, given_rows, table_split, updates_table
+from p2p_labeldp.optional.updates import (
+    conclusion,
+    experiment,
+    given_rows,
+    masking,
+    preparation,
+    table_split,
+    updates_table,
+)
 from p2p_labeldp.optional.updates.mechanisms.masked_average import GRID
 from p2p_labeldp.optional.updates.result import FederatedResult
 from p2p_labeldp.reports.terminal import layout
@@ -149,16 +157,16 @@ def federate(
         share = table_split.share_of(config, has_public=public is not None)
         own, values = given_rows.split(X, y, public=public, classes=classes, share=share, seed=seed)
     with renaming_field(resolved.names):
-        prepared = experiment.prepare_resolved(resolved, engine=engine, own=own)
+        prepared = preparation.prepare_resolved(resolved, engine=engine, own=own)
     if prepared.own is None and seed is not None:
         return _with_baselines(prepared)
     warn_caller(() if prepared.own is None else prepared.own.left_out, UserWarning)
     warn_caller(about_several_rows(prepared.notes), PrivacyWarning)
-    experiment.refuse_masks(config)
+    masking.refuse_masks(config)
     prepared.check_processes()
     played = experiment.play(prepared)
     model = FederatedModel.of(
-        experiment.finish(prepared, played),
+        conclusion.finish(prepared, played),
         classes=values,
         notes=[for_python(note) for note in prepared.notes],
         warnings=prepared.warnings,
@@ -182,8 +190,8 @@ def _settings_for_rows(source: DataArguments, changes: list[Change], *, public: 
     return resolve(rows, changes, ENTRY_POINTS["federate()"], seed=seed)
 
 
-def _with_baselines(prepared: experiment.Prepared) -> Federated:
-    done = experiment.conclude(prepared, experiment.play(prepared))
+def _with_baselines(prepared: preparation.Prepared) -> Federated:
+    done = conclusion.conclude(prepared, experiment.play(prepared))
     accountant = Accountant()
     if (masked := prepared.masked) is not None:
         sums = MaskedSums.of(

@@ -17,10 +17,18 @@ from p2p_labeldp.engines.failed_rounds import missed_deadlines, none_reported
 from p2p_labeldp.engines.processes import sharing
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.events import Averaged, Event
-from p2p_labeldp.optional.updates import experiment, saved_run, shared_result, updates_table
+from p2p_labeldp.optional.updates import (
+    conclusion,
+    experiment,
+    masking,
+    preparation,
+    saved_run,
+    shared_result,
+    updates_table,
+)
 from p2p_labeldp.optional.updates import result as seeded_result
 from p2p_labeldp.optional.updates.engines.interface import Trained
-from p2p_labeldp.optional.updates.experiment import Prepared
+from p2p_labeldp.optional.updates.preparation import Prepared
 from p2p_labeldp.optional.updates.result import FederatedResult
 from p2p_labeldp.optional.updates.shared_result import SharedResult
 from p2p_labeldp.reports.terminal import layout
@@ -55,8 +63,8 @@ def _prepare(options: FederateOptions) -> Prepared:
     """Makes the peers and plans the rounds. For a table, it also chooses the engine if the user has named none."""
     source = options.source
     if options.out is not None:
-        experiment.refuse_masks(source.config)
-    prepare = partial(experiment.prepare_resolved, data_directory=options.data_dir)
+        masking.refuse_masks(source.config)
+    prepare = partial(preparation.prepare_resolved, data_directory=options.data_dir)
     try:
         prepared = prepare(source.resolved, engine=options.fixed_engine or options.engine)
     except UnsettledTable as exc:
@@ -73,11 +81,11 @@ def _test_and_save(
     prepared: Prepared, trained: Trained, directory: run_directory.RunDirectory | None
 ) -> SharedResult | FederatedResult:
     if prepared.own is None and directory is None:
-        return experiment.conclude(prepared, trained)
-    done = experiment.finish(prepared, trained)
+        return conclusion.conclude(prepared, trained)
+    done = conclusion.finish(prepared, trained)
     if directory is not None:
         saved_run.save(done, directory, keys=trained.keys, manifest=trained.manifest)
-    return experiment.conclude(prepared, trained) if prepared.own is None else done.result
+    return conclusion.conclude(prepared, trained) if prepared.own is None else done.result
 
 
 def _run_rounds(prepared: Prepared, *, quiet: bool, verbose: bool) -> Trained:

@@ -11,7 +11,7 @@ from p2p_labeldp.errors import renaming_field
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import TableReading
-    from p2p_labeldp.optional.updates.experiment import Prepared
+    from p2p_labeldp.optional.updates.preparation import Prepared
     from p2p_labeldp.optional.updates.public_run import PublicRun
 
 

@@ -1,6 +1,7 @@
 """Private model updates: federated learning with differential privacy. The label protocol does not import this package.
 
-- ``experiment``: runs everything from configuration to result
+- ``preparation``, ``experiment``, ``conclusion``: prepare a local run, run its rounds, and make its result
+- ``run_parameters``: plans the mechanism, the noise and the times of a local or a real run
 - ``mechanisms``: clip a peer's update (``norms``) and privatise it; average the reports of a round
 - ``models``: models that are trained, and a peer's update (``local_update``)
 - ``accounting``, ``guarantees``: upper bounds, and the guarantees of a run

@@ -18,6 +18,14 @@ from p2p_labeldp.user_io.remedies import with_options
 MAX_DIMENSION = 1 << 16  # then a typical coordinate is four steps of the grid; smaller ones would be truncated to 0
 
 
+def refuse_masks(config: Config) -> None:
+    """Raises ``ConfigurationError`` for ``updates.masked``, which is a simulation with a seed and saves no model."""
+    if config.updates.masked:
+        raise ConfigurationError(
+            "is only simulated on built-in data sets, and saves no model; leave it out", field="updates.masked"
+        )
+
+
 def checked(chosen: Updates, *, engine: str, peers: int, dimension: int) -> Updates:
     """Checks the settings for masked updates, and returns a copy that is adjusted for planning the noise.
 

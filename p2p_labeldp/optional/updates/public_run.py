@@ -17,7 +17,7 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network import options
-from p2p_labeldp.optional.updates import experiment, given_limits, table_settings
+from p2p_labeldp.optional.updates import given_limits, preparation, run_parameters, table_settings
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms
 from p2p_labeldp.optional.updates.protocol.policy import MOST_LOCAL_STEPS, exceeds
 from p2p_labeldp.optional.updates.public_rows import PublicRows
@@ -69,7 +69,7 @@ class PublicRun(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
         """
         config = self.config
         check_deployable(config)
-        local = experiment.parameters_for(config, self.public, peers=_peers_of(config), engine=_ENGINE)
+        local = run_parameters.parameters_for(config, self.public, peers=_peers_of(config), engine=_ENGINE)
         named = config.policy.enrolment_key
         key = None if named is None else options.peer_id(named, field="policy.enrolment_key")
         patience = PATIENCE_SECONDS if config.exchange.patience is None else float(config.exchange.patience)
@@ -98,13 +98,13 @@ def check_deployable(config: Config) -> None:
         )
 
 
-def prepared_for(resolved: Resolved) -> experiment.Prepared:
+def prepared_for(resolved: Resolved) -> preparation.Prepared:
     """Reads the data of a configuration as ``federate`` does without a seed."""
     check_deployable(resolved.config)
-    return experiment.prepare_resolved(resolved, engine=_ENGINE)
+    return preparation.prepare_resolved(resolved, engine=_ENGINE)
 
 
-def of(prepared: experiment.Prepared) -> PublicRun:
+def of(prepared: preparation.Prepared) -> PublicRun:
     """Returns the public side of a run on labelled data, for a learner that must not have the protected rows."""
     return PublicRun(config=_without_data(prepared.config, len(prepared.study)), public=prepared.public)
 

@@ -13,7 +13,7 @@ from p2p_labeldp.config import Config, from_mapping
 from p2p_labeldp.config.saved_runs import ORIGINS
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, refusing_path
-from p2p_labeldp.optional.updates import experiment, shared_result, statement
+from p2p_labeldp.optional.updates import run_parameters, shared_result, statement
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms
 from p2p_labeldp.optional.updates.shared_result import Finished
 from p2p_labeldp.results import pipelines, saved_model
@@ -70,7 +70,7 @@ def _assemble_terms(
     deployed = stated.engine is Engine.DEPLOYMENT
     # A run of an earlier version can have a round that is too short for its polls, which a new run would be refused.
     unlimited = msgspec.structs.replace(config.updates, round_seconds=None)
-    longest, poll = experiment.times_of(
+    longest, poll = run_parameters.times_of(
         unlimited, peers=stated.population, engine="processes" if deployed else stated.engine.value
     )
     key = config.policy.enrolment_key if deployed else None
@@ -89,7 +89,7 @@ def _assemble_terms(
     }
     if deployed and config.exchange.patience is not None:
         values["patience"] = config.exchange.patience
-    return experiment.from_settings(config.updates, **values)
+    return run_parameters.from_settings(config.updates, **values)
 
 
 def is_signed_by(directory: str | Path, learner: bytes) -> bool:

@@ -30,7 +30,7 @@ from p2p_labeldp.deployment.shard import (
 )
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.updates import guarantees, public_run
-from p2p_labeldp.optional.updates.experiment import Prepared
+from p2p_labeldp.optional.updates.preparation import Prepared
 from p2p_labeldp.optional.updates.protocol.policy import exceeds
 from p2p_labeldp.optional.updates.result import Central
 from p2p_labeldp.protocol import admission

@@ -16,7 +16,7 @@ from p2p_labeldp import config, randomness
 from p2p_labeldp.cli import main
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.optional.updates import experiment, saved_run
+from p2p_labeldp.optional.updates import conclusion, experiment, preparation, saved_run
 from p2p_labeldp.optional.updates.engines.interface import standardised
 from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.statement import content
@@ -78,9 +78,9 @@ def test_from_a_table_to_predictions(capsys):
 def test_the_saved_model_scores_rows_as_the_rounds_did(label):
     quick = [option.removeprefix("--set=") for option in patient_table.QUICK]
     loaded = config.from_mapping({"data": {"csv": "t.csv", "label": label}}, quick)
-    prepared = experiment.prepare(loaded, engine="population", seed=1)
+    prepared = preparation.prepare(loaded, engine="population", seed=1)
     played = experiment.play(prepared)
-    saved, rows = experiment.finish(prepared, played).model, prepared.study.features * np.arange(1, 241)[:, None] ** 0.2
+    saved, rows = conclusion.finish(prepared, played).model, prepared.study.features * np.arange(1, 241)[:, None] ** 0.2
     weights = np.array(played.model.parameters).reshape(-1, rows.shape[1] + 1)
     logits = standardised(rows, prepared.study.terms) @ weights[:, :-1].T + weights[:, -1]
     found = np.log(saved.scores(rows))
@@ -141,13 +141,13 @@ def test_shared_files_have_nothing_that_only_the_learner_may_know(capsys):
 def test_the_local_epsilon_is_the_limit_whatever_the_peers_sent():
     quick = ["updates.rounds=5", "updates.sampling_rate=1", "updates.budget=20", "data.peers=5"]
     loaded = config.from_mapping({"data": {"csv": "t.csv", "label": "outcome"}}, quick)
-    prepared = experiment.prepare(loaded, engine="population", seed=None)
+    prepared = preparation.prepare(loaded, engine="population", seed=None)
     played = experiment.play(prepared)
     assert played.model.cohorts == (5, 5, 5, 0, 0)
     played.model.participations.clear()
-    assert experiment.finish(prepared, played).result.local.epsilon == 18
+    assert conclusion.finish(prepared, played).result.local.epsilon == 18
     with pytest.raises(ConfigurationError, match="would reveal protected rows"):
-        experiment.conclude(prepared, played)
+        conclusion.conclude(prepared, played)
 
 
 @pytest.mark.slow

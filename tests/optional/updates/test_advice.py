@@ -5,7 +5,7 @@ import pytest
 from support import depth
 
 from p2p_labeldp import config, federate
-from p2p_labeldp.optional.updates import experiment, table_settings
+from p2p_labeldp.optional.updates import run_parameters, table_settings
 from p2p_labeldp.optional.updates.advice import for_a_useful_model
 from p2p_labeldp.optional.updates.public_rows import PublicRows
 
@@ -21,7 +21,7 @@ def advice(settings):
     public = PublicRows.of_arrays(X[:300], Y[:300], classes=["0", "1"])
     changes = [f"{key}={value}" for key, value in (QUICK | settings).items()]
     chosen = table_settings.chosen(config.from_mapping({"data": {"name": "any"}}, changes), rows=2000, public=public)
-    parameters = experiment.parameters_for(chosen, public, peers=2000)
+    parameters = run_parameters.parameters_for(chosen, public, peers=2000)
     return " ".join(for_a_useful_model(public, parameters, chosen.updates))
 
 

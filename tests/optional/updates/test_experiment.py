@@ -10,10 +10,12 @@ from support import depth
 
 from p2p_labeldp import config
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.optional.updates import experiment
+from p2p_labeldp.optional.updates import conclusion, run_parameters
 from p2p_labeldp.optional.updates.accounting.epsilon import Rounds, safe_projection
+from p2p_labeldp.optional.updates.conclusion import conclude
 from p2p_labeldp.optional.updates.engines import population
-from p2p_labeldp.optional.updates.experiment import conclude, play, prepare
+from p2p_labeldp.optional.updates.experiment import play
+from p2p_labeldp.optional.updates.preparation import prepare
 from p2p_labeldp.randomness import bulk_sampling_words
 
 pytestmark = pytest.mark.usefixtures("coarse_accountant")
@@ -128,7 +130,7 @@ def test_non_private_rounds_sample_as_the_private_ones_do():
     one = prepared("updates.sampling_rate=1", "updates.epsilon_direction=1000", "updates.epsilon_magnitude=60",
                    "updates.sigma=0", "updates.budget=1e6")  # fmt: skip
     private = np.array(play(one).model.parameters)
-    assert private == pytest.approx(experiment.non_private(one), abs=0.02)
+    assert private == pytest.approx(conclusion.non_private(one), abs=0.02)
 
 
 def test_the_scale_of_features_comes_from_public_rows():
@@ -171,7 +173,7 @@ def test_user_tables_are_refused_by_name():
 
 
 def test_a_model_too_large_for_messages_is_for_the_population_engine(monkeypatch):
-    monkeypatch.setattr(experiment, "MAX_DIMENSION", 30)
+    monkeypatch.setattr(run_parameters, "MAX_DIMENSION", 30)
     with pytest.raises(ConfigurationError, match=r"^updates.model: .*31 parameters"):
         prepared(engine="virtual")
     assert prepared().model.dimension == 31

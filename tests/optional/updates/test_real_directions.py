@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from p2p_labeldp import config
-from p2p_labeldp.optional.updates import experiment
+from p2p_labeldp.optional.updates import conclusion, experiment, preparation
 from p2p_labeldp.optional.updates.engines.interface import compute_of, model_of
 
 pytestmark = pytest.mark.usefixtures("coarse_accountant")
@@ -13,7 +13,7 @@ pytestmark = pytest.mark.usefixtures("coarse_accountant")
 @pytest.mark.slow
 def test_one_guess_without_any_report_beats_the_bound_with_all_reports():
     """These are the numbers of docs/optional/updates-in-depth.md."""
-    prepared = experiment.prepare(config.load("updates"), engine="population", seed=0)
+    prepared = preparation.prepare(config.load("updates"), engine="population", seed=0)
     manifest, split = prepared.study.terms.manifest(run_key=bytes(32), opened=0.0), prepared.split
 
     def directions(features, labels):
@@ -26,5 +26,5 @@ def test_one_guess_without_any_report_beats_the_bound_with_all_reports():
     centres /= np.linalg.norm(centres, axis=1, keepdims=True)
     guess = centres[(centres @ held_out.T >= 1 - 0.5**2 / 2).sum(axis=1).argmax()]
     right = np.linalg.norm(directions(split.train_features, split.train_labels) - guess, axis=1) <= 0.5
-    bound = experiment.conclude(prepared, experiment.play(prepared)).reconstruction
+    bound = conclusion.conclude(prepared, experiment.play(prepared)).reconstruction
     assert (right.sum(), len(right), round(bound.success, 4)) == (32, 455, 0.0019)

@@ -10,7 +10,7 @@ from support.inputs import patient_table, workbooks
 
 from p2p_labeldp import config
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.optional.updates import experiment, table_settings, table_split
+from p2p_labeldp.optional.updates import preparation, run_parameters, table_settings, table_split
 from p2p_labeldp.optional.updates.public_rows import PublicRows
 
 TABLE = patient_table.rows()
@@ -158,5 +158,5 @@ def test_a_learner_without_the_table_plans_the_same_run():
     split_of()
     quick = [option.removeprefix("--set=") for option in patient_table.QUICK]
     loaded = config.from_mapping({"data": {"csv": "t.csv", "label": "outcome"}}, quick)
-    prepared = experiment.prepare(loaded, engine="processes", seed=None)
-    assert experiment.parameters_for(prepared.config, prepared.public, peers=160) == prepared.study.terms
+    prepared = preparation.prepare(loaded, engine="processes", seed=None)
+    assert run_parameters.parameters_for(prepared.config, prepared.public, peers=160) == prepared.study.terms

@@ -10,19 +10,19 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 from p2p_labeldp.cli import main
-from p2p_labeldp.optional.updates import deployed_learner, experiment, peer
+from p2p_labeldp.optional.updates import deployed_learner, peer, preparation
 from p2p_labeldp.randomness import Replay
 
 COMMAND = (sys.executable, "-P", __file__)
 
 
 def use_seed(seed, patch=setattr):
-    prepare, machine = experiment.prepare, peer.UpdatePeer.machine
+    prepare, machine = preparation.prepare, peer.UpdatePeer.machine
 
     def seeded_machine(own, manifest):
         return machine(replace(own, randomness=Replay(seed, int(own.example.label_id))), manifest)
 
-    patch(experiment, "prepare", lambda config, **given: prepare(config, **given | {"seed": seed}))
+    patch(preparation, "prepare", lambda config, **given: prepare(config, **given | {"seed": seed}))
     patch(deployed_learner, "randomness", SimpleNamespace(secure=lambda: Replay(seed, 0)))
     patch(peer.UpdatePeer, "machine", seeded_machine)
 

@@ -13,7 +13,7 @@ from support.network.free_ports import free_ports
 
 from p2p_labeldp import config
 from p2p_labeldp.cli import main
-from p2p_labeldp.optional.updates import experiment
+from p2p_labeldp.optional.updates import preparation
 
 pytestmark = pytest.mark.processes
 
@@ -58,7 +58,7 @@ def deployed(port):
         seeded_updates.use_seed(SEED, patch.setattr)
         assert main(["deploy", "compose", *TABLE, "--shards", "2", "--out", "run"]) == 0
     chosen = config.from_mapping({"data": {"csv": "t.csv", "label": "ill"}}, SETTINGS)
-    rows = experiment.prepare(chosen, engine="population", seed=SEED).study.features.tolist()
+    rows = preparation.prepare(chosen, engine="population", seed=SEED).study.features.tolist()
     for file in Path("run/secrets").glob("shard-*.json"):
         shard = json.loads(file.read_text())
         shard["learner"] = shard["learner"].replace("learner:7800", f"127.0.0.1:{port}")

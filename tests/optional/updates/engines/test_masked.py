@@ -11,7 +11,7 @@ from p2p_labeldp.accounting.dp_sgd import gaussian
 from p2p_labeldp.engines.virtual import VirtualNetwork
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Averaged, Exchanged
-from p2p_labeldp.optional.updates import experiment
+from p2p_labeldp.optional.updates import conclusion, experiment, preparation
 from p2p_labeldp.optional.updates.engines.masked import MaskedRun
 from p2p_labeldp.optional.updates.engines.virtual import LEARNER
 from p2p_labeldp.optional.updates.protocol.manifest import RoundOpening
@@ -23,7 +23,7 @@ pytestmark = pytest.mark.usefixtures("coarse_accountant")
 def prepared(*settings, engine="virtual", seed=0):
     """By default every peer is sampled, because the accountant then needs no search."""
     small = ["data.peers=20", "updates.rounds=3", "updates.sampling_rate=1", *settings]
-    return experiment.prepare(config.load("masked-updates", small), engine=engine, seed=seed)
+    return preparation.prepare(config.load("masked-updates", small), engine=engine, seed=seed)
 
 
 def parties():
@@ -44,7 +44,7 @@ def test_a_seed_gives_the_same_model_on_both_engines():
 @pytest.mark.medium
 def test_the_shares_of_the_honest_summed_peers_alone_give_the_stated_epsilon():
     run = prepared(engine="population")
-    done = experiment.conclude(run, experiment.play(run))
+    done = conclusion.conclude(run, experiment.play(run))
     honest = done.masks.minimum - done.masks.colluders
     mu = 1024 * np.sqrt(3 / (honest * done.masks.share_variance - 4))
     assert 1.99 < gaussian.epsilon(mu, 1e-9) <= done.central.epsilon <= 2 < done.masks.epsilon_with_all
