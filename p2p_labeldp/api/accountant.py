@@ -320,12 +320,12 @@ class Accountant:
     @plain_arguments
     def plot(self, *, views: Sequence[str] = (LEARNER, EVERYBODY), ax: Any = None) -> Any:
         """Plots delta against epsilon for each adversary, on Matplotlib's axes ``ax`` or new ones, and returns them."""
-        from p2p_labeldp.reports import plots
+        from p2p_labeldp.reports import profile_plot
 
         largest = max(self.epsilon(USUAL_DELTA, view=view) for view in views)
         epsilons = np.linspace(0.0, min(max(1.0, largest), LARGEST_SHOWN), 50)
         deltas = {view: self.delta(epsilons, view=view).tolist() for view in views}
-        return plots.privacy_profiles(epsilons.tolist(), deltas, axes=ax)
+        return profile_plot.privacy_profiles(epsilons.tolist(), deltas, axes=ax)
 
     def to_pld(self, *, view: str = LEARNER) -> PrivacyLossDistribution:
         """Returns the privacy loss distribution of all releases, to compose with others in dp-accounting.

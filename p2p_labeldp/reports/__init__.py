@@ -4,6 +4,7 @@
 - ``html``: the report page of one or several runs
 - ``dashboard``: the live page of a running round
 - ``plots``: the style and the files of figures for papers
+- ``profile_plot``: the figure of an ``Accountant``, delta against epsilon
 - ``size_plots``: the figures of ``measure``; ``epsilon_panel``, ``score_panel``, ``size_axes``: their parts;
   ``size_bands``: their values
 - ``compared_scores``: which scores a comparison shows, and how many trials each mean has

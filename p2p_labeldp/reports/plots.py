@@ -5,12 +5,11 @@ defaults, so every figure is made within ``default_style``, whatever the user's 
 """
 
 import io
-import math
 import os
 import sys
 import textwrap
 import warnings
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -143,19 +142,6 @@ def as_png(figure: Any, *, dpi: float | None = None) -> bytes:
     with default_style(STYLE):
         figure.savefig(picture, format="png", dpi=dpi)
     return picture.getvalue()
-
-
-def privacy_profiles(epsilons: Sequence[float], deltas: Mapping[str, Sequence[float]], *, axes: Any = None) -> Any:
-    """Plots delta against epsilon, and returns the axes. ``deltas`` has one value for each epsilon, by adversary.
-
-    The default axes are new ones of ``pyplot``, which a notebook shows. Given ``axes`` keep the user's style.
-    """
-    with given_or_new(axes) as panel:
-        for adversary, values in deltas.items():
-            panel.plot(epsilons, [value if value > 0 else math.nan for value in values], label=adversary)
-        panel.set(xlabel="epsilon", ylabel="delta", yscale="log")
-        panel.legend()
-    return panel
 
 
 def save(figure: Any, path: Path, *, without: str | None = None) -> list[Path]:

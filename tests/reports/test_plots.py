@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import p2p_labeldp
-from p2p_labeldp.reports import plots
+from p2p_labeldp.reports import plots, profile_plot
 from p2p_labeldp.reports.plots import save
 from p2p_labeldp.reports.size_bands import Band
 from p2p_labeldp.reports.size_plots import bands_against_size, overview_against_size
@@ -88,7 +88,7 @@ def overview():
 
 
 def profile():
-    figure = plots.privacy_profiles([0, 1], {"learner": [0.1, 0.01]}).figure
+    figure = profile_plot.privacy_profiles([0, 1], {"learner": [0.1, 0.01]}).figure
     sys.modules["matplotlib.pyplot"].close(figure)
     figure.set_layout_engine("none")
     return figure
