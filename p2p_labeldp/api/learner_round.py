@@ -48,14 +48,14 @@ from p2p_labeldp.optional.updates.public_run import PublicRun
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.results.run_directory import RunDirectory
-from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.address import Address, is_loopback
 from p2p_labeldp.user_io.remedies import for_python
 
 _log = logging.getLogger("p2p_labeldp.api.take_part")  # the name under which programs have configured it
 
 _Lead: TypeAlias = Coroutine[Any, Any, Simulated | FederatedModel]
 _DATA = sources.of_values({"data": {"name": "public features"}})
-_LINGER_SECONDS = 1.0  # for peers that lost their receipt; shorter than for the command, because a caller waits
+_LOOPBACK_LINGER_SECONDS = 1.0  # a caller waits meanwhile, and within one computer no receipt is lost in silence
 
 
 @dataclass(frozen=True, slots=True)
@@ -229,7 +229,7 @@ async def open_round(
                 store=store,
                 bind=options.bind_of(bind),
                 tls=tls,
-                linger=_LINGER_SECONDS,
+                linger=_LOOPBACK_LINGER_SECONDS if is_loopback(host) else None,
                 announce=address.set_result,
                 on_missing=missing.put_nowait,
                 sink=None if on_event is None else tell,

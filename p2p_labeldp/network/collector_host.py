@@ -48,7 +48,7 @@ from p2p_labeldp.runtime.sockets.tls import Tls
 
 CHECK_SECONDS = 0.2  # between checks whether all reports have arrived
 LINGER_SECONDS = 5.0  # after the last report, for peers that did not get their receipt and send the report again
-_LOSSY_LINGER_SECONDS = 25.0  # the same once a receipt was lost; a peer first retries after 10 s, and then every 3.3 s
+_LOSSY_LINGER_SECONDS = 25.0  # the same once a receipt was lost; a peer retries after 3 s, 10 s, and then every 3.3 s
 _DISMISSAL_SECONDS = 2.0  # to tell waiting peers that the round is over; a stopped container has ten seconds in all
 MAX_CONNECTIONS = MAX_LEARNER_CONNECTIONS
 TOTAL_RATE = Rate(per_second=400.0, burst=16_000.0)  # enough for a cluster of 10,000; the nonces fit into their cache

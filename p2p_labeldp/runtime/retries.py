@@ -14,6 +14,10 @@ A sender of many requests can use exponential backoff, so that dead parties do n
 period, the retry interval itself grows while no request gets a final reply (``waiting``). In the end each tick retries
 only one request, as a probe. As soon as one has its reply, all others are retried at the usual interval again.
 
+The last request of a sender cannot be overtaken, and its recipient may be gone before the retry timeout. Such a request
+can be repeated once early, like TCP's *tail loss probe*. Its other attempts keep their times, so a busy recipient gets
+only one request more.
+
 These times count from the moment when an attempt leaves the send queue of its process (``outgoing``). Until then it is
 never retried. And while the sender has used up its quota of that queue, it makes no further attempt, and its timer is
 paused.
@@ -95,6 +99,8 @@ class Retries:
         max_backoff: Cap of the backoff after failed, refused and overtaken attempts, in seconds. Default: no backoff.
         kinds: Number of kinds of requests that the sender retries, which share the rate of ``waiting.idle_backoff``.
             With 0, as in a round without a grace period, the retry interval never grows.
+        tail_probe: Seconds after which an unanswered first attempt is repeated once, between the ticks. It is for a
+            single request. Default: no such repeat.
     """
 
     def __init__(
@@ -109,6 +115,7 @@ class Retries:
         at_once: float = math.inf,
         max_backoff: float = 0.0,
         kinds: int = 0,
+        tail_probe: float | None = None,
     ) -> None:
         self._machine = machine
         self._alarm = alarm
@@ -120,6 +127,8 @@ class Retries:
         self._max_in_flight = at_once
         self._max_backoff = max_backoff
         self._request_kinds = kinds
+        self._tail_probe_seconds = tail_probe
+        self._tail_probe_alarm = f"{alarm}, early"
 
         self._open: dict[_Request, bool] = {}  # requests without a final reply, and whether each is in `_due`
         self._due: deque[_Request] = deque()
@@ -177,7 +186,12 @@ class Retries:
         self._due.clear()
         self._in_flight.clear()
         self._queued.clear()
+        self._clear_alarms()
+
+    def _clear_alarms(self) -> None:
         self._machine.clear_alarm(self._alarm)
+        if self._tail_probe_seconds is not None:
+            self._machine.clear_alarm(self._tail_probe_alarm)
 
     def on_beat(self, now: float) -> None:
         """Retries the requests that are due. A timer that fires late makes one tick, not all that it missed."""
@@ -249,6 +263,23 @@ class Retries:
             open_attempt.has_left = False
             request.transit = Transit.QUEUED
             self._queued.add(request)
+        self._plan_tail_probe(request, now)
+
+    def _plan_tail_probe(self, request: _Request, now: float) -> None:
+        if self._tail_probe_seconds is not None and request.attempts == 1 and request.transit is Transit.SENT:
+            due_at = now + self._tail_probe_seconds
+            self._machine.set_alarm(self._tail_probe_alarm, due_at, partial(self._send_tail_probe, request))
+
+    def _send_tail_probe(self, request: _Request, now: float) -> None:
+        """Repeats a first attempt that is still unanswered. The repeat does not count as an attempt."""
+        is_unanswered = request in self._in_flight and request.attempts == 1 and request.transit is Transit.SENT
+        attempt = request.make() if is_unanswered and now <= self._last_attempt_at else None
+        if attempt is None:
+            return
+        to, message, then = attempt
+        on_result = partial(self._handle_result, _OpenAttempt(request, then, sent_at=now))
+        until = min(self._until, now + self._retry_timeout)
+        self._machine.send(to, message, on_result, now, until, WAIT_SECONDS, may_queue=self._may_queue)
 
     def _handle_move(self, open_attempt: _OpenAttempt, transit: Transit, now: float) -> None:
         """Restarts the timeout of an attempt, and gives its slot in the queue to the next one."""
@@ -263,6 +294,7 @@ class Retries:
             request.first_at = now
         self._queued.discard(request)
         self._in_flight.add(request)
+        self._plan_tail_probe(request, now)
         self._send_due(now)
 
     def _forget_unsent_attempt(self, request: _Request, now: float) -> None:
@@ -300,7 +332,7 @@ class Retries:
         self._queued.discard(request)
         self._in_flight.discard(request)
         if not self._open:
-            self._machine.clear_alarm(self._alarm)
+            self._clear_alarms()
 
 
 def is_final(reply: Message | None) -> bool:

@@ -21,7 +21,6 @@ from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Outcome, Ready, Reason, Tallied
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.messages import AnyMessage, Call, GetPool, Message, PoolReply, Refusal, Report
-from p2p_labeldp.protocol.peer import report_delivery
 from p2p_labeldp.protocol.peer.calls import Calls
 from p2p_labeldp.protocol.peer.channel import ChannelKeys
 from p2p_labeldp.protocol.peer.context import PeerContext
@@ -243,9 +242,7 @@ class PoolRule(RosterRule):
         """Sends an empty report until the learner replies, so that it does not wait for this peer."""
         self._abstention_reason = reason
         notice = Report(self._context.opened.round_id, self.roster.digest, b"")
-        until = self._context.opened.manifest.limit
-        retries = self._schedule.make_learner_retries(self._peer, report_delivery.ALARM, now, until)
-        retries.add(lambda: (self._context.learner, notice, self._on_abstained), now)
+        self._delivery.send_until_answered(notice, self._on_abstained, now)
 
     def _on_abstained(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if is_final(reply) and not self._peer.over:

@@ -3,7 +3,8 @@
 A peer that gets no reply cannot know whether its report or only the reply was lost. It has to send the report again,
 and the learner must not count it twice. So the peer encrypts its report once, stores it, and only then sends it. Every
 retransmission has the same bytes, also after a restart. The learner recognises them, and replies with the same receipt,
-so delivery is idempotent.
+so delivery is idempotent. A real learner leaves a few seconds after the last report, which is before the usual retry
+timeout, so the first retransmission comes early.
 
 The learner's reply decides the peer's outcome:
 
@@ -23,9 +24,11 @@ from p2p_labeldp.protocol.peer.phase import EndRound
 from p2p_labeldp.protocol.peer.timeouts import Timeouts
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import ReportedAs
+from p2p_labeldp.runtime.machine import Continuation
 from p2p_labeldp.runtime.outbox import Outbox
 
 ALARM = "report again"
+_FIRST_REPEAT_SECONDS = 3.0  # a real learner stays for 5 s after the last report
 
 
 class ReportDelivery:
@@ -55,9 +58,15 @@ class ReportDelivery:
     def send_stored(self, stored: Report, now: float) -> None:
         """Sends a report that is stored already, perhaps before a restart, until the learner replies."""
         self.sent = stored
-        until = self._context.opened.manifest.limit  # whatever a timetable says
-        retries = self._timeouts.make_learner_retries(self._out, ALARM, now, until)
-        retries.add(lambda: (self._context.learner, stored, self._take_receipt), now)
+        self.send_until_answered(stored, self._take_receipt, now)
+
+    def send_until_answered(self, message: Report, on_reply: Continuation, now: float) -> None:
+        """Sends a report, or the empty one of a peer that abstains, until it has a final reply."""
+        manifest = self._context.opened.manifest
+        until = manifest.limit  # whatever a timetable says
+        first_repeat = None if manifest.is_local else _FIRST_REPEAT_SECONDS  # a local learner waits for all its peers
+        retries = self._timeouts.make_learner_retries(self._out, ALARM, now, until, tail_probe=first_repeat)
+        retries.add(lambda: (self._context.learner, message, on_reply), now)
 
     def erase(self) -> None:
         """Forgets the report, because the peer has its outcome. Later replies are ignored."""

@@ -63,12 +63,16 @@ class Timeouts:
         """Latest time at which a peer can accept its roster and still get one attempt of every call to it."""
         return min(self.deadlines.exchange - self.repeat_seconds, self.last_try - self.between_tries)
 
-    def make_learner_retries(self, out: Outbox, alarm: str, now: float, until: float) -> Retries:
-        """Returns the retries of a request to the learner, which go on up to ``until``."""
+    def make_learner_retries(
+        self, out: Outbox, alarm: str, now: float, until: float, *, tail_probe: float | None = None
+    ) -> Retries:
+        """Returns the retries of a request to the learner, which go on up to ``until``. ``Retries`` has the rest."""
         retry_timeout = max(_MIN_LEARNER_TIMEOUT_SECONDS, (until - now) / _LEARNER_ATTEMPTS)
         retry_interval = self.repeat_seconds / 2
         kinds = 1 if self.has_grace_period else 0
-        return Retries(out, alarm, beat=retry_interval, patience=retry_timeout, until=until, kinds=kinds)
+        return Retries(
+            out, alarm, beat=retry_interval, patience=retry_timeout, until=until, kinds=kinds, tail_probe=tail_probe
+        )
 
 
 class PeerSchedule(Timeouts):
