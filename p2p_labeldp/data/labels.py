@@ -1,11 +1,21 @@
 """The list of classes, and one peer's labelled example."""
 
 import hashlib
+import re
 from dataclasses import dataclass
 
 from p2p_labeldp.errors import ConfigurationError
 
 MAX_CLASSES = 256  # a label is sent as one byte, so all sealed labels have the same length
+_ABSENCE = re.compile(
+    r"(?:no|not|non|nein|nicht|kein|keine)(?:[ _,-].*)?"
+    r"|n|false|falsch|0|0\.0|-1|neg|negative?|none|never|absent|healthy"
+)
+
+
+def is_absence(class_name: str) -> bool:
+    """Whether a class is named as the absence of an event, such as "no" or "not ill". Nobody speaks of its risk."""
+    return _ABSENCE.fullmatch(class_name.strip().casefold()) is not None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -338,7 +338,7 @@ def _risk_figures(prepared: PreparedRun, model: Any) -> RiskFigures | None:
     split = prepared.split
     if leading_score_of(prepared) is not Score.AUC or not has_auc(split):
         return None
-    calibration = getattr(model, "calibration_", Calibration())
+    calibration = getattr(model, "calibration_", Calibration()).naming_the_event(split.label_space.classes)
     return figures_of(
         scores(model, split.test_features, calibration.case),
         split.test_labels == calibration.case,

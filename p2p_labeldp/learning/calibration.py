@@ -5,11 +5,13 @@ This uses only the mechanism's output and public features, so it costs no privac
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 
 import numpy as np
 from scipy.special import expit
 
+from p2p_labeldp.data.labels import is_absence
 from p2p_labeldp.learning.label_sums import Integers, LabelSums
 from p2p_labeldp.learning.terms import Floats
 
@@ -55,6 +57,16 @@ class Calibration:
         slope = slope / scale
         case, threshold = case_and_threshold(cls(intercept=intercept, slope=slope).probabilities(scores))
         return cls(intercept=intercept, slope=slope, case=case, threshold=threshold)
+
+    def naming_the_event(self, classes: Sequence[str]) -> Calibration:
+        """Returns the calibration to describe to people: "yes" is the case in place of "no", if neither is rare.
+
+        It makes the same predictions, except at a risk of exactly 1/2.
+        """
+        case_name, other_name = classes[self.case], classes[1 - self.case]
+        if self.threshold == 0.5 and is_absence(case_name) and not is_absence(other_name):
+            return replace(self, case=1 - self.case)
+        return self
 
     def probabilities(self, scores: Floats) -> Floats:
         """Returns the probability of both classes, shape (n, 2)."""

@@ -24,6 +24,7 @@ import numpy.typing as npt
 from scipy.special import softmax
 
 from p2p_labeldp.config import saved_sweeps
+from p2p_labeldp.data.labels import is_absence
 from p2p_labeldp.data.user_tables import NewRows, TableReading
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
@@ -86,7 +87,10 @@ class SavedModel:
         if calibration is None:
             return "the class with the highest score is predicted; scores are not probabilities"
         percent = f"{100 * float(f'{calibration.threshold:.2g}'):g} %"
-        return f"{self.reading.classes[calibration.case]!r} is predicted above a risk of {percent}; scores are risks"
+        case = self.reading.classes[calibration.naming_the_event(self.reading.classes).case]
+        if is_absence(case):
+            return f"{case!r} is predicted above a probability of {percent}; scores are probabilities"
+        return f"{case!r} is predicted above a risk of {percent}; scores are risks"
 
     def convert(self, rows: Rows, *, decimal: str | None = None) -> NewRows:
         """Converts new rows to the features of this model. ``decimal`` is their decimal sign, if it is known."""

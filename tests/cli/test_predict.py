@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from p2p_labeldp import load_model
 from p2p_labeldp.cli import main
 
 NEW = [
@@ -118,3 +119,36 @@ def test_a_round_without_reports_is_named_as_the_cause(capsys, run, tmp_path):
     (tmp_path / "result.json").write_text(json.dumps(saved | {"outcomes": {"abstained": 160}}))
     assert main(["predict", str(tmp_path), "new.csv"]) == 2
     assert "has no model, because its round had no reports" in capsys.readouterr().err
+
+
+def survey(directory, *options):
+    """Runs a round on a table whose label is yes or no. Returns its directory."""
+    rows = [[f"{20 + 30 * (i % 5 < 2) + i % 7}", "yes" if i % 5 < 2 else "no"] for i in range(200)]
+    file = directory / "survey.csv"
+    file.write_text(table(["age", "cheated"], rows))
+    arguments = ["--label=cheated", "--engine=population", "--epsilon=4", "--seed=0", f"--out={directory / 'out'}"]
+    assert main(["run", str(file), *arguments, "--quiet", "--json", *options]) == 0
+    return directory / "out"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("classes", ["yes,no", "no,yes"])
+def test_the_risk_is_that_of_yes_in_any_order_of_the_classes(tmp_path, capsys, classes):
+    out = survey(tmp_path, f"--classes={classes}")
+    assert json.loads((out / "result.json").read_text())["verdict"]["risk"]["case"] == "yes"
+    assert "'yes' is predicted above a risk of 50 %" in repr(load_model(out))
+    capsys.readouterr()
+    (names, *rows), said = scored(capsys, str(out), tmp_path / "new.csv", "age\n55\n21\n")
+    assert "'yes' is predicted above a risk of 50 %" in said
+    assert "same answer" not in said
+    assert [row[1] for row in rows] == ["yes", "no"]
+    assert float(rows[0][names.index("score yes")]) > 0.5
+
+
+@pytest.mark.slow
+def test_a_round_of_one_cluster_is_said_to_give_every_row_the_same_answer(tmp_path, capsys):
+    out = survey(tmp_path, "--clusters=1")
+    capsys.readouterr()
+    (_, *rows), said = scored(capsys, str(out), tmp_path / "new.csv", "age\n55\n21\n")
+    assert rows[0][1:] == rows[1][1:]
+    assert "warning: every row gets the same answer, because the round had only one cluster" in said

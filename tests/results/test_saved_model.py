@@ -86,3 +86,23 @@ def test_formulas_become_texts(cell):
 @pytest.mark.parametrize("cell", ["-5", "+3.2", "-1,5", "-", "", "a=b", "3-4"])
 def test_numbers_and_ordinary_texts_stay(cell):
     assert as_text(cell) == cell
+
+
+@pytest.mark.parametrize(
+    ("classes", "case", "threshold", "rule"),
+    [
+        (("well", "ill"), 1, 0.5, "'ill' is predicted above a risk of 50 %"),
+        (("True", "False"), 1, 0.5, "'True' is predicted above a risk of 50 %"),
+        (("disease", "no disease"), 1, 0.5, "'disease' is predicted above a risk of 50 %"),
+        (("1", "0"), 1, 0.5, "'1' is predicted above a risk of 50 %"),
+        (("yes", "no"), 0, 0.12, "'yes' is predicted above a risk of 12 %"),
+        (("yes", "no"), 1, 0.12, "'no' is predicted above a probability of 12 %"),
+    ],
+)
+def test_the_rule_never_speaks_of_the_risk_that_nothing_happens(classes, case, threshold, rule):
+    arrays = {"risk_intercept": 0.0, "risk_slope": 1.0, "risk_case": case, "risk_threshold": threshold}
+    model = saved_model.SavedModel(
+        reading=TableReading(label="state", classes=classes, columns=()),
+        arrays={name: np.array(value) for name, value in arrays.items()},
+    )
+    assert model.rule.startswith(rule)

@@ -202,6 +202,7 @@ def _judge_on_public_rows(
     risk = None
     calibration = model.calibration
     if calibration is not None:  # it was fitted to these rows, so they cannot test it
+        calibration = calibration.naming_the_event(parameters.classes)
         case = parameters.classes[calibration.case]
         risk = figures_of(
             scores[:, calibration.case],
