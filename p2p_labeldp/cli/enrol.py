@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 from pathlib import Path
 from typing import Annotated
 
@@ -22,8 +23,8 @@ enrolments of all members. `keygen` creates the enrolment key, like any other ke
 
 An enrolment admits one peer id. It does not identify a person: with ten enrolments, one person can run ten peers.
 
-Without --out, the command prints the enrolment as one line. Send it to a person who answers in the dialogue of `peer`,
-which has shown them their id and waits for this line.
+Without --out, the command prints the enrolment as one line. Send the line or the file to the peer's owner. The dialogue
+of `peer` and its option --enrolment take both forms, and find the line in a saved mail too.
 
 PEER_ID can also be a folder with one file for each peer, such as alice.id, which holds the id that keygen printed. The
 command then writes alice.enrolment and so on into the folder --out. It writes nothing if an id occurs twice. Run it
@@ -38,7 +39,9 @@ Example:
     p2p-labeldp enrol ids --key enrolment.key --out enrolments
 """
 _FIELD = "PEER_ID"
-_LONGEST_BYTES = 1024  # an id with its host and port, in UTF-16
+_LONGEST_BYTES = 1 << 18  # a long mail in UTF-16
+_ID_IN_A_TEXT = re.compile("(?<![0-9a-z=/])[0-9a-f]{64}(?![0-9a-z@])", re.IGNORECASE)
+"""An address, a link or a setting does not count, because a reply can quote the learner's instructions."""
 _OTHER_FILES = (".key", ".state", ".state-wal", ".used", ".enrolment", "thumbs.db", "desktop.ini")
 """Endings of files that hold no id. A key looks like one, and its enrolment would publish the secret."""
 
@@ -132,12 +135,18 @@ def _read_ids(folder: Path, *, signer: bytes) -> tuple[dict[str, bytes], list[st
 
 
 def _id_in(file: Path) -> bytes:
+    """Returns the id in a file, which can also be a saved mail. No error shows its content, as that may be secret."""
     from p2p_labeldp.network import secret_or_id
 
     with refusing_path(file, "read", field=_FIELD), file.open("rb") as opened:
         text = as_typed(opened.read(_LONGEST_BYTES).decode("latin-1"))
-    if (found_id := bytes_of(text.partition("@")[0])) is None:  # its content is not shown, as it may be secret
+    bare_id = bytes_of(text.partition("@")[0])
+    ids = {bare_id} if bare_id else set(map(bytes.fromhex, _ID_IN_A_TEXT.findall(text)))
+    if not ids:
         problem = f"{str(file)!r} holds no id of 64 hexadecimal digits; correct the file, or move it out of the folder"
         raise ConfigurationError(problem, field=_FIELD)
+    if len(ids) > 1:
+        raise ConfigurationError(f"{str(file)!r} holds {len(ids)} ids; keep only that of its owner", field=_FIELD)
+    found_id = ids.pop()
     secret_or_id.check_id(found_id, field=f"{_FIELD} in {file.name!r}", beside=file)
     return found_id

@@ -5,12 +5,13 @@
 
 from __future__ import annotations
 
+import os
 import shlex
 from collections.abc import Collection
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from p2p_labeldp.errors import ConfigurationError, ProtocolError, refusing_path, renaming_field
+from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 from p2p_labeldp.user_io.remedies import with_options
 from p2p_labeldp.user_io.wording import as_typed
 
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.runtime.sockets.tls import Tls
 
 SECRET_BYTES = 32
+_MAX_KEY_FILE_BYTES = 1 << 16  # far more than a key and the blanks around it
 _FLAGS = {
     "epsilon": "--max-epsilon",
     "local_epsilon": "--max-local-epsilon",
@@ -51,8 +53,8 @@ def keys_of(file: str) -> tuple[bytes, str]:
 
     secret_or_id.check_name(file, field="--key")
     if_missing = f"if you have no key yet, create one with `p2p-labeldp keygen {shlex.quote(str(file))}`"
-    with refusing_path(file, "read", field="--key", if_missing=if_missing):
-        secret = bytes_of(Path(file).read_text(encoding="ascii", errors="replace").strip())
+    with refusing_path(file, "read", field="--key", if_missing=if_missing), Path(file).open("rb") as opened:
+        secret = bytes_of(as_typed(opened.read(_MAX_KEY_FILE_BYTES).decode("latin-1")))
     if secret is None:
         raise ConfigurationError(f"{file!r} is not a key file; create one with `p2p-labeldp keygen`", field="--key")
     secret_or_id.check_secret(secret, Path(file), field="--key")
@@ -78,39 +80,27 @@ def resolve_enrolment(given: str | bytes | None, *, expected_peer: bytes) -> tup
 
     ``given`` is the name of a file, or the enrolment itself, as the file of a shard has it.
     """
+    from p2p_labeldp.network import enrolment_files
+
     if given is None:
         return b"", None
     if isinstance(given, str):
         return read_enrolment(given, expected_peer=expected_peer)
-    return given, enrolment_signer(given, expected_peer=expected_peer, name="the enrolment of a peer", field="FILE")
+    own = enrolment_files.find_own(given, peer=expected_peer, name="the enrolment of a peer", field="FILE")
+    return own.envelope, own.signer
 
 
 def read_enrolment(file: str, *, expected_peer: bytes) -> tuple[bytes, bytes]:
-    """Returns the enrolment of ``expected_peer`` in a file, and the id of the key that signed it."""
-    from p2p_labeldp.protocol import admission
+    """Returns the enrolment of ``expected_peer`` in a file of either form, and the id of the key that signed it."""
+    from p2p_labeldp.network import enrolment_files
 
-    with refusing_path(file, "read", field="--enrolment"), Path(file).open("rb") as opened:
-        enrolment = opened.read(admission.MAX_ENROLMENT_BYTES + 1)
-    return enrolment, enrolment_signer(enrolment, expected_peer=expected_peer, name=repr(file), field="--enrolment")
-
-
-def enrolment_signer(enrolment: bytes, *, expected_peer: bytes, name: str, field: str) -> bytes:
-    """Returns the id of the key that signed the enrolment of ``expected_peer``. Errors call the enrolment ``name``."""
-    from p2p_labeldp.crypto.keys import Keys
-    from p2p_labeldp.protocol import admission
-
-    try:
-        signer, enrolled = admission.signer_of(enrolment, Keys(bytes(32)))  # any key can verify
-    except ProtocolError as exc:
-        raise ConfigurationError(
-            f"{name} is not an enrolment; create one with `p2p-labeldp enrol`", field=field
-        ) from exc
-    if enrolled != expected_peer:
-        raise ConfigurationError(
-            f"{name} is the enrolment of peer {enrolled.hex()[:16]}; this peer is {expected_peer.hex()[:16]}",
-            field=field,
-        )
-    return signer
+    if enrolment_files.find_all(os.fsencode(file)):
+        problem = "the enrolment itself is given; save it in a file, and give the name of that file"
+        raise ConfigurationError(problem, field="--enrolment")
+    with refusing_path(file, "read", field="--enrolment"):
+        content = enrolment_files.read(Path(file))
+    own = enrolment_files.find_own(content, peer=expected_peer, name=repr(file), field="--enrolment")
+    return own.envelope, own.signer
 
 
 def policy_of(

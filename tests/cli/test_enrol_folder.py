@@ -36,11 +36,29 @@ def test_each_id_gets_an_enrolment_also_if_it_arrives_later(capsys):
 
 
 @pytest.mark.parametrize(
+    "text",
+    [
+        f"Grüße! My id is {BOB}.\r\n\r\n> p2p-labeldp peer my.json --learner {'c3' * 32}@learner.example:7800",
+        f"> {BOB}",
+        json.dumps({"id": BOB, "file": "my.key"}),
+    ],
+    ids=["a reply to the instructions", "quoted", "keygen --json"],
+)
+@pytest.mark.parametrize("encoding", ["cp1252", "utf-16"])
+def test_an_id_is_found_in_other_text(text, encoding):
+    Path("ids/bob.id").write_text(text, encoding=encoding)
+    assert main(ENROL) == 0
+    options.read_enrolment("out/bob.enrolment", expected_peer=bytes.fromhex(BOB))
+
+
+@pytest.mark.parametrize(
     ("name", "content", "words"),
     [
         ("bob.id", ANN.upper(), f"the id {ANN} occurs twice, in 'ann.id' and 'bob.id'"),
         ("Ann.txt", BOB, "enrolments of the same name"),
         ("bob.id", "my password", "bob.id' holds no id"),
+        ("bob.id", f"> --learner {BOB}@learner.example:7800", "bob.id' holds no id"),
+        ("bob.id", f"either {BOB} or {'c3' * 32}", "bob.id' holds 2 ids"),
         ("bob.id", None, "secret"),
     ],
 )

@@ -97,6 +97,15 @@ def test_no_key_is_created_under_the_name_of_a_secret_or_an_id(text):
     assert not Path(text).exists()
 
 
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_a_key_that_an_editor_of_windows_has_saved_is_read_but_its_id_is_no_key(encoding):
+    Path("saved.key").write_text(f"{SECRET.hex()}\r\n", encoding=encoding)
+    Path("printed").write_text(f"{ID}\r\n", encoding=encoding)
+    assert options.keys_of("saved.key") == (SECRET, ID)
+    with pytest.raises(ConfigurationError, match="holds the id of the key"):
+        options.keys_of("printed")
+
+
 @pytest.mark.parametrize("encoding", ["ascii", "utf-8-sig", "utf-16"])
 @pytest.mark.parametrize("read_as", ["utf-8", "latin-1"])
 def test_an_id_from_a_file_of_windows_is_read(encoding, read_as):

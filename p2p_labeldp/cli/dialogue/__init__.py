@@ -3,11 +3,12 @@
 The organiser runs the learner, and may be malicious. So the organiser supplies only an address, everything that comes
 from that address is quoted, and the limits are the program's own. The peer's state machine is the same as with a file.
 
-    conversation      the order of the steps, with enrolling and leaving; start here
+    conversation      the order of the steps, with leaving; start here
     terminal          prompts that a paste cannot answer, and hidden input
     quoting           shows the organiser's text so that it cannot pose as the program's
     preview           reads the pasted address, and fetches the round with a key that is thrown away
     limits            which rounds a person can join, and how they loosen a limit
+    enrolment         asks for the person's enrolment, if the round needs one
     own_folder        the person's key, ledger, enrolments and receipts
     earlier_answers   the person's names for their questions, and the choice of a label id
     typed_choices     finds the choice that a hurried person means

@@ -12,6 +12,7 @@ from msgspec import structs
 from p2p_labeldp.cli.app import INTERRUPTED
 from p2p_labeldp.cli.dialogue import (
     earlier_answers,
+    enrolment,
     limits,
     own_folder,
     participation,
@@ -29,12 +30,10 @@ from p2p_labeldp.errors import ConfigurationError, MalformedMessage, PeerUnreach
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.peer_setup import PeerSetup
-from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.peer.policy import disagreement
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.stored_events import Described
 from p2p_labeldp.runtime.sockets import event_loop
-from p2p_labeldp.user_io import durable_files
 
 _REASON_COLUMNS = 300
 _NOTHING_TO_LEAVE = "You are in no round, so there is nothing to leave."
@@ -142,7 +141,7 @@ class _Interview:
         self.terminal.say(
             f"You have joined this round with {earlier_answers.describe_question(self.folder, label_id)}."
         )
-        signed_enrolment = _obtain_enrolment(self.terminal, self.folder, opened.manifest.enrolment_key)
+        signed_enrolment = enrolment.obtain(self.terminal, self.folder, opened.manifest.enrolment_key)
         label = participation.UNUSED_LABEL
         if not self.folder.is_released(label_id):
             self.terminal.say(f"Ctrl-C stops here. {participation.TO_WITHDRAW}")
@@ -161,7 +160,7 @@ class _Interview:
             terminal.say(f"You are still in the round of {question}, and can be in only one round at a time.")
             terminal.require("leave", "to leave that round for good, or press Enter to stop")
         label_id = earlier_answers.choose_label_id(terminal, folder)
-        signed_enrolment = _obtain_enrolment(terminal, folder, opened.manifest.enrolment_key)
+        signed_enrolment = enrolment.obtain(terminal, folder, opened.manifest.enrolment_key)
         answers = public_answers.ask_all(terminal, columns, has_one_cluster=opened.clustering.count == 1)
         name = earlier_answers.ask_name(terminal)
         private_answer.ask_consent(terminal, opened.manifest, answers)
@@ -229,38 +228,6 @@ class _Interview:
             round_id=opened.round_id,
         )
         return replace(setup, policy=limits.agreed_policy(opened.manifest), enrolment=signed_enrolment)
-
-
-def _obtain_enrolment(terminal: Terminal, folder: own_folder.OwnFolder, enrolment_key: bytes | None) -> bytes:
-    """Gets the person's enrolment for a closed round: they send their id to the enrolling party, and paste the reply.
-
-    The exchange could be saved if that party handed out keys, but it could then act in people's names.
-
-    Returns the enrolment by this key, and asks for it unless it is stored. An open round needs none.
-    """
-    if enrolment_key is None:
-        return b""
-    keys = folder.keys
-
-    def is_valid(enrolment: bytes) -> bool:
-        return admission.why_not(enrolment, peer_id=keys.peer_id, enrolment_key=enrolment_key, keys=keys) is None
-
-    file = folder.path / f"{enrolment_key.hex()}.enrolment"
-    if file.exists() and is_valid(stored := file.read_bytes()):
-        return stored
-    terminal.say("Only enrolled people can join this round. Send this id to whoever enrols them; it is not secret:")
-    terminal.show(f"  {keys.peer_id.hex()}")
-    while not is_valid(pasted := _parse_hex(terminal.ask("Paste the reply: "))):
-        terminal.say("That is not an enrolment of your id for this round. It must be one line, as `enrol` prints it.")
-    durable_files.replace(file, pasted)
-    return pasted
-
-
-def _parse_hex(line: str) -> bytes:
-    try:
-        return bytes.fromhex("".join(line.split()))
-    except ValueError:
-        return b""
 
 
 def _withdraw(terminal: Terminal, *, address: str | None, tls_authority: str | None) -> None:

@@ -18,6 +18,7 @@ from p2p_labeldp.cli.dialogue.typed_choices import simplify
 
 # A long paste arrives in pieces, because the terminal's buffer is small. It is over after this time without input.
 QUIET_SECONDS = 0.15
+_MAX_PASTED_CHARACTERS = 1 << 16
 _MAX_COLUMNS = 100  # longer lines are hard to read
 _DEFAULT_COLUMNS = 80
 _MIN_COLUMNS = 30
@@ -75,6 +76,20 @@ class Terminal:
             raise EOFError
         return line.strip()
 
+    def ask_for_paste(self, prompt: str) -> str:
+        """Like ``ask``, but also returns the further lines that were pasted with the first."""
+        first_line = self.ask(prompt)
+        rest = self._read_rest_of_paste()
+        if rest and not rest.endswith("\n"):
+            self.show()
+        return f"{first_line}\n{rest}"
+
+    def _read_rest_of_paste(self) -> str:
+        rest = ""
+        for piece in _pending_input():
+            rest = (rest + piece)[:_MAX_PASTED_CHARACTERS]
+        return rest
+
     def ask_or_stop(self, prompt: str) -> str:
         """Returns the simplified reply. Raises ``Declined`` only for Enter or a clear no, and not for a slip."""
         reply = simplify(self.ask(prompt))
@@ -106,12 +121,16 @@ class Terminal:
 if sys.platform == "win32":
     import msvcrt
 
-    def _discard_pending_input() -> None:
+    def _pending_input() -> Iterator[str]:
         time.sleep(QUIET_SECONDS)
         while msvcrt.kbhit():
             while msvcrt.kbhit():
-                msvcrt.getwch()
+                yield msvcrt.getwch()
             time.sleep(QUIET_SECONDS)
+
+    def _discard_pending_input() -> None:
+        for _ in _pending_input():
+            pass
 
     def _without_echo() -> AbstractContextManager[None]:
         """A console shows input only while a program reads a line, and ``getpass`` reads single keys instead."""
@@ -123,6 +142,22 @@ else:
     import termios
 
     _LOCAL_MODES = 3  # their place in the list of `tcgetattr`
+
+    def _pending_input() -> Iterator[str]:
+        """The terminal's line mode is off meanwhile, because it would hold back a last line that has no line end."""
+        try:
+            usual_modes = termios.tcgetattr(sys.stdin)
+            modes = list(usual_modes)
+            modes[_LOCAL_MODES] &= ~termios.ICANON
+            termios.tcsetattr(sys.stdin, termios.TCSANOW, modes)
+        except termios.error as exc:  # the window was closed
+            raise EOFError from exc
+        try:
+            while select.select([sys.stdin], [], [], QUIET_SECONDS)[0] and (piece := os.read(sys.stdin.fileno(), 4096)):
+                yield piece.decode(errors="replace")
+        finally:
+            with suppress(termios.error):
+                termios.tcsetattr(sys.stdin, termios.TCSANOW, usual_modes)
 
     def _discard_pending_input() -> None:
         try:

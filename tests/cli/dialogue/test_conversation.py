@@ -160,6 +160,18 @@ def test_a_closed_round_asks_once_for_an_enrolment_of_this_id(account):
     assert (status, terminal.has_asked("Paste")) == (0, False)
 
 
+@pytest.mark.parametrize("is_line", [False, True])
+def test_the_reply_can_name_the_file_of_an_enrolment(account, tmp_path, is_line):
+    account.round = question(enrolled=True)
+    account.talk({"Paste the reply": KeyboardInterrupt()})
+    with own_folder.open_or_create() as folder:
+        enrolment = admission.enrol(folder.keys.peer_id, ENROLMENT_KEYS)
+    file = tmp_path / "from Eve.enrolment"
+    file.write_bytes(enrolment.hex().encode("utf-16") if is_line else enrolment)
+    _, terminal = account.talk({"Paste the reply": [f"'{file}' "], "public ": KeyboardInterrupt()})
+    assert terminal.has_asked("public ")
+
+
 @pytest.mark.parametrize("lost", [["peer.key"], ["peer.key.state"], ["peer.key.state", "peer.key.used"]])
 def test_a_folder_that_has_lost_its_key_or_ledger_is_refused(account, lost):
     account.talk({"public ": KeyboardInterrupt()})

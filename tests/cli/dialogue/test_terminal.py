@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+import textwrap
 
 import pytest
 from support.commands.at_a_terminal import ADDRESS_PROMPT, CTRL_C, PRIVATE_PROMPT, fill_in, seminar_in
@@ -9,6 +10,8 @@ from support.features import needs
 from support.network import tunnels
 from support.network.certificates import certified
 from support.network.free_ports import free_ports
+
+from p2p_labeldp.cli import main
 
 pytestmark = [pytest.mark.slow, pytest.mark.processes, needs("a Unix shell")]
 
@@ -24,6 +27,21 @@ def test_the_rest_of_a_paste_answers_no_prompt_and_does_not_reach_the_shell(semi
     student.answer("public 'age'.*?: ", "\x04XDG_STATE_HOME=/elsewhere p2p-labeldp peer")
     assert student.status() == 130
     assert student.input_for_the_shell() == b""
+
+
+@pytest.mark.parametrize("ending", ["", "\n> \n> Regards,\n> Eve\n"], ids=["no line end", "a signature"])
+def test_a_wrapped_enrolment_is_read_from_one_paste(seminar, capsys, ending):
+    seminar.organiser("out", f"--set=policy.enrolment_key={seminar.create_key('enrolment.key')}")
+    student = seminar.student("a", "--learner", seminar.address)
+    own_id = student.shows(r"it is not secret: ([0-9a-f]{64}) ")[1]
+    assert main(["enrol", own_id, "--key", str(seminar.folder / "enrolment.key")]) == 0
+    wrapped = textwrap.fill(capsys.readouterr().out, 72, initial_indent="> ", subsequent_indent="> ")
+    student.shows("Paste the reply: ")
+    student.type(f"> Dear Ada,\n{wrapped}{ending}")
+    student.answer("public 'age'.*?: ", "27")
+    student.shows("public 'faculty'")
+    assert "That is not" not in student.screen
+    assert "Type a number" not in student.screen
 
 
 def test_nothing_that_is_typed_for_the_private_answer_appears(seminar):

@@ -50,6 +50,9 @@ class ScriptedTerminal(Terminal):
         self.lines[-1] += text
         return text
 
+    def ask_for_paste(self, prompt):
+        return self.ask(prompt)
+
     def ask_hidden(self, prompt):
         self.prompts.append(prompt)
         self.show(prompt)

@@ -1,0 +1,74 @@
+"""A peer finds its enrolment in the file that ``enrol`` writes, and in its line however that was saved."""
+
+import json
+import quopri
+import textwrap
+
+import pytest
+
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network import enrolment_files, options
+from p2p_labeldp.protocol import admission
+
+OFFICE, OTHER_OFFICE = Keys(b"E" * 32), Keys(b"F" * 32)
+PEER, OTHER_PEER = b"p" * 32, b"q" * 32
+ENROLMENT = admission.enrol(PEER, OFFICE)
+LINE = ENROLMENT.hex()
+TEXTS = {
+    "the line": f"{LINE}\n",
+    "blanks": f"\r\n \t{LINE}\u00a0 \r\n\r\n",
+    "capitals": LINE.upper(),
+    "wrapped": textwrap.fill(LINE, 75).replace("\n", "\r\n"),
+    "quoted twice": textwrap.fill(LINE, 72, initial_indent="> > ", subsequent_indent="> > "),
+    "a mail": f"Grüße, Ada! Room 01\n\n{textwrap.fill(LINE, 76)}\n\nBea\n-- \nOffice 4b, key {OFFICE.peer_id.hex()}\n",
+    "a raw mail": quopri.encodestring(f"{textwrap.fill(LINE, 99)} \n".encode()).decode(),
+    "a web page": f"<p>{LINE[:100]}<wbr>{LINE[100:200]}<br>{LINE[200:]}</p>",
+    "twice": f"{LINE}\n\n> {LINE}\n",
+    "a list for everybody": f"Bob: {admission.enrol(OTHER_PEER, OFFICE).hex()}\nAda: {LINE}\n",
+    "enrol --json": json.dumps({"peer": PEER.hex(), "enrolment_key": OFFICE.peer_id.hex(), "enrolment": LINE}),
+}
+
+
+@pytest.fixture
+def read(tmp_path):
+    def read_content(content):
+        file = tmp_path / "my.enrolment"
+        file.write_bytes(content)
+        return options.read_enrolment(str(file), expected_peer=PEER)
+
+    return read_content
+
+
+def test_the_binary_file_is_read(read):
+    assert read(ENROLMENT) == (ENROLMENT, OFFICE.peer_id)
+
+
+@pytest.mark.parametrize("text", TEXTS.values(), ids=TEXTS)
+def test_the_line_is_read_in_every_encoding(read, text):
+    for encoding in ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "cp1252"):
+        assert read(text.encode(encoding)) == (ENROLMENT, OFFICE.peer_id), encoding
+
+
+MISTAKES = {
+    "it is empty": "\r\n",
+    "incomplete or was changed": LINE[:-2],
+    "its line is incomplete or was changed": LINE[:80] + f"{int(LINE[80], 16) ^ 1:x}" + LINE[81:],
+    "holds only an id or a key": f"peer {PEER.hex()} enrolled by key {OFFICE.peer_id.hex()}\n",
+    "is not an enrolment; ask the enrolling party": "See you tomorrow",
+    f"ask for an enrolment of the id {PEER.hex()}": admission.enrol(OTHER_PEER, OFFICE).hex(),
+    "several keys.*keep only the one for this round": f"{LINE}\n> {admission.enrol(PEER, OTHER_OFFICE).hex()}",
+    "larger than 256 KiB": LINE + " " * enrolment_files.MAX_BYTES,
+}
+
+
+@pytest.mark.parametrize("words", MISTAKES)
+def test_a_file_without_exactly_one_enrolment_of_the_peer_gets_one_line(read, words):
+    with pytest.raises(ConfigurationError, match=f"^--enrolment: .*my.enrolment.*{words}") as refusal:
+        read(MISTAKES[words].encode())
+    assert "\n" not in str(refusal.value)
+
+
+def test_the_line_in_place_of_a_file_name_is_explained():
+    with pytest.raises(ConfigurationError, match="the enrolment itself is given; save it in a file"):
+        options.read_enrolment(LINE, expected_peer=PEER)
