@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+import os
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.options import keys_of as keys_of
 
 HELP = """\
@@ -30,6 +32,7 @@ def command(
     from p2p_labeldp.randomness import secure
     from p2p_labeldp.user_io import durable_files
 
+    _refuse_existing_key(file)
     secret = secure()
     new_file.write(file, secret.to_hex().encode() + b"\n", mode=0o600, field="FILE", kind=new_file.KEY)
     for path in (Path(file), Path(file).parent):  # the key must be on disk before its id is printed and used
@@ -37,3 +40,15 @@ def command(
     new_file.warn_about_secrets(file)
     peer_id = keys_of(file)[1]
     typer.echo(json.dumps({"id": peer_id, "file": file}) if as_json else peer_id)
+
+
+def _refuse_existing_key(file: str) -> None:
+    """Names the id of a key that exists, because its owner needs that for an enrolment, and no command prints it."""
+    if not (file.endswith(".key") and os.path.isfile(file)):
+        return
+    try:
+        peer_id = keys_of(file)[1]
+    except ConfigurationError:  # it is refused like any other file that exists
+        return
+    problem = f"{file!r} exists already; choose a new file, or keep this key, whose id is {peer_id}"
+    raise ConfigurationError(problem, field="FILE")

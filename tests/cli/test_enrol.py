@@ -59,6 +59,11 @@ def test_invalid_input_is_one_line(made, capsys):
     assert "can't be written" in complaint(capsys, ["enrol", ids["alice"], "--key", key, "--out", missing])
 
 
+def test_the_owner_of_a_key_learns_its_id_again_from_keygen(made, capsys):
+    directory, ids = made
+    assert f"whose id is {ids['alice']}" in complaint(capsys, ["keygen", str(directory / "alice.key")])
+
+
 def test_peer_accepts_only_its_own_enrolment(made, capsys):
     directory, ids = made
     assert enrol(directory, ids["bob"], out="bob.enrolment") == 0

@@ -19,9 +19,9 @@ from p2p_labeldp.cli import main
 
 pytestmark = [pytest.mark.slow, pytest.mark.processes]
 
-VALUES = {"age": 27, "faculty": "law", "label": "yes"}
+VALUES = ("27", "law", "yes")
 INFORMATION = re.compile(
-    r"'\w+' is |The label, |Then run |Create your key|Each peer on this|.*you may make them stricter"
+    r"'\w+' is |The label, |Then run |Create your key|Each peer on this|This round offers |The limits in the command "
 )
 
 
@@ -38,8 +38,8 @@ def steps_for_owners(said):
 
 
 def filled_in(example, blank):
-    for name, value in VALUES.items():
-        example = example.replace(f'"{name}": "{blank}"', f'"{name}": {json.dumps(value)}')
+    for value in VALUES:
+        example = example.replace(blank, value, 1)
     return example
 
 
