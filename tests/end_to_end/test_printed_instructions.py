@@ -49,7 +49,7 @@ def prepare(steps, *, enrolment_key, capsys):
     lines = iter(preparations)
     printed = ""
     for line in lines:
-        if found := re.match(r"Save this line as (\S+), and replace each (\S+) with", line):
+        if found := re.match(r"Save this line as (\S+), and replace each (.+?) with", line):
             Path(found[1]).write_text(filled_in(next(lines), blank=found[2]))
         elif found := re.match(r"Send the id that it prints to the enrolling party.* save the reply as (\S+)\.$", line):
             reply = printed_by(["enrol", printed.strip(), "--key", str(enrolment_key)], capsys)
