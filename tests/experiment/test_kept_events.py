@@ -1,7 +1,7 @@
 """Refused requests cannot fill the memory of a learner."""
 
 from p2p_labeldp.events import Listening, Rejected
-from p2p_labeldp.experiment.real_round.deployed_learner import MAX_KEPT_REFUSALS, KeptEvents
+from p2p_labeldp.experiment.real_round.kept_events import MAX_KEPT_REFUSALS, KeptEvents
 
 
 def test_refusals_beyond_the_first_are_counted_and_other_events_are_kept():

@@ -3,7 +3,8 @@
 - ``public_round``: all that it needs to open a round, without any label
 - ``learner_start``: prepares the round, or resumes it with its signed times
 - ``promised_flips``: the fewest flips that the learner will sign, so that owners can limit their local epsilon
-- ``deployed_learner``: runs the round, and names the settings that come too late for a resumed one
+- ``deployed_learner``: runs the round; ``kept_events`` limits what it keeps in memory
+- ``ignored_settings``: names the settings that come too late for a resumed round
 - ``organiser``: shows who has joined, and starts the round early; ``low_turnout`` tells what absent peers would cost
 - ``learner_status``: its lines of progress; ``waiting_lines`` says what the waiting clusters will do
 - ``deployed_result``: makes a result of the reports; ``result_so_far`` saves one while some clusters still wait

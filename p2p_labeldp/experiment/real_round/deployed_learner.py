@@ -13,12 +13,14 @@ from functools import partial
 from pathlib import Path
 
 from p2p_labeldp._version import __version__
-from p2p_labeldp.crypto.keys import KeyRing, Keys
+from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import own_row
 from p2p_labeldp.events import Event, Rejected, Signed, SumEnded
 from p2p_labeldp.experiment import config_checks, preparation, single_cluster
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.real_round import deployed_result, needed_members, public_round, tolerated_colluders
+from p2p_labeldp.experiment.real_round.ignored_settings import about_ignored_settings
+from p2p_labeldp.experiment.real_round.kept_events import KeptEvents
 from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
 from p2p_labeldp.experiment.real_round.result_so_far import ResultSoFar
 from p2p_labeldp.experiment.run_experiment import Run, save_run
@@ -26,22 +28,17 @@ from p2p_labeldp.experiment.run_round import NoProgress, Progress
 from p2p_labeldp.network import collector_host
 from p2p_labeldp.network.collector_host import LearnerSetup
 from p2p_labeldp.protocol import admission
-from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
-from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.protocol.roster import plan_for
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
-from p2p_labeldp.protocol.stored_events import Rostered
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
-from p2p_labeldp.user_io.remedies import remedy
 from p2p_labeldp.user_io.wording import duration
 
 _log = logging.getLogger("p2p_labeldp.experiment.deployed_learner")  # the name that programs have configured
 
 _RETRY_SECONDS = 1.0  # retry interval if the result cannot be saved
-MAX_KEPT_REFUSALS = 100
 
 
 async def lead(
@@ -310,62 +307,3 @@ def _save_to_temporary_directory(done: Run) -> str | None:
         save_run(done, RunDirectory(Path(scratch)))
         return str(Path(scratch).rename(f"{scratch}-result"))
     return None
-
-
-def about_ignored_settings(
-    given: RoundParameters, signed: Manifest | None, log: Sequence[Event], keys: KeyRing
-) -> list[str]:
-    """Names the settings that come too late for a round that the learner has already signed.
-
-    A learner refuses to resume a round whose manifest differs from its configuration. The settings here are the
-    exceptions: it goes on with the signed value, because refusing would strand the peers that have joined.
-
-    Returns a warning for each setting that the round ignores. ``log`` has the learner's stored events.
-    """
-    if signed is None:
-        return []
-    rostered = next((event for event in log if isinstance(event, Rostered)), None)
-    texts = []
-    if given.quorum != signed.quorum:
-        text = f"exchange.quorum={given.quorum} is ignored, because the round was signed with {signed.quorum}"
-        if signed.mail and rostered is None:
-            text += remedy(
-                "; to go on with those who have joined, type 'start' in the learner's terminal",
-                python="; to go on with those who have joined, call start()",
-            )
-        texts.append(text)
-    rosters = () if rostered is None else rostered.rosters
-    adversaries = {ClusterRoster.of(roster, keys=keys).adversary for roster in rosters}
-    for adversary in adversaries - {None, given.adversary}:  # older members can cause a roster without an adversary
-        texts.append(
-            f"exchange.adversary={given.adversary} is ignored, because the rosters were signed with {adversary}"
-        )
-    return texts
-
-
-class KeptEvents:
-    """The events that a real learner keeps in memory during its round, and then saves with the result.
-
-    Anybody with a key can send requests that the learner refuses, ten a second for a whole day. Keeping them all would
-    allow a denial of service by exhausting its memory. So only the first refusals are kept, which is enough to find a
-    mistake in a setting. The others are counted.
-
-    So the length of the list does not depend on what strangers send.
-    """
-
-    def __init__(self) -> None:
-        self.events: list[Event] = []
-        self._refusals = 0
-        self._place_of_count = 0
-
-    def add(self, event: Event) -> None:
-        """Keeps an event, or counts it in the one event that stands for all further refusals."""
-        self._refusals += isinstance(event, Rejected)
-        if not isinstance(event, Rejected) or (further := self._refusals - MAX_KEPT_REFUSALS) <= 0:
-            self.events.append(event)
-            return
-        if further == 1:
-            self._place_of_count = len(self.events)
-            self.events.append(event)
-        about = f"{further} further refusals, which were only counted"
-        self.events[self._place_of_count] = Rejected(peer=event.peer, at=event.at, about=about, count=further)

@@ -10,7 +10,7 @@ from support.rounds.round_setup import LEARNER
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Outcome
-from p2p_labeldp.experiment.real_round import deployed_learner
+from p2p_labeldp.experiment.real_round import ignored_settings
 
 pytestmark = pytest.mark.slow
 
@@ -116,7 +116,7 @@ def test_a_restart_names_the_adversary_only_once_the_rosters_have_another():
     changed = msgspec.structs.replace(played.terms, adversary="curious")
 
     def warnings(parameters):
-        return deployed_learner.about_ignored_settings(
+        return ignored_settings.about_ignored_settings(
             parameters, played.opened.manifest, played.stores[THE_LEARNER].facts(), LEARNER
         )
 
