@@ -9,7 +9,7 @@ from pathlib import Path
 
 from p2p_labeldp.cli.deploy_planning import Planned, about_losses, held_out_file, note_files, plan_round
 from p2p_labeldp.cli.options.shard_count import Platform
-from p2p_labeldp.cli.output import next_commands, planned_effort, planned_round, progress
+from p2p_labeldp.cli.output import deployment_steps, next_commands, planned_effort, planned_round, progress
 from p2p_labeldp.cli.output.table_notes import note
 from p2p_labeldp.cli.usage.deploy import ComposeOptions
 from p2p_labeldp.deployment import build_context, compose, files, needs, volume_check
@@ -26,7 +26,7 @@ def main(options: ComposeOptions) -> None:
     used = _choose_images(options.image, options.shard_image, updates=planned.plan.updates, is_typed=is_typed)
     held_out = _write_files(options, planned, used)
     table = note_files(options.out, planned, held_out)
-    steps = next_commands.with_compose(options.out, table=table, builds=bool(used.built))
+    steps = deployment_steps.with_compose(options.out, table=table, builds=bool(used.built))
     _show_answer(options, planned, steps, memory_mib)
 
 
@@ -114,7 +114,7 @@ def _show_answer(
         secrets=f"{Path(options.out, 'secrets')} has",
         warnings=warnings,
         steps=steps,
-        ending=next_commands.ending(options.out, kubernetes=False),
+        ending=deployment_steps.ending(options.out, kubernetes=False),
         verbose=options.verbose,
     )
 

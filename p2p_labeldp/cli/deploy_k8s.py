@@ -5,7 +5,7 @@ from pathlib import Path
 
 from p2p_labeldp.cli.deploy_planning import Planned, about_losses, held_out_file, note_files, plan_round
 from p2p_labeldp.cli.options.shard_count import Platform
-from p2p_labeldp.cli.output import next_commands, planned_effort, planned_round, progress
+from p2p_labeldp.cli.output import deployment_steps, planned_effort, planned_round, progress
 from p2p_labeldp.cli.output.table_notes import note
 from p2p_labeldp.cli.usage.deploy import KubernetesOptions
 from p2p_labeldp.deployment import build_context, files, kubernetes
@@ -105,10 +105,10 @@ def _show_answer(options: KubernetesOptions, planned: Planned, table: str | None
         written=f"{out}: {_pods(plan)}, and a learner. {effort}{requests}",
         secrets=f"{Path(out, 'peers.yaml')} has",
         warnings=warnings,
-        steps=next_commands.with_kubernetes(
+        steps=deployment_steps.with_kubernetes(
             out, table=table, longest_seconds=plan.longest_seconds, images=images, tag=plan.tag
         ),
-        ending=next_commands.ending(out, kubernetes=True),
+        ending=deployment_steps.ending(out, kubernetes=True),
         verbose=options.verbose,
     )
 

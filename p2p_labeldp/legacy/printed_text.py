@@ -19,7 +19,7 @@ from rich.table import Table
 from rich.text import Text
 
 from p2p_labeldp.cli import look
-from p2p_labeldp.cli.output import next_commands
+from p2p_labeldp.cli.output import deployment_steps, next_commands
 from p2p_labeldp.cli.output.progress import COUNTED, round_heading
 from p2p_labeldp.data.user_tables import Look
 from p2p_labeldp.engines.phase_lengths import Pace
@@ -142,12 +142,12 @@ def for_configuration(configuration: str, settings: Sequence[str], *, peers: int
 
 def for_compose(directory: str, *, table: str | None) -> str:
     """Returns lines that say how to run a Compose file, use its result, and clean up."""
-    return _with_purposes(next_commands.with_compose(directory, table=table))
+    return _with_purposes(deployment_steps.with_compose(directory, table=table))
 
 
 def for_kubernetes(directory: str, *, table: str | None) -> str:
     """Returns lines that say how to run the Kubernetes files in a directory, use their result, and clean up."""
-    return _with_purposes(next_commands.with_kubernetes(directory, table=table))
+    return _with_purposes(deployment_steps.with_kubernetes(directory, table=table))
 
 
 def _with_purposes(commands: Sequence[next_commands.NextCommand]) -> str:

@@ -60,8 +60,8 @@ EXCEPTIONS = {
     ],
     "it is part of the next command": [
         ("cli.measure._plan_words", "--leaving", "measure"),
-        ("cli.output.next_commands.with_kubernetes", "--for --ignore-errors --tail --timeout", "deploy"),
-        ("cli.output.next_commands._publishing", "--build-arg", "deploy"),
+        ("cli.output.deployment_steps.with_kubernetes", "--for --ignore-errors --tail --timeout", "deploy"),
+        ("cli.output.deployment_steps._publishing", "--build-arg", "deploy"),
         ("data.datasets.local_files._how_to_get", "--data-dir", ANYONE),
         ("data.user_tables.ready_command.ready_command", "--epsilon", "look"),
         ("reports.result_warnings.", "--adversary --cluster-size --epsilon --set", "report"),

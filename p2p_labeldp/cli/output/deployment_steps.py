@@ -1,0 +1,117 @@
+"""The commands that run a deployment, use its result and clean up, written so that a shell runs them as printed."""
+
+import math
+from collections.abc import Mapping
+from functools import partial
+from pathlib import Path
+
+from p2p_labeldp.cli.output.next_commands import NextCommand, as_argument, first_free_name
+from p2p_labeldp.deployment import build_context, compose
+from p2p_labeldp.deployment.containers import IMAGE, SHARD_IMAGE
+from p2p_labeldp.deployment.image_names import is_taggable
+from p2p_labeldp.deployment.kubernetes import CLEAN_UP, END_ROUND, JOB_HAS_ENDED, LEARNER, READER, result_path
+
+_START_MINUTES = 30  # for Kubernetes to pull the image and start all pods
+
+
+def with_compose(directory: str, *, table: str | None, builds: bool = False) -> list[NextCommand]:
+    """Returns the commands that run a Compose file, which perhaps ``builds`` its images, use its result, and clean up.
+
+    None of them deletes a volume, because the volumes have the result and the record of released labels.
+    """
+    program = _compose_program(directory)
+    result = _result_of(directory)
+    return [
+        NextCommand("build missing images and run the round" if builds else "run the round", [*program, "up"]),
+        # Without the dot, a second copy would go into a subdirectory of the first.
+        NextCommand("fetch the result", [*program, "cp", f"{compose.LEARNER}:{compose.RESULT}/.", result]),
+        *_with_result(result, table),
+        NextCommand(_cleaning_up("volumes"), [*program, "down"]),
+    ]
+
+
+def with_kubernetes(
+    directory: str,
+    *,
+    table: str | None,
+    longest_seconds: float = 0.0,
+    images: Mapping[str, str] | None = None,
+    tag: str | None = None,
+) -> list[NextCommand]:
+    """Returns the commands that run the Kubernetes files in a directory, use their result, and clean up.
+
+    The command that waits allows for a round of ``longest_seconds``. ``images`` maps each image that the files name
+    to the one of ours that it stands for. With it, the commands begin with building and pushing them. None of the
+    commands deletes a claim, because creating the files again would then release every label again. With the
+    deployment's ``tag``, none can show another one's result, which is in the learner's log too.
+    """
+    peers, learner, reader = (["-f", _file(directory, f"{name}.yaml")] for name in ("peers", "learner", "result"))
+    result = _result_of(directory)
+    timeout = f"--timeout={_START_MINUTES + math.ceil(longest_seconds / 60)}m"
+    selector = ["-l", f"app={LEARNER},round=p2p-{tag}"]
+    job = [f"job/{LEARNER}"] if tag is None else ["job", *selector]
+    log = job if tag is None else [*selector, "--tail=-1"]  # with a selector, the default is ten lines
+    running = partial(NextCommand, "run the round")
+    following = partial(NextCommand, "follow its log (again if the learner had not started)")
+    waiting = partial(NextCommand, "wait for its end")
+    fetching = partial(NextCommand, "fetch the result")
+    return [
+        *_publishing(directory, images or {}),
+        running(["kubectl", "create", *peers, *learner]),
+        following(["kubectl", "logs", "-f", *log, "--ignore-errors"]),
+        waiting(["kubectl", "wait", timeout, f"--for={JOB_HAS_ENDED}", *job]),
+        fetching(["kubectl", "create", *reader]),
+        fetching(["kubectl", "wait", "--timeout=5m", "--for=condition=Ready", f"pod/{READER}"]),
+        fetching(["kubectl", "cp", f"{READER}:{result_path(tag)}", result]),
+        *_with_result(result, table),
+        NextCommand(_cleaning_up("claims"), ["kubectl", *CLEAN_UP]),
+    ]
+
+
+def ending(directory: str, *, kubernetes: bool) -> NextCommand:
+    """Returns the command that ends the round of a deployment. Stopping its containers only interrupts it."""
+    with_compose = [*_compose_program(directory), *compose.END_ROUND]
+    return NextCommand(
+        "end a round whose learner says that it cannot go on", ["kubectl", *END_ROUND] if kubernetes else with_compose
+    )
+
+
+def _compose_program(directory: str) -> list[str]:
+    return ["docker", "compose", "-f", _file(directory, "compose.yaml")]
+
+
+def _cleaning_up(storage: str) -> str:
+    return f"remove all but the {storage}, which keep the labels from being released again"
+
+
+def _publishing(directory: str, images: Mapping[str, str]) -> list[NextCommand]:
+    """Returns the commands that build the images, and bring those with a name of the user's into their registry."""
+    context = _file(directory, build_context.FOLDER)
+    taggable = {name: ours for name, ours in images.items() if is_taggable(name)}
+    building = partial(NextCommand, "build the images unless the cluster has them")
+    pushing = partial(NextCommand, "push them")
+    commands = []
+    for ours in dict.fromkeys(taggable.values()):
+        kind = ["--build-arg", build_context.FOR_SHARDS] if ours == SHARD_IMAGE else []
+        commands.append(building(["docker", "build", *kind, "-t", ours, context]))
+    for name, ours in taggable.items():
+        if name not in (IMAGE, SHARD_IMAGE):
+            commands.append(pushing(["docker", "tag", ours, name]))
+            commands.append(pushing(["docker", "push", name]))
+    return commands
+
+
+def _file(directory: str, name: str) -> str:
+    return as_argument(str(Path(directory, name)))
+
+
+def _result_of(directory: str) -> str:
+    """Returns a new name for a deployment's result. Into an existing directory, ``cp`` would copy a subdirectory."""
+    return as_argument(first_free_name(f"{Path(directory)}-result"))
+
+
+def _with_result(result: str, table: str | None) -> list[NextCommand]:
+    check = NextCommand("check it", ["verify", result])
+    if table is None:
+        return [check, NextCommand("write a page", ["report", result])]
+    return [check, NextCommand("predict", ["predict", result, as_argument(table)])]
