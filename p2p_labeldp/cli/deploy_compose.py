@@ -6,13 +6,14 @@ import ipaddress
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
 from p2p_labeldp.cli.deploy_planning import Planned, about_losses, held_out_file, note_files, plan_round
 from p2p_labeldp.cli.options.shard_count import Platform
 from p2p_labeldp.cli.output import deployment_steps, next_commands, planned_effort, planned_round, progress
 from p2p_labeldp.cli.output.table_notes import note
 from p2p_labeldp.cli.usage.deploy import ComposeOptions
-from p2p_labeldp.deployment import build_context, compose, files, needs, volume_check
+from p2p_labeldp.deployment import build_context, compose, files, needs, start_progress, volume_check
 from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE, Plan, check_machine
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.runtime.processes import machine_limits
@@ -80,10 +81,17 @@ def _write_files(options: ComposeOptions, planned: Planned, used: Images) -> dic
     """Writes compose.yaml, the learner's settings and the secrets. Returns the file of held-out rows among them."""
     plan = planned.plan
     uid, gid = files.secrets_owner()
+    commands = deployment_steps.for_compose_containers(options.out, options.command_words)
     document = compose.document(
-        plan, image=used.learner, shard_image=used.shards, built=used.built, user=f"{uid}:{gid}", subnet=options.subnet
+        plan,
+        image=used.learner,
+        shard_image=used.shards,
+        built=used.built,
+        user=f"{uid}:{gid}",
+        subnet=options.subnet,
+        commands=commands,
     )
-    check = files.as_yaml([volume_check.add_to(document)], heading="Ends `up` if the volume of used keys is gone.")
+    check = _add_check(document, options, commands, shards=len(plan.shards))
     with progress.long_step("writing the files"):
         text = files.as_yaml([document], heading=f"{_containers(plan)}. Written by `p2p-labeldp deploy compose`.")
         held_out = held_out_file(options, planned)
@@ -91,8 +99,18 @@ def _write_files(options: ComposeOptions, planned: Planned, used: Images) -> dic
         markers = {volume_check.MARKER.format(name): "" for name in document["services"]}
         secret = compose.secrets(plan) | markers | held_out
         (secret if plan.updates else public)[compose.learner_path(plan)] = planned.settings
-        files.write(options.out, public=public, secret=secret)
+        files.write(options.out, public=public | files.git_ignore(secret), secret=secret)
     return held_out
+
+
+def _add_check(document: dict[str, Any], options: ComposeOptions, commands: Mapping[str, str], *, shards: int) -> str:
+    """Adds the check to the Compose file, and returns the text of the file with the containers that are no parties."""
+    included = volume_check.add_to(document, commands, up=deployment_steps.compose_up(options.out))
+    heading = f"The containers that are no parties.\n{volume_check.DESCRIPTION}"
+    if start_progress.is_wanted(shards):
+        included["services"][start_progress.SERVICE] = start_progress.service(document)
+        heading += f"\n{start_progress.DESCRIPTION}"
+    return files.as_yaml([included], heading=heading)
 
 
 def _show_answer(

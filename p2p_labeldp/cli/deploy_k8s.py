@@ -43,17 +43,23 @@ def _write_files(options: KubernetesOptions, planned: Planned) -> dict[str, str]
     with progress.long_step("writing the files"), renaming_field(of_size):
         of_peers = kubernetes.peers(plan, image=options.shard_image or image, storage_class=storage_class)
         of_learner = kubernetes.learner(
-            plan, image=image, storage_class=storage_class, configuration=planned.settings, tagged=True
+            plan,
+            image=image,
+            storage_class=storage_class,
+            configuration=planned.settings,
+            tagged=True,
+            commands=deployment_steps.for_kubernetes_learner(options.out, options.command_words, tag=plan.tag),
         )
         result_pod = kubernetes.reader(image=image, tag=plan.tag)
         reader = files.as_yaml([result_pod], heading="For `kubectl cp`. Create it after the round.")
         secret = {
-            "peers.yaml": files.as_yaml(of_peers, heading=f"{_pods(plan)}. Contains their keys and examples."),
+            kubernetes.KEYS_FILE: files.as_yaml(of_peers, heading=f"{_pods(plan)}. {kubernetes.ABOUT_KEYS_FILE}"),
             "learner.yaml": files.as_yaml(of_learner, heading="The learner. Contains its key."),
         }
         held_out = held_out_file(options, planned)
         public = {"result.yaml": reader, **build_context.in_deployment(build_context.files())}
-        files.write(options.out, public=public, secret=secret | held_out)
+        secret |= held_out
+        files.write(options.out, public=public | files.git_ignore(secret), secret=secret)
     return held_out
 
 
@@ -103,7 +109,7 @@ def _show_answer(options: KubernetesOptions, planned: Planned, table: str | None
         plan,
         planned.config,
         written=f"{out}: {_pods(plan)}, and a learner. {effort}{requests}",
-        secrets=f"{Path(out, 'peers.yaml')} has",
+        secrets=f"{Path(out, kubernetes.KEYS_FILE)} has",
         warnings=warnings,
         steps=deployment_steps.with_kubernetes(
             out, table=table, longest_seconds=plan.longest_seconds, images=images, tag=plan.tag

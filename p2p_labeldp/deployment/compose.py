@@ -1,6 +1,6 @@
 """Writes the Docker Compose file, for containers on one computer."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from p2p_labeldp.deployment import build_context
@@ -14,6 +14,8 @@ OPERATOR = f"127.0.0.1:{OPERATOR_PORT}"
 RESULT = "/state/result"
 END_ROUND = ("kill", "--signal", "SIGUSR1", LEARNER)
 """Arguments of ``docker compose`` that end a waiting round."""
+PROGRAM = "docker compose -p ${COMPOSE_PROJECT_NAME}"
+"""The start of a command that a container prints. Compose fills in the name, with which it works in any folder."""
 _COLUMNS = 66  # of the learner's answer; with the name that `up` puts before each line, it fits into 80
 _INDEX_SETTINGS = ("PIP_INDEX_URL", "PIP_TRUSTED_HOST")  # Compose takes their values from its environment
 _AS_JSON = ("--json", "--log-json")
@@ -39,14 +41,17 @@ def document(
     subnet: str | None,
     shard_image: str | None = None,
     built: Collection[str] = (),
+    commands: Mapping[str, str] | None = None,
 ) -> dict[str, Any]:
     """Returns the content of the Compose file. Without ``subnet``, Docker chooses that of the containers' network.
 
     ``user`` is ``uid:gid`` of the containers. The shards run ``shard_image``, by default ``image``. Compose builds the
-    images that are named in ``built``, unless it has them already.
+    images that are named in ``built``, unless it has them already. The learner gets the ``commands``, which are the
+    variables of ``operator_commands``.
     """
     shards = {shard_host(i): _shard(plan, i, image=shard_image or image, user=user) for i in range(len(plan.shards))}
     services = {LEARNER: _learner(plan, image=image, user=user), **shards}
+    services[LEARNER]["environment"].update(commands or {})
     for name in built:
         _add_build([service for service in services.values() if service["image"] == name], is_small=name != image)
     network: dict[str, Any] = {"internal": True}  # no container needs the internet
@@ -109,11 +114,10 @@ def _learner(plan: Plan, *, image: str, user: str) -> dict[str, Any]:
     service = _service(LEARNER, image=image, user=user, mib=plan.learner_mib, files=plan.open_files)
     service["volumes"].append(f"./{learner_path(plan)}:/{plan.learner_file}:ro")
     service["secrets"] = ["learner-key"]
-    program = "docker compose -p ${COMPOSE_PROJECT_NAME}"  # with that name, it works in any folder
-    service["environment"] = {"COLUMNS": str(_COLUMNS), LOGS_VARIABLE: f"{program} logs --tail 1"}
+    service["environment"] = {"COLUMNS": str(_COLUMNS), LOGS_VARIABLE: f"{PROGRAM} logs --tail 1"}
     service["depends_on"] = [shard_host(i) for i in range(len(plan.shards))]  # the learner opens the round
     arguments = [word for word in learner_arguments(plan, host=LEARNER) if word not in _AS_JSON]  # a person reads it
-    end = " ".join((program, *END_ROUND))
+    end = " ".join((PROGRAM, *END_ROUND))
     service["command"] = [*arguments, "--end-command", end, "--key", "/run/secrets/learner-key"]
     return service
 

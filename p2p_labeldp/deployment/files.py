@@ -4,7 +4,7 @@ import csv
 import io
 import os
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -56,17 +56,31 @@ def write(out: str, *, public: Mapping[str, str], secret: Mapping[str, str]) -> 
             file.chmod(0o644)  # whatever the umask: the containers may run as another user
 
 
+def git_ignore(secret: Iterable[str]) -> dict[str, str]:
+    """Returns the file that keeps Git from adding the files with these relative paths, or their folders."""
+    names = dict.fromkeys(path.partition("/")[0] for path in secret)
+    patterns = "".join(f"/{name}\n" for name in names)
+    return {".gitignore": f"# These have keys or true labels.\n{patterns}"}
+
+
 def as_yaml(documents: Sequence[Mapping[str, Any]], *, heading: str) -> str:
     """Returns one or more YAML documents as one text, with a comment at the top."""
     comment = "".join(f"# {line}\n" for line in heading.splitlines())
-    return comment + yaml.dump_all(documents, Dumper=_DumperWithoutAnchors, sort_keys=False, width=120)
+    return comment + yaml.dump_all(documents, Dumper=_ReadableDumper, sort_keys=False, width=120)
 
 
-class _DumperWithoutAnchors(getattr(yaml, "CSafeDumper", yaml.SafeDumper)):  # type: ignore[misc]
-    """Writes shared values in full, without YAML anchors. For large Secrets, libyaml's emitter is much faster."""
+class _ReadableDumper(getattr(yaml, "CSafeDumper", yaml.SafeDumper)):  # type: ignore[misc]
+    """Writes shared values in full, without anchors, and a script line by line, in block style.
+
+    It uses libyaml's emitter if it can, which is much faster for large Secrets.
+    """
 
     def ignore_aliases(self, data: object) -> bool:
         return True
+
+    def represent_scalar(self, tag: str, value: str, style: str | None = None) -> yaml.ScalarNode:
+        node: yaml.ScalarNode = super().represent_scalar(tag, value, "|" if "\n" in value else style)
+        return node
 
 
 def held_out_csv(config: Config) -> str:

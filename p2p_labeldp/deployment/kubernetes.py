@@ -15,6 +15,9 @@ Two pods must never run with one key, because each would release the label. Thre
 - The names of Secrets and claims end with ``Plan.tag``, so no pod gets one deployment's keys with another's claim.
 
 For the same reason, ``CLEAN_UP`` leaves the claims. If the files are created again, their pods find the record there.
+Nothing can stop the files once the claims or their namespace are deleted: a pod cannot mark a file on the operator's
+computer, and a mark outside the namespace would need rights that a deployment does not have. So the last printed step
+deletes the file of the peers' keys.
 
 Jobs and the result's pod have fixed names, for scripts. ``kubectl create`` skips a name that exists, so these can still
 be those of an earlier deployment. The printed commands therefore use the label ``round`` and ``result_path``.
@@ -22,6 +25,7 @@ be those of an earlier deployment. The printed commands therefore use the label 
 
 import math
 import shlex
+from collections.abc import Mapping
 from typing import Any
 
 from p2p_labeldp.deployment.compose import RESULT, learner_arguments, shard_options
@@ -31,6 +35,11 @@ from p2p_labeldp.deployment.platform_limits import SECRET_BYTES as SECRET_BYTES
 from p2p_labeldp.deployment.shard import encoded
 from p2p_labeldp.errors import ConfigurationError
 
+KEYS_FILE = "peers.yaml"
+ABOUT_KEYS_FILE = """\
+Contains their keys and examples. Delete this file when you have the result.
+Only the volume claims remember that the labels were released. If you create this file after deleting them or their
+namespace, or in another namespace, every label is released a second time, without any warning."""
 PEERS = "p2p-peers"
 LEARNER = "p2p-learner"
 READER = "p2p-result"
@@ -120,13 +129,20 @@ def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[d
 
 
 def learner(
-    plan: Plan, *, image: str, configuration: str, storage_class: str | None = None, tagged: bool = False
+    plan: Plan,
+    *,
+    image: str,
+    configuration: str,
+    storage_class: str | None = None,
+    tagged: bool = False,
+    commands: Mapping[str, str] | None = None,
 ) -> list[dict[str, Any]]:
     """Returns the learner's Kubernetes objects. The learner waits for its quorum of peers.
 
     ``configuration`` is the text of the file ``plan.learner_file``. Without ``storage_class``, the volume claim has the
     default class of the Kubernetes cluster. With ``tagged``, the names of the claim, Secret and ConfigMap end with
-    ``plan.tag``, which ``reader`` then needs too.
+    ``plan.tag``, which ``reader`` then needs too. The learner gets the ``commands``, which are the variables of
+    ``operator_commands``.
 
     Raises:
         ConfigurationError: ``configuration`` is too large for a ConfigMap.
@@ -156,6 +172,8 @@ def learner(
             {"name": "round", "configMap": {"name": name}},
         ],
     )
+    if commands:
+        pod["containers"][0]["env"] = [{"name": variable, "value": value} for variable, value in commands.items()]
     ports = [{"name": "peers", "port": LEARNER_PORT, "targetPort": LEARNER_PORT}]
     routing = {"selector": {"app": LEARNER}, "publishNotReadyAddresses": True, "ports": ports}
     service = _object("Service", LEARNER, plan.tag, spec=routing)

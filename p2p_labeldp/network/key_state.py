@@ -24,11 +24,11 @@ from p2p_labeldp.user_io.remedies import with_options
 STATE_SUFFIX = ".state"
 USED_SUFFIX = ".used"
 MARKER_VARIABLE = "P2P_LABELDP_MARKER"
+MARKER_NEEDED_VARIABLE = "P2P_LABELDP_MARKER_NEEDED"  # deployments of 0.11.0 and before lack it
 STAMP = "started"
-LOST_VOLUME = (
-    "but the keys were used before. Another round could release the labels a second time, which adds its epsilon to"
-    " that of the first. If you accept that, run `p2p-labeldp deploy` again, into a new folder."
-)
+SECOND_ROUND = "A new round can release the labels a second time, which adds its epsilon to that of the first."
+_DEPLOY_AGAIN = f"{SECOND_ROUND} If you accept that, run `p2p-labeldp deploy` again, into a new folder."
+_MAKE_WRITABLE = "Run `chmod 666 secrets/*.used` in the folder of the deployment."
 _SECOND_RELEASE = ", and the label can then be released a second time"
 _LOST_STATE_REMEDY = with_options("if it is lost, {} creates a new one", "--new-state") + _SECOND_RELEASE
 
@@ -94,21 +94,38 @@ def open_beside(
 def _guard_volume(volume: Path, marker: Path) -> None:
     """Refuses a container's new volume if its keys were used before. ``KEY.used`` is lost together with the old one.
 
-    The ``marker`` is a file outside the volume, which is empty until the first start. The volume gets its stamp before
-    the marker is written, so that a crash in between does not look like a loss.
+    The ``marker`` is a file outside the volume, which is empty until the first start. If it cannot be written, it can
+    also have missed an earlier start, so a volume without a state file is refused too.
     """
     is_used = marker.is_file() and marker.stat().st_size > 0
     if is_used and not (volume / STAMP).exists():
-        raise ConfigurationError(f"the volume of this container is gone, {LOST_VOLUME}", field="--state")
-    if not is_used:
+        problem = "the volume of this container is gone, but the keys were used before"
+        raise ConfigurationError(f"{problem}. {_DEPLOY_AGAIN}", field="--state")
+    if is_used:
+        return
+    try:
+        _mark_as_used(volume, marker)
+    except OSError as exc:
+        problem = f"secrets/*.used can't be written ({exc.strerror})"
+        is_new_volume = not any(volume.glob(f"*{STATE_SUFFIX}"))
+        if is_new_volume and os.environ.get(MARKER_NEEDED_VARIABLE):
+            remedy = _MAKE_WRITABLE if isinstance(exc, PermissionError) else _DEPLOY_AGAIN
+            refusal = f"{problem}, so nothing records whether the keys were used. {remedy}"
+            raise ConfigurationError(refusal, field="--state") from exc
+        risk = "if you delete the volumes, `up` can release the labels again"
+        logging.getLogger(__name__).warning("warning: %s; %s", problem, risk)
         durable_files.replace(volume / STAMP, b"")
-        try:
-            with marker.open("r+b", buffering=0) as file:  # in place, because a mounted file cannot be replaced
-                file.write(b"The keys of this container were used, so it starts only with its volume.\n")
-                durable_files.flush(file.fileno())
-        except OSError as exc:
-            risk = "if you delete the volumes, `up` can release the labels again"
-            logging.getLogger(__name__).warning("warning: secrets/*.used can't be written (%s); %s", exc.strerror, risk)
+
+
+def _mark_as_used(volume: Path, marker: Path) -> None:
+    """Stamps the volume and then fills the marker, so that a crash in between does not look like a loss.
+
+    The marker is opened first. Otherwise a refused volume would have the stamp, and pass once a lost marker is back.
+    """
+    with marker.open("r+b", buffering=0) as file:  # in place, because a mounted file cannot be replaced
+        durable_files.replace(volume / STAMP, b"")
+        file.write(b"The keys of this container were used, so it starts only with its volume.\n")
+        durable_files.flush(file.fileno())
 
 
 def _resolve_key_path(key: Path) -> Path:

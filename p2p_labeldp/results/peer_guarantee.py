@@ -20,7 +20,7 @@ _OPEN = (
     "The round is open: anyone may join. If the learner adds members of its own, only the local epsilon holds."
     " Enrolments by another party prevent this."
 )
-_CLOSED = "The round is closed: only enrolled peers may join. Whoever has the enrolment key chooses the members."
+CLOSED = "The round is closed: only enrolled peers may join. Whoever has the enrolment key chooses the members."
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,7 +62,7 @@ class PeerGuarantee:
         """Sentences on who could join, and what follows from that; empty if there is no such question."""
         if self.open_to_all is None:
             return ""
-        return _OPEN if self.open_to_all else _CLOSED
+        return _OPEN if self.open_to_all else CLOSED
 
     def epsilon_at(self, delta: float) -> float:
         """Returns an epsilon that holds at a smaller ``delta``, whichever roster has given this guarantee.

@@ -4,6 +4,8 @@ import json
 import os
 import re
 import shlex
+import shutil
+import subprocess
 from itertools import pairwise
 from pathlib import Path
 
@@ -235,19 +237,40 @@ def test_a_directory_that_is_not_empty_is_not_changed(tmp_path, capsys):
     assert [file.name for file in tmp_path.iterdir()] == ["mine"]
 
 
+@pytest.mark.skipif(shutil.which("git") is None, reason="no Git")
+@pytest.mark.parametrize("platform", ["compose", "k8s"])
+@pytest.mark.parametrize("source", ["by-hand --peers 3", pytest.param("updates --peers 4", marks=pytest.mark.medium)])
+def test_git_adds_no_file_with_keys_or_labels(deployed, platform, source):
+    out = deployed(platform, *source.split(), "--image", "ours")
+    subprocess.run(["git", "init", "--quiet"], cwd=out.parent, check=True)
+    listing = ["git", "ls-files", "--others", "--exclude-standard"]
+    added = subprocess.run(listing, cwd=out, capture_output=True, text=True, check=True).stdout.split()
+    public = {"compose.yaml", "check.yaml", "round.toml", "result.yaml", ".gitignore"}
+    assert {name for name in added if not name.startswith("image/")} <= public
+    assert len(added) >= 3
+
+
+@pytest.mark.parametrize(("platform", "file"), [("compose", "check.yaml"), ("k8s", "learner.yaml")])
+def test_scripts_are_written_line_by_line(deployed, platform, file):
+    text = (deployed(platform, "by-hand", "--peers", "3") / file).read_text()
+    assert re.search(r"- -c\n +- \|\n", text)
+
+
 def learner_of(out):
     """Returns the learner's arguments and the text of each file that it gets, except its key."""
     if out.name == "compose":
         (compose,) = documents(out / "compose.yaml")
         learner = compose["services"]["learner"]
         assert learner["secrets"] == ["learner-key"]
-        assert list(learner["environment"]) == ["COLUMNS", "P2P_LABELDP_SHARD_LOGS", "P2P_LABELDP_MARKER"]
+        variables = [name.removeprefix("P2P_LABELDP_") for name in learner["environment"]]
+        assert variables == ["COLUMNS", "SHARD_LOGS", "FETCH", "NEW_ROUND", "MARKER", "MARKER_NEEDED"]
         assert learner["volumes"][-1] == "./secrets/learner.used:/used"
         mounted = [volume.split(":") for volume in learner["volumes"][1:-1]]
         return learner["command"], {inside: (out / outside).read_text() for outside, inside, _ in mounted}
     _, secret, config_map, _, job = documents(out / "learner.yaml")
     (container,) = job["spec"]["template"]["spec"]["containers"]
-    assert (list(secret["stringData"]), container.get("env")) == (["learner.key"], None)
+    assert list(secret["stringData"]) == ["learner.key"]
+    assert [variable["name"] for variable in container["env"]] == ["P2P_LABELDP_FETCH", "P2P_LABELDP_NEW_ROUND"]
     paths = {mount.get("subPath"): mount["mountPath"] for mount in container["volumeMounts"]}
     return container["args"], {paths[name]: text for name, text in config_map["data"].items()}
 
@@ -370,7 +393,10 @@ def test_the_printed_commands_name_the_written_files_and_a_new_place_for_the_res
     Path("my round-result").mkdir()
     assert main(["deploy", platform, *table, "--shards", "2", "--verbose", "--out", "my round"]) == 0
     out, err = capsys.readouterr()
-    *run, fetch, verify, predict, clean = numbered_commands(out)
+    steps = numbered_commands(out)
+    if platform == "k8s":
+        assert steps.pop()[1:] == [str(Path("my round/peers.yaml"))]
+    *run, fetch, verify, predict, clean = steps
     if platform == "k8s":
         *build, folder = run.pop(0)
         assert (build, Path(folder, "Dockerfile").is_file()) == (["docker", "build", "-t", "p2p-labeldp"], True)

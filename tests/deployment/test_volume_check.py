@@ -1,12 +1,16 @@
 """A deployment for Compose does not start again after a volume is lost. Folders stand in for the mounts."""
 
 import os
+import re
+import shlex
 import shutil
 import subprocess
 from pathlib import Path
+from string import Template
 
 import pytest
 import yaml
+from support.commands.printed_output import next_commands, words_of
 from support.features import has_mode
 
 from p2p_labeldp.cli.app import main
@@ -32,15 +36,20 @@ def check(deployment):
 
 
 @pytest.fixture
-def start(tmp_path, monkeypatch):
+def start(deployment, tmp_path, monkeypatch):
     """Gives each party an empty marker and volume, and returns a function that opens its state as a new process."""
     monkeypatch.chdir(tmp_path)
     for party in PARTIES:
         Path(party, "state").mkdir(parents=True)
         Path(party, "used").touch()
 
-    def start_party(party):
+    services = yaml.safe_load((deployment / "compose.yaml").read_text())["services"]
+
+    def start_party(party, *, without=()):
         key_state._guard_volume.cache_clear()
+        for name, value in services[party]["environment"].items():
+            if name not in without:
+                monkeypatch.setenv(name, value)
         monkeypatch.setenv(key_state.MARKER_VARIABLE, f"{party}/used")
         key_state.open_beside(Path(party, "state/key"), peer_id="ab").close()
 
@@ -52,9 +61,23 @@ def lose_volume(party):
     Path(party, "state").mkdir()
 
 
+def lose_marker(party):
+    """Does what Docker does to the mount of a deleted file."""
+    Path(party, "used").unlink()
+    Path(party, "used").mkdir()
+
+
 def run(check):
-    command = [word.replace("$$", "$") for word in check["entrypoint"]]
-    return subprocess.run(command, capture_output=True, text=True, check=False)
+    def filled_in(text):
+        return Template(text).substitute(COMPOSE_PROJECT_NAME="project")
+
+    environment = os.environ | {name: filled_in(value) for name, value in check["environment"].items()}
+    command = list(map(filled_in, check["entrypoint"]))
+    return subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
+
+
+def compose_commands(text):
+    return [shlex.split(line)[2:] for line in re.findall(r"^ +docker compose (.*)$", text, re.MULTILINE)]
 
 
 def test_a_party_refuses_a_new_volume_at_every_start(start):
@@ -79,7 +102,51 @@ def test_the_check_passes_until_a_used_volume_is_lost(start, check, lost, named)
         lose_volume(party)
     refusal = run(check)
     assert refusal.returncode == 2
-    assert f"{named} gone, {key_state.LOST_VOLUME}" in refusal.stderr.replace("\n", "")
+    assert f"{named} gone, and the keys were used before" in words_of(refusal.stderr)
+    assert key_state.SECOND_ROUND in words_of(refusal.stderr)
+    assert ("cp" in refusal.stderr.split()) == ("learner" not in lost)  # the result is in the learner's volume
+
+
+@needs_shell
+def test_after_the_loss_of_a_shard_the_check_first_names_what_releases_nothing(deployment, start, check):
+    for party in ("learner", "peers-0"):  # the other shard has not started yet
+        start(party)
+    lose_volume("peers-0")
+    advice = run(check).stderr
+    fetch, go_on, new_round = compose_commands(advice)
+    assert fetch == ["cp", "learner:/state/result/.", f"{deployment}-result"]
+    assert (go_on, new_round) == (["up", "--no-deps", "learner", "peers-1"], ["up"])
+    (deploy,) = next_commands(advice)
+    assert main(deploy) == 0
+    assert Path(deploy[-1], "compose.yaml").exists()
+
+
+@needs_shell
+def test_without_its_marker_a_party_starts_only_with_its_old_volume(start, check, caplog):
+    start("peers-0")
+    lose_marker("peers-0")
+    assert run(check).returncode == 0
+    start("peers-0")
+    assert "can release the labels again" in caplog.text
+    lose_volume("peers-0")
+    for _ in range(2):  # Compose starts it again
+        with pytest.raises(ConfigurationError, match="nothing records whether the keys were used"):
+            start("peers-0")
+    assert not list(Path("peers-0/state").iterdir())
+    refusal = run(check)
+    assert refusal.returncode == 2
+    assert "without secrets/peers-0.used" in words_of(refusal.stderr)
+
+
+def test_a_marker_that_fails_after_the_stamp_is_refused_at_every_start(start, monkeypatch):
+    def fail_after_the_stamp(volume, _marker):
+        (volume / key_state.STAMP).touch()
+        raise PermissionError
+
+    monkeypatch.setattr(key_state, "_mark_as_used", fail_after_the_stamp)
+    for _ in range(2):
+        with pytest.raises(ConfigurationError, match="chmod"):
+            start("learner")
 
 
 @needs_shell
@@ -96,10 +163,9 @@ def test_a_crash_in_the_first_start_does_not_block_the_next(start, check, monkey
     assert Path("learner/used").read_bytes()
 
 
-def test_a_marker_that_cannot_be_written_gets_a_warning(start, caplog):
-    Path("learner/used").unlink()
-    Path("learner/used").mkdir()  # root could write to a read-only file
-    start("learner")
+def test_an_earlier_deployment_only_gets_a_warning_if_its_marker_cannot_be_written(start, caplog):
+    lose_marker("learner")
+    start("learner", without=[key_state.MARKER_NEEDED_VARIABLE])
     assert "can release the labels again" in caplog.text
 
 

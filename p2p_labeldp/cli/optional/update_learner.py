@@ -8,7 +8,7 @@ from pathlib import Path
 import typer
 
 from p2p_labeldp.cli.options import exit_status as statuses
-from p2p_labeldp.cli.output import last_screen, owner_instructions, owner_limits
+from p2p_labeldp.cli.output import after_round, last_screen, owner_instructions, owner_limits
 from p2p_labeldp.cli.usage.learner import LearnerOptions
 from p2p_labeldp.data import datasets
 from p2p_labeldp.network.collector_host import LearnerSetup
@@ -69,7 +69,7 @@ def end_if_saved(
     """Ends a learner that starts again after it has saved its result in ``out``. It calls ``first`` before it exits."""
     if saved_run.is_signed_by(out, learner) and _holds_no_other_run(store, Path(out)):
         store.forget()  # the learner can have been stopped before it erased the run
-        say(f"warning: the run is over, and its result is in {out}; a new run needs another --out")
+        after_round.say_already_over("run", out, say)
         first()
         raise typer.Exit(Exit.REPORTED.value)
 

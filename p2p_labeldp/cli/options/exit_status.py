@@ -120,6 +120,7 @@ def end_if_saved(
 
     It calls ``first`` before it exits.
     """
+    from p2p_labeldp.cli.output import after_round
     from p2p_labeldp.network.collector_host import stored_round
     from p2p_labeldp.results.statement import content
 
@@ -130,6 +131,6 @@ def end_if_saved(
         return
     if own and stored_round(store) in (None, stated.statement.round):
         store.forget()  # the learner can have been stopped before it erased the round
-        say(f"warning: the round is over, and its result is in {out}; a new round needs another --out")
+        after_round.say_already_over("round", out, say)
         first()
         end_with(reports=stated.statement.reports, members=stated.statement.peers, say=say)

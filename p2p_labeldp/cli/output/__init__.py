@@ -9,5 +9,5 @@
 - ``owner_instructions``, ``owner_limits``: tell owners how to start their peers, and which limits a round meets
 - ``peer_events``, ``peer_guarantee``, ``peer_ending``: a peer's steps, its protection, and its last line and status
 - ``planned_round``: the answer of ``deploy``, with the calls, memory and time of ``planned_effort``
-- ``deployment_steps``: the commands that run a deployment
+- ``deployment_steps``: the commands that run a deployment; ``after_round``: those that its learner prints at the end
 """

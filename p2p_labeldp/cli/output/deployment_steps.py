@@ -1,15 +1,29 @@
 """The commands that run a deployment, use its result and clean up, written so that a shell runs them as printed."""
 
+import itertools
 import math
-from collections.abc import Mapping
+import os
+import re
+import sys
+from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
 
-from p2p_labeldp.cli.output.next_commands import NextCommand, as_argument, first_free_name
+from p2p_labeldp.cli.output.next_commands import NextCommand, as_argument, command_line, first_free_name
+from p2p_labeldp.data.user_tables.findings import quoted
 from p2p_labeldp.deployment import build_context, compose
 from p2p_labeldp.deployment.containers import IMAGE, SHARD_IMAGE
 from p2p_labeldp.deployment.image_names import is_taggable
-from p2p_labeldp.deployment.kubernetes import CLEAN_UP, END_ROUND, JOB_HAS_ENDED, LEARNER, READER, result_path
+from p2p_labeldp.deployment.kubernetes import (
+    CLEAN_UP,
+    END_ROUND,
+    JOB_HAS_ENDED,
+    KEYS_FILE,
+    LEARNER,
+    READER,
+    result_path,
+)
+from p2p_labeldp.deployment.operator_commands import FETCH_VARIABLE, NEW_ROUND_VARIABLE, escaped
 
 _START_MINUTES = 30  # for Kubernetes to pull the image and start all pods
 
@@ -26,7 +40,7 @@ def with_compose(directory: str, *, table: str | None, builds: bool = False) -> 
         # Without the dot, a second copy would go into a subdirectory of the first.
         NextCommand("fetch the result", [*program, "cp", f"{compose.LEARNER}:{compose.RESULT}/.", result]),
         *_with_result(result, table),
-        NextCommand(_cleaning_up("volumes"), [*program, "down"]),
+        NextCommand("remove all but the volumes, which keep the labels from being released again", [*program, "down"]),
     ]
 
 
@@ -42,10 +56,11 @@ def with_kubernetes(
 
     The command that waits allows for a round of ``longest_seconds``. ``images`` maps each image that the files name
     to the one of ours that it stands for. With it, the commands begin with building and pushing them. None of the
-    commands deletes a claim, because creating the files again would then release every label again. With the
-    deployment's ``tag``, none can show another one's result, which is in the learner's log too.
+    commands deletes a claim, because creating the files again would then release every label again. The last
+    deletes the peers' keys, so that this cannot happen later. With the deployment's ``tag``, none can show another
+    one's result, which is in the learner's log too.
     """
-    peers, learner, reader = (["-f", _file(directory, f"{name}.yaml")] for name in ("peers", "learner", "result"))
+    keys = _file(directory, KEYS_FILE)
     result = _result_of(directory)
     timeout = f"--timeout={_START_MINUTES + math.ceil(longest_seconds / 60)}m"
     selector = ["-l", f"app={LEARNER},round=p2p-{tag}"]
@@ -54,18 +69,73 @@ def with_kubernetes(
     running = partial(NextCommand, "run the round")
     following = partial(NextCommand, "follow its log (again if the learner had not started)")
     waiting = partial(NextCommand, "wait for its end")
-    fetching = partial(NextCommand, "fetch the result")
     return [
         *_publishing(directory, images or {}),
-        running(["kubectl", "create", *peers, *learner]),
+        running(["kubectl", "create", "-f", keys, "-f", _file(directory, "learner.yaml")]),
         following(["kubectl", "logs", "-f", *log, "--ignore-errors"]),
         waiting(["kubectl", "wait", timeout, f"--for={JOB_HAS_ENDED}", *job]),
-        fetching(["kubectl", "create", *reader]),
-        fetching(["kubectl", "wait", "--timeout=5m", "--for=condition=Ready", f"pod/{READER}"]),
-        fetching(["kubectl", "cp", f"{READER}:{result_path(tag)}", result]),
+        *_fetching_from_kubernetes(directory, tag),
         *_with_result(result, table),
-        NextCommand(_cleaning_up("claims"), ["kubectl", *CLEAN_UP]),
+        NextCommand("remove all but the claims", ["kubectl", *CLEAN_UP]),
+        NextCommand(
+            "delete the keys, which would release the labels again without those claims",
+            ["del" if sys.platform == "win32" else "rm", keys],
+        ),
     ]
+
+
+def _fetching_from_kubernetes(directory: str, tag: str | None) -> list[NextCommand]:
+    fetching = partial(NextCommand, "fetch the result")
+    return [
+        fetching(["kubectl", "create", "-f", _file(directory, "result.yaml")]),
+        fetching(["kubectl", "wait", "--timeout=5m", "--for=condition=Ready", f"pod/{READER}"]),
+        fetching(["kubectl", "cp", f"{READER}:{result_path(tag)}", _result_of(directory)]),
+    ]
+
+
+def for_compose_containers(directory: str, typed: Sequence[str]) -> dict[str, str]:
+    """Returns the variables of ``operator_commands`` for a Compose file. ``typed`` are the words that write it."""
+    result = escaped(quoted([_result_of(directory)]))
+    next_directory = _next_directory(directory)
+    new_round = [_deploying_again(typed, "compose", next_directory), compose_up(next_directory)]
+    return {
+        FETCH_VARIABLE: f"{compose.PROGRAM} cp {compose.LEARNER}:{compose.RESULT}/. {result}",
+        NEW_ROUND_VARIABLE: escaped("\n".join(new_round)),
+    }
+
+
+def for_kubernetes_learner(directory: str, typed: Sequence[str], *, tag: str) -> dict[str, str]:
+    """Like ``for_compose_containers``. The commands that start a new round have its tag, so ``deploy`` prints them."""
+    fetch = [command.line for command in _fetching_from_kubernetes(directory, tag)]
+    new_round = [command_line(["kubectl", *CLEAN_UP]), _deploying_again(typed, "k8s", _next_directory(directory))]
+    return {FETCH_VARIABLE: escaped("\n".join(fetch)), NEW_ROUND_VARIABLE: escaped("\n".join(new_round))}
+
+
+def compose_up(directory: str) -> str:
+    """Returns the line that runs the Compose file in a directory."""
+    return command_line([*_compose_program(directory), "up"])
+
+
+def _deploying_again(typed: Sequence[str], platform: str, directory: str) -> str:
+    """Returns the ``typed`` command with another ``--out``. A program that called it directly has typed nothing."""
+    kept = []
+    words = iter(typed or ["deploy", platform, "..."])
+    for word in words:
+        if word in ("--out", "-o"):
+            next(words)
+        elif not word.startswith(("--out=", "-o")):
+            kept.append(word)
+    return command_line([*kept, "--out", as_argument(directory)])
+
+
+def _next_directory(directory: str) -> str:
+    """Returns a free name for the deployment after this one: ``round-2`` after ``round``, and then ``round-3``."""
+    path = Path(directory)
+    if path.name in ("", ".."):  # such as the working directory, which may have to stay empty
+        path = path.resolve()
+    stem = re.sub(r"-\d$", "", str(path))
+    names = (f"{stem}-{number}" for number in itertools.count(2))
+    return next(name for name in names if name != str(path) and not os.path.lexists(name))
 
 
 def ending(directory: str, *, kubernetes: bool) -> NextCommand:
@@ -78,10 +148,6 @@ def ending(directory: str, *, kubernetes: bool) -> NextCommand:
 
 def _compose_program(directory: str) -> list[str]:
     return ["docker", "compose", "-f", _file(directory, "compose.yaml")]
-
-
-def _cleaning_up(storage: str) -> str:
-    return f"remove all but the {storage}, which keep the labels from being released again"
 
 
 def _publishing(directory: str, images: Mapping[str, str]) -> list[NextCommand]:

@@ -12,6 +12,7 @@ from p2p_labeldp.cli.options import size_sweep
 from p2p_labeldp.reports.terminal import layout
 
 _PROGRAM = "p2p-labeldp"
+_OTHER_PROGRAMS = ("docker", "kubectl", "rm", "del")
 _MOST_PEERS = 2000  # of a suggested deployment, which runs on one computer
 
 
@@ -119,7 +120,7 @@ def command_line(words: Sequence[str]) -> str:
     """Returns the line to paste. Unless the words begin with another program, it starts ours."""
     from p2p_labeldp.data.user_tables.findings import quoted
 
-    line = quoted(words if words and words[0] in ("docker", "kubectl") else [*_program(), *words])
+    line = quoted(words if words and words[0] in _OTHER_PROGRAMS else [*_program(), *words])
     # PowerShell takes a line that begins with quotes for a text, unless its operator & comes first.
     return f"& {line}" if sys.platform == "win32" and line.startswith('"') else line
 

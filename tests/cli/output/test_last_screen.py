@@ -7,7 +7,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from p2p_labeldp.cli.output import last_screen
+from p2p_labeldp.cli.output import deployment_steps, last_screen
 from p2p_labeldp.optional.updates import saved_run, updates_table
 from p2p_labeldp.reports.terminal import layout, result_table
 from p2p_labeldp.results import result
@@ -42,6 +42,19 @@ def test_the_last_rows_have_every_sentence_and_whole_rows_of_the_table(monkeypat
                 assert re.search("[a-z] +" + " +".join(map(re.escape, cells)), screen)
         elif isinstance(part, str | layout.Marked) and part != result_table.ADVICE:
             assert str(part) in " ".join(screen.split())
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("kind", ["resampling", "masked sum", "updates"])
+def test_a_deployment_ends_with_its_commands_below_the_whole_answer(monkeypatch, capsys, kind):
+    variables = deployment_steps.for_compose_containers("round", ["deploy", "compose", "breast-cancer"])
+    for name, value in (variables | {"P2P_LABELDP_CONTAINER": "1", "COLUMNS": "66"}).items():
+        monkeypatch.setenv(name, value)
+    sections = sections_of(kind)
+    last_screen.show(sections(), sections(verbose=True), "/state/result")
+    rows = capsys.readouterr().out.splitlines()
+    assert rows[-1].endswith(" up")
+    assert str(sections()[0].parts[0]) in " ".join(" ".join(rows[-28:]).split())
 
 
 def test_details_that_are_not_saved_come_before_the_answer(capsys):

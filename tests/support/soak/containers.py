@@ -1,5 +1,4 @@
-"""Rounds in containers, for ``make soak-containers``: real images and a real network, with containers that are killed,
-paused or disconnected.
+"""Runs rounds in real containers that are killed, paused or disconnected, for ``make soak-containers``.
 
     PYTHONPATH=tests python -m support.soak.containers [CASE ...] [--table FILE --label COLUMN]
 

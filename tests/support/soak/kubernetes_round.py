@@ -29,7 +29,7 @@ from support.soak.local_cluster import NODES, Cluster, Pod, run
 WATCH_SECONDS = 0.25  # between two looks at the nodes; a container needs longer than that to start
 STEPS = (
     *("start the round", "follow its log", "wait for its end", "mount the result", "wait for that pod"),
-    *("fetch the result", "check it", "use it", "clean up"),
+    *("fetch the result", "check it", "use it", "clean up", "delete the keys"),
 )
 """The commands that ``deploy k8s`` prints after those for the images."""
 
@@ -86,11 +86,13 @@ class Round:
             words = self._printed[purpose]
             if words[0] == "kubectl":
                 self.kubectl(*words[1:])
+            elif words[0] == "rm":
+                run(*words, cwd=self.folder)
             else:
                 self._ours(*words[-3 if "predict" in words else -2 :])
 
     def clean_up(self) -> None:
-        """Runs the printed command that must delete all but the claims, and then deletes those too."""
+        """Runs the printed commands that must delete all but the claims, and then deletes those too."""
         if self._is_cleaned_up:
             return
         self._is_cleaned_up = True
@@ -98,6 +100,7 @@ class Round:
         self.follow("clean up")
         assert not self.get("jobs,secrets,services,configmaps", "-l", "part-of")["items"], "the clean-up left objects"
         assert len(self.get("persistentvolumeclaims")["items"]) == claims, "the clean-up deleted a claim"
+        self.follow("delete the keys")
         self.kubectl("delete", "pvc", "-l", "part-of=p2p-round")
         assert not self.get("jobs,persistentvolumeclaims,secrets,services")["items"], "objects are left"
 

@@ -116,17 +116,34 @@ def is_ended(case: str, table: Path | None, label: str) -> str:
 
 
 def is_refused(case: str, table: Path | None, label: str) -> str:
-    """Deletes the volume of one shard, and then all volumes. Each time, ``up`` must fail without starting a party."""
-    with in_the_exchange(case, table, label) as (deployment, _):
+    """Deletes one shard's volume, then all volumes, and then the markers too. Each time, ``up`` must start no party.
+
+    After the first loss, the commands that the check prints must finish the round and fetch its result.
+    """
+    with in_the_exchange(case, table, label) as (deployment, scratch):
         shard = deployment.container(deployment.services[0])
         volume = docker("inspect", "--format", "{{range .Mounts}}{{.Name}}{{end}}", shard)
         deployment.compose("down")
         docker("volume", "rm", volume)
-        for lost in ("the volume of peers-0 is gone", "volumes are gone"):
-            with pytest.raises(RuntimeError, match="check"):
-                deployment.compose("up", "--detach")
-            assert lost in deployment.log("check")
-            parties = map(deployment.container, (LEARNER, *deployment.services))
-            assert set(docker("inspect", "--format", "{{.State.Status}}", *parties).split()) == {"created"}
-            deployment.compose("down", "--volumes")
-        return "no party started, neither without one volume nor without all"
+        advice = _refusal(deployment)
+        assert "the volume of peers-0 is gone" in advice
+        fetch, go_on, _ = map(shlex.split, re.findall(r"^  docker compose (.*)$", advice, re.MULTILINE))
+        deployment.compose(*go_on[2:])  # without its file, because the soak has a project of its own
+        subprocess.run([*deployment.program, *fetch], capture_output=True, check=True)
+        reports = json.loads(Path(fetch[-1], "result.json").read_text())["outcomes"]["reported"]
+        deployment.compose("down", "--volumes")
+        assert "volumes are gone" in _refusal(deployment)
+        deployment.compose("down", "--volumes")
+        for marker in scratch.glob("round/secrets/*.used"):
+            marker.unlink()
+        assert "volumes are new" in _refusal(deployment)
+        return f"{reports} of {deployment.peers} reported without the lost shard; no party started with a new volume"
+
+
+def _refusal(deployment: Deployment) -> str:
+    """Runs ``up``, which must fail without starting a party, and returns what the check has printed."""
+    with pytest.raises(RuntimeError, match="check"):
+        deployment.compose("up", "--detach")
+    parties = map(deployment.container, (LEARNER, *deployment.services))
+    assert set(docker("inspect", "--format", "{{.State.Status}}", *parties).split()) == {"created"}
+    return subprocess.run(["docker", "logs", deployment.container("check")], capture_output=True, text=True).stderr

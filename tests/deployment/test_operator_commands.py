@@ -1,0 +1,102 @@
+"""The commands that the containers of a deployment print work as they stand, without Docker as far as that goes."""
+
+import re
+import shlex
+from pathlib import Path
+from string import Template
+
+import pytest
+import yaml
+from support.commands.printed_output import next_commands, numbered_commands
+
+from p2p_labeldp.cli.app import main
+from p2p_labeldp.cli.output import after_round, last_screen
+from p2p_labeldp.reports.terminal.layout import TextSection
+from p2p_labeldp.results.peer_guarantee import CLOSED
+
+SETTINGS = "by-hand", "--peers", "3", "--shards=2", "--epsilon", "2", "--image", "ours"
+
+
+@pytest.fixture
+def as_learner(tmp_path, monkeypatch, capsys):
+    """Returns a function that deploys, takes on the learner's environment, and returns the printed steps."""
+    monkeypatch.chdir(tmp_path)
+
+    def deploy(platform, *out, folder):
+        assert main(["deploy", platform, *out, *SETTINGS]) == 0
+        for name, value in variables_in(Path(folder)).items():
+            monkeypatch.setenv(name, Template(value).substitute(COMPOSE_PROJECT_NAME="project"))  # as Compose does
+        return numbered_commands(capsys.readouterr().out)
+
+    return deploy
+
+
+def variables_in(folder):
+    if (folder / "compose.yaml").exists():
+        return yaml.safe_load((folder / "compose.yaml").read_text())["services"]["learner"]["environment"]
+    *_, job = yaml.safe_load_all((folder / "learner.yaml").read_text())
+    return {one["name"]: one["value"] for one in job["spec"]["template"]["spec"]["containers"][0]["env"]}
+
+
+def at_the_end(capsys):
+    answer = [TextSection("Privacy", [CLOSED])]
+    last_screen.show(answer, answer, "/state/result")
+    return capsys.readouterr().out
+
+
+def at_a_second_start(_capsys):
+    lines = []
+    after_round.say_already_over("round", "/state/result", lines.append)
+    return "\n".join(lines)
+
+
+def commands_of(program, text):
+    return [shlex.split(line) for line in re.findall(rf"^ +({program} .*)$", text, re.MULTILINE)]
+
+
+@pytest.mark.parametrize("printed", [at_the_end, at_a_second_start])
+@pytest.mark.parametrize(
+    ("out", "folder", "following"),
+    [(["--out", "round"], "round", "round-2"), (["-o", "r-2"], "r-2", "r-3"), (["--out=my r"], "my r", "my r-2")],
+)
+def test_the_learner_of_compose_says_how_to_fetch_and_to_repeat(as_learner, capsys, printed, out, folder, following):
+    _, advised_fetch, *_ = as_learner("compose", *out, folder=folder)
+    text = printed(capsys)
+    assert "enrolment" not in text
+    fetch, up = commands_of("docker", text)
+    assert fetch == ["docker", "compose", "-p", "project", *advised_fetch[4:]]
+    (deploy,) = next_commands(text)
+    assert deploy == ["deploy", "compose", *SETTINGS, "--out", following]
+    assert main(deploy) == 0
+    assert up == numbered_commands(capsys.readouterr().out)[0]
+
+
+def test_a_dollar_sign_in_the_folder_stays_text(as_learner, capsys):
+    as_learner("compose", "--out", "$HOME", folder="$HOME")
+    assert "HOME-result" in at_the_end(capsys)
+
+
+def test_a_second_start_in_kubernetes_repeats_the_steps_of_deploy(as_learner, capsys):
+    steps = as_learner("k8s", "--out", "round", folder="round")
+    text = at_a_second_start(capsys)
+    commands = commands_of("kubectl", text)
+    assert [words[1] for words in commands] == ["create", "wait", "cp", "delete"]
+    assert all(words in steps for words in commands)
+    assert next_commands(text) == [["deploy", "k8s", *SETTINGS, "--out", "round-2"]]
+
+
+def test_the_steps_for_kubernetes_end_with_deleting_every_key_of_a_peer(as_learner):
+    *_, (program, file) = as_learner("k8s", "--out", "round", folder="round")
+    assert program in ("rm", "del")
+    text = Path(file).read_text()
+    assert "every label is released a second time" in text.partition("apiVersion")[0]
+    keys = re.findall(r'"key":"(\w+)"', text)
+    assert len(keys) == 3
+    Path(file).unlink()
+    left = "".join(one.read_text(encoding="utf-8") for one in Path("round").glob("*.*"))
+    assert not any(key in left for key in keys)
+
+
+def test_outside_a_deployment_the_learner_names_its_option_and_the_enrolment_key(capsys):
+    assert at_a_second_start(capsys).endswith("a new round needs another --out")
+    assert "enrolment key" in at_the_end(capsys)
