@@ -46,7 +46,7 @@ def test_the_last_rows_have_every_sentence_and_whole_rows_of_the_table(monkeypat
 
 @pytest.mark.medium
 @pytest.mark.parametrize("kind", ["resampling", "masked sum", "updates"])
-def test_a_deployment_ends_with_its_commands_below_the_whole_answer(monkeypatch, capsys, kind):
+def test_a_deployment_ends_with_its_commands_and_the_guarantee(monkeypatch, capsys, kind):
     variables = deployment_steps.for_compose_containers("round", ["deploy", "compose", "breast-cancer"])
     for name, value in (variables | {"P2P_LABELDP_CONTAINER": "1", "COLUMNS": "66"}).items():
         monkeypatch.setenv(name, value)
@@ -54,7 +54,7 @@ def test_a_deployment_ends_with_its_commands_below_the_whole_answer(monkeypatch,
     last_screen.show(sections(), sections(verbose=True), "/state/result")
     rows = capsys.readouterr().out.splitlines()
     assert rows[-1].endswith(" up")
-    assert str(sections()[0].parts[0]) in " ".join(" ".join(rows[-28:]).split())
+    assert re.search("protected against .* epsilon +delta", "\n".join(rows[-22:]))
 
 
 def test_details_that_are_not_saved_come_before_the_answer(capsys):
