@@ -44,7 +44,7 @@ class Code:
     Args:
         given: ``module:object``, ``file.py:object``, or the class, function or object itself.
         name: Name of the class, function or object.
-        text: ModuleSource code; empty if Python does not have it.
+        text: Source code; empty if Python does not have it.
         sources: The user's files that ``given`` names or that these import; empty for an installed module or an object.
         data: Digest of the files that the ``sources`` name, such as a table of rates; empty if there are none.
         must_be_current: Whether a class or object is refused if its file has been edited since the import.
