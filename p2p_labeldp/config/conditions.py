@@ -19,8 +19,8 @@ class Conditions(Section, frozen=True, kw_only=True):
 
     leaving: Annotated[float, Real(at_least=0, below=1, unit="probability")] = 0.0
     """Probability that a peer leaves the round for good. The peer leaves at the worst moment for the others, just after
-    it has accepted the list of its cluster's members. In the command ``measure``, exactly this fraction of each cluster
-    leaves."""
+    it has accepted the list of its cluster's members. In the audit of ``measure``, exactly this fraction of each
+    cluster leaves."""
 
     outage_share: Annotated[float, Real(at_least=0, below=1, unit="share of the time")] = 0.0
     """Fraction of the time for which each peer is offline. During an outage the peer keeps running, but all messages
