@@ -307,7 +307,7 @@ def _divergences(pool: Pool, reports: int, known: int, total: int, epsilon: floa
 
 @lru_cache(maxsize=64)
 def _hypergeometric(members: int, drawn: int) -> Floats:
-    """Returns a table of hypergeometric probabilities for a sample of ``drawn`` out of ``members`` members.
+    """Returns a table of hypergeometric probabilities for a sample of ``drawn`` out of so many ``members``.
 
     Entry [k, j] is the probability that j = 0 .. drawn sampled members have label 1, if k members have it in total.
     """
