@@ -3,7 +3,7 @@
 - ``simulation``: the function ``simulate``, with ``groups`` for a user's own clusters; ``simulated``: its result
 - ``arguments``: checks of arguments, and errors that name them; ``chosen_data`` reads and names the data,
   ``common_arguments`` those that stand for keys, and ``python_defaults`` has the defaults that replace a file
-- ``seeds`` reads ``seed`` and ``random_state``
+- ``argument_hints``: the key that an unknown argument can mean; ``seeds`` reads ``seed`` and ``random_state``
 - ``array_warnings``: warns of features, groups and orders of rows that reveal labels; ``explained_groups`` finds out
   whether such groups reveal only what the public features do too
 - ``frames``: converts from and to pandas

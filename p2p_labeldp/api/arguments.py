@@ -12,15 +12,16 @@ from typing import Any, ParamSpec, TypeVar
 
 from p2p_labeldp import config
 from p2p_labeldp.common_settings import EPSILON, LOSS, PEERS, SETTINGS
-from p2p_labeldp.config import hints, protection, uses
+from p2p_labeldp.config import protection
+from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.fields import dotted, fields
 from p2p_labeldp.config.origins import KEYS
 from p2p_labeldp.config.resolved import Resolved
-from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, TransportError, check_integer, warn_caller
 from p2p_labeldp.user_io.plain_values import plain_arguments
 from p2p_labeldp.user_io.remedies import for_python
+from p2p_labeldp.user_io.unknown_arguments import Keys, KeysOfCall
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -53,7 +54,6 @@ MAX_AUDITED_SIZE = 20_000
 """Largest cluster size of an audit. Its time and memory grow with the square of the size."""
 MAX_TRIALS = 10**8
 """Largest number of trials of an audit."""
-_COMMANDS = {"simulate": "run", "sweep": "run", "open_round": "learner"}  # any other has the name of its command
 _MOST_NESTED = 2  # sections, as in exchange.deadlines.join
 _NUMBERS = ("int", "float", "int | None", "float | None")
 
@@ -78,20 +78,14 @@ def dotted_settings(settings: Mapping[str, Any] | None) -> dict[str, Any]:
         raise ConfigurationError(f"{reprlib.repr(settings)} given; use {{'data.peers': 200}}, say", field="settings")
     values: dict[str, Any] = {}
     for key, value in _flattened(settings or {}, ""):
-        if "." not in key or not all(key.split(".")) or "=" in key:
-            raise ConfigurationError(f"{reprlib.repr(key)} given; {_advice_for_key(key)}", field="settings")
+        if not all(key.split(".")) or "=" in key:
+            problem = f"{reprlib.repr(key)} given; a key needs its section and its name, as in 'data.peers'"
+            raise ConfigurationError(problem, field="settings")
         if key in values and values[key] != value:
             both = f"{reprlib.repr(values[key])} and {reprlib.repr(value)}"
             raise ConfigurationError(f"{both} given for {key}; give only one", field="settings")
         values[key] = value
     return values
-
-
-def _advice_for_key(word: str) -> str:
-    meant = hints.meaning("", word)
-    if meant is not None and meant not in KEYS:
-        return for_python(hints.advice_for(meant))
-    return f"a key needs its section and its name, as in {meant or 'data.peers'!r}"
 
 
 def _flattened(section: Mapping[str, Any], path: str) -> Iterator[tuple[str, Any]]:
@@ -155,18 +149,23 @@ def own_errors(function: Callable[P, T]) -> Callable[P, T]:
             exc.args = tuple(map(for_python, exc.args))
             raise
 
-    return plain_arguments(checked, _keys_with_effect(function.__name__))
+    return plain_arguments(checked, _keys_of(function))
 
 
 def knows_keys(function: Callable[P, T]) -> Callable[P, T]:
     """Like ``plain_arguments``, for a function with ``settings`` that does not need ``own_errors``."""
-    return plain_arguments(function, _keys_with_effect(function.__name__))
+    return plain_arguments(function, _keys_of(function))
 
 
-def _keys_with_effect(function: str) -> list[str]:
-    command = _COMMANDS.get(function, function)
-    own_uses = uses.of(command) | uses.of(command, pipeline="updates")
-    return [key for key in KEYS if SCOPES[key].uses & own_uses]
+def _keys_of(function: Callable[..., Any]) -> KeysOfCall | None:
+    """Returns what finds the keys of a call for a hint; None if the function has no configuration."""
+
+    def of_call(arguments: Mapping[str, Any]) -> Keys:
+        from p2p_labeldp.api import argument_hints  # only after a mistake
+
+        return argument_hints.keys_of(function, arguments)
+
+    return of_call if f"{function.__name__}()" in ENTRY_POINTS else None
 
 
 def _as_called(field: str, kwargs: Mapping[str, Any]) -> str:

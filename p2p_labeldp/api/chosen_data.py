@@ -73,7 +73,13 @@ class DataArguments:
         return {key: value for key, value in values.items() if key not in other_data}
 
     def resolved(
-        self, changes: list[Change], function: str, *, classes: Sequence[Any] | None = None, seed: int | None = None
+        self,
+        changes: list[Change],
+        function: str,
+        *,
+        classes: Sequence[Any] | None = None,
+        seed: int | None = None,
+        engine: str | None = None,
     ) -> Resolved:
         """Returns the settings of a call of ``function``, which is a name in ``ENTRY_POINTS``."""
         if self.table_file is not None:
@@ -89,7 +95,7 @@ class DataArguments:
             changes = [*changes, Change.of("data.classes", _names(classes), "classes")]
         elif self.X is None:
             warn_of_unused("on a built-in data set, which has its own classes; leave it out", classes=classes)
-        return resolve(source, changes, ENTRY_POINTS[function], seed=seed)
+        return resolve(source, changes, ENTRY_POINTS[function].on(engine), seed=seed)
 
     def table(self, resolved: Resolved, classes: Sequence[Any] | None = None) -> UserTable | None:
         """Returns the table of the caller's rows. A table in a file is not read here."""

@@ -17,6 +17,7 @@ from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.origins import KEYS
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
+from p2p_labeldp.config.scopes import is_run_by_peers
 from p2p_labeldp.config.sections import ModelName
 from p2p_labeldp.config.sources import WITHOUT_DATA
 from p2p_labeldp.config.uses import Use
@@ -74,8 +75,7 @@ def engine_for(resolved: Resolved, engine: str) -> str:
     config = resolved.config
     if is_given(engine):
         return engine
-    is_run_by_peers = config.resamples or config.mechanism.kind == "masked_counts"
-    if is_run_by_peers and (saved := repeats.engine_of(resolved)):
+    if is_run_by_peers(config) and (saved := repeats.engine_of(resolved)):
         return saved
     refused = unused_keys.refused_keys(config, Use(resolved.entry.command, engine=engine))
     has_loss = any(change.name in LOSS.names for change in resolved.changes)  # also 0, so that a sweep has one engine
@@ -87,6 +87,6 @@ def _refuse_estimator(model: object) -> None:
     if hasattr(model, "fit"):
         raise ConfigurationError(
             f"an estimator given; it must be one of {', '.join(get_args(ModelName))}; to train your own model,"
-            f" use LabelDPClassifier as {OWN_MODEL_RECIPE} shows",
+            f" use LabelDPClassifier(estimator), which has fit and predict, as {OWN_MODEL_RECIPE} shows",
             field="model",
         )

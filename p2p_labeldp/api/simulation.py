@@ -178,7 +178,7 @@ def simulate(
     # Build the configuration from the data and the arguments.
     unused = [change for change in changes if groups is not None and change.key in _CLUSTER_KEYS]
     changes = [change for change in changes if change not in unused]
-    resolved = source.resolved(changes, "simulate()", classes=classes, seed=run_seed)
+    resolved = source.resolved(changes, "simulate()", classes=classes, seed=run_seed, engine=engine)
     table = source.table(resolved, classes)
     group_names: list[Any] = []
     if groups is not None:

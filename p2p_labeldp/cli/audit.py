@@ -167,7 +167,8 @@ def _settings(
 ) -> tuple[str, dict[str, float], Literal["curious", "malicious"] | None]:
     """Returns the clock, the conditions and the adversary that the options name. An audit reads no other key."""
     table.named(engine)
-    resolved = resolve(sources.WITHOUT_DATA, [*map(parsed, overrides), *common.changes()], ENTRY_POINTS["audit"])
+    changes = [*map(parsed, overrides), *common.changes()]
+    resolved = resolve(sources.WITHOUT_DATA, changes, ENTRY_POINTS["audit"].on(engine))
     with renaming_field(resolved.names):
         warn_of_keys(resolved, Use("audit", engine=engine))
     chosen = resolved.config

@@ -9,13 +9,13 @@ from typing import Any
 import typer
 
 from p2p_labeldp.cli.options import data_source
-from p2p_labeldp.cli.output import new_file, progress
+from p2p_labeldp.cli.output import new_file, next_commands, progress
 from p2p_labeldp.cli.usage.look import LookOptions
 from p2p_labeldp.config import Clusters, Data
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.data.user_tables import Finding, Look, UnsettledTable, UserTable, ready_command
+from p2p_labeldp.data.user_tables import Choices, Finding, Look, UnsettledTable, UserTable, ready_command
 from p2p_labeldp.data.user_tables.choices import column_choices
-from p2p_labeldp.data.user_tables.findings import merged, quoted, saved_notes, short
+from p2p_labeldp.data.user_tables.findings import merged, saved_notes, short
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.reports.terminal import layout
 
@@ -53,11 +53,19 @@ def _examine(options: LookOptions) -> tuple[Look, str | None]:
     assert ready is not None  # no question is open
     settings, notes = _for_cluster_size(ready)
     found = dataclasses.replace(found, findings=(*found.findings, *notes))
-    return found, ready_command.ready_command(options.file, label, answered, settings=settings)
+    return found, _command(options, label, answered, settings=settings)
+
+
+def _command(options: LookOptions, label: str, choices: Choices, *, settings: Sequence[str] = ()) -> str:
+    file, public = options.file, options.public_table
+    has_suffix = file.lower().endswith(data_source.TABLES)
+    return ready_command.ready_command(
+        file, label, choices, public=public, settings=settings, is_named_as_table=has_suffix
+    )
 
 
 def _write_page(options: LookOptions, page: str, found: Look, continued: str | None) -> None:
-    step = next_step(options.file, found, continued)
+    step = next_step(options.file, found, continued, options.table.choices())
     corrects_labels = found.label in column_choices(options.table.choices().read, found.rows)
     if corrects_labels or any(finding.reads_labels and finding.answer for finding in found.findings):
         step = "The command to continue is on the screen only, because it depends on single labels.", ""
@@ -68,7 +76,8 @@ def _show(options: LookOptions, found: Look, continued: str | None, *first: layo
     if options.as_json:
         typer.echo(json.dumps(plain(options.file, found, continued), ensure_ascii=False))
     else:
-        layout.show([*first, *sections(options.file, found, continued, verbose=options.verbose)])
+        choices = options.table.choices()
+        layout.show([*first, *sections(options.file, found, continued, choices=choices, verbose=options.verbose)])
 
 
 def _compare_with_public_table(options: LookOptions, public: str) -> None:
@@ -86,7 +95,7 @@ def _compare_with_public_table(options: LookOptions, public: str) -> None:
                 found = table_comparison.look(file, public, label=label, choices=choices)
         except UnsettledTable as exc:
             raise table_notes.unsettled(exc) from exc
-    continued = None if found.questions else ready_command.ready_command(file, label, choices, public=public)
+    continued = None if found.questions else _command(options, label, choices)
     origin = layout.TextSection("Public", [f"Types, ranges and categories are taken from {public}."])
     _show(options, found, continued, origin)
 
@@ -119,7 +128,9 @@ def plain(file: str, found: Look, continued: str | None) -> dict[str, Any]:
     }
 
 
-def sections(file: str, found: Look, continued: str | None, *, verbose: bool = False) -> list[layout.TextSection]:
+def sections(
+    file: str, found: Look, continued: str | None, *, choices: Choices | None = None, verbose: bool = False
+) -> list[layout.TextSection]:
     """Returns the answer for the terminal: columns, remarks, open questions and the next step."""
     most = None if verbose else MOST
     shown = [(short(column.name, 30), str(column)) for column in found.columns[:most]]
@@ -131,13 +142,15 @@ def sections(file: str, found: Look, continued: str | None, *, verbose: bool = F
         table.append(f"and {len(found.columns) - len(shown)} more columns; --verbose shows all")
     known = [finding for finding in found.findings if not finding.open]
     questions = _listed(found.questions, most)
-    sentence, next_command = next_step(file, found, continued)
+    sentence, next_command = next_step(file, found, continued, choices)
     return [
         layout.TextSection("Table", table),
         # The table above has the number of gaps in each column.
         layout.TextSection("To know", _listed(known if verbose else merged(known, ["gaps"]), most)),
         layout.TextSection("Settle", ["These questions need an answer before a run:", *questions] if questions else []),
-        layout.TextSection("Next", [sentence, layout.Commands([next_command] if next_command else [])]),
+        layout.TextSection(
+            "Next", [sentence, layout.Commands([next_commands.as_started(next_command)] if next_command else [])]
+        ),
     ]
 
 
@@ -148,7 +161,7 @@ def _listed(findings: Sequence[Finding], most: int | None) -> list[layout.Part]:
     return [layout.Bullets(texts)] if texts else []
 
 
-def next_step(file: str, found: Look, continued: str | None) -> tuple[str, str]:
+def next_step(file: str, found: Look, continued: str | None, choices: Choices | None = None) -> tuple[str, str]:
     """Returns a sentence that tells the user what to do next, and the command for it (empty if there is none)."""
     if continued is not None:
         answers = any(finding.answer for finding in found.findings)
@@ -163,7 +176,7 @@ def next_step(file: str, found: Look, continued: str | None) -> tuple[str, str]:
     named = f" It can be one of {listed}." if possible else ""
     return (
         f"Which column is to be protected?{named} Name it and look again:",
-        quoted(["p2p-labeldp", "look", file, "--label", label]),
+        ready_command.looking_again(file, label, choices or Choices()),
     )
 
 

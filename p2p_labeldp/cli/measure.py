@@ -237,11 +237,14 @@ def _plan_words(settings: MeasureSettings, row: Row) -> list[str]:
     if not settings.resamples:
         return []
     words = ["plan", "--cluster-size", str(row.cluster_size), "--epsilon", _epsilon_to_plan(settings, row)]
-    words += ["--adversary", "malicious"]
+    adversary = settings.config.exchange.adversary or "malicious"
+    words += ["--adversary", adversary]
     words += ["--classes", str(row.classes)] if row.classes > 2 else []
-    if leaving := settings.config.conditions.leaving:
+    if settings.keeps_tolerated_loss:
+        words += ["--tolerated-loss", str(settings.config.mechanism.tolerated_loss)]
+    elif leaving := settings.config.conditions.leaving:
         try:
-            remaining_pool.tolerated_loss_for(row.cluster_size, leaving, majority=True)
+            remaining_pool.tolerated_loss_for(row.cluster_size, leaving, majority=adversary == "malicious")
         except ConfigurationError:
             return []
         words += ["--leaving", str(leaving)]
@@ -271,5 +274,5 @@ def _run_words(options: MeasureOptions, settings: MeasureSettings, row: Row) -> 
 def _epsilon_to_plan(settings: MeasureSettings, row: Row) -> str:
     """Returns the user's target, or else the epsilon that the flip probability gave, if a round could promise that."""
     if (target := settings.config.mechanism.target_epsilon) is not None:
-        return f"{target:g}"
+        return f"{target:.15g}"
     return places_up(row.epsilon) if 0 < row.epsilon < math.inf else "1"

@@ -8,8 +8,8 @@ from collections.abc import Iterable
 from typing import Any, NamedTuple
 
 from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, SETTINGS
-from p2p_labeldp.config import hints, spellings
-from p2p_labeldp.config.fields import fields, walk
+from p2p_labeldp.config import spellings
+from p2p_labeldp.config.fields import walk
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.errors import ConfigurationError
 
@@ -20,6 +20,7 @@ EXCLUSIVE = {
     "data.csv": "data.name",
 }
 """Pairs of keys that exclude each other: an override of one removes the other."""
+OVERRIDE_FORM = "use section.key=value, as in data.peers=100"
 _RULES = {key: field.rule for key, field in walk(Config)}
 
 
@@ -53,16 +54,10 @@ class Change(NamedTuple):
 
 
 def parsed(override: str) -> Change:
-    """Reads an override, which has the form ``section.key=value``."""
+    """Reads an override, which has the form ``section.key=value``. The resolver refuses an unknown key."""
     name, equals, text = (part.strip() for part in override.partition("="))
-    if not equals or "." not in name or not all(name.split(".")):
-        meant = hints.meaning("", name) if equals and "." not in name else None
-        advice = "use section.key=value, as in data.peers=100"
-        if meant is not None:
-            advice = hints.advice_for(meant)
-        elif equals and "." not in name:
-            advice += "; " + hints.listing(name if name in fields(Config) else "")
-        raise ConfigurationError(f"{reprlib.repr(override)} given; " + advice, field="--set")
+    if not equals or not all(name.split(".")):
+        raise ConfigurationError(f"{reprlib.repr(override)} given; {OVERRIDE_FORM}", field="--set")
     return Change(name, spellings.value_of(text, _RULES.get(name)), text=override.strip())
 
 

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from p2p_labeldp.common_settings import EPSILON, PEERS, QUORUM
 from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
-from p2p_labeldp.config.uses import Pipeline
+from p2p_labeldp.config.uses import ENGINES, Pipeline
 from p2p_labeldp.user_io.remedies import Reader, for_python, plainly
 
 
@@ -32,6 +32,8 @@ class EntryPoint(NamedTuple):
         defaults: The defaults of its arguments that replace the values of a file, with a warning.
         needs_target: Whether it cannot use a flip probability, so that its default epsilon replaces even a saved one.
         keys_for_labels: The keys that its options or arguments set in a round of labels, by their usual keys.
+        engines: The engines that it takes by itself. A hint names the engine for a key that needs another one.
+        engine: The engine that the user has named in their place.
     """
 
     command: str
@@ -46,6 +48,12 @@ class EntryPoint(NamedTuple):
     defaults: Mapping[str, Any] = MappingProxyType({})
     needs_target: bool = False
     keys_for_labels: Mapping[str, str] = MappingProxyType({})
+    engines: tuple[str, ...] = ("population",)
+    engine: str | None = None
+
+    def on(self, engine: object) -> "EntryPoint":
+        """Returns the entry point with the user's engine. A wrong name is refused elsewhere."""
+        return self._replace(engine=str(engine) if engine in ENGINES else None)
 
     def key_of_option(self, key: str) -> str:
         """Returns the key that an option or argument sets here, if it usually sets ``key``."""
@@ -68,21 +76,23 @@ _RUN = EntryPoint(
     reader=str,
     stronger=("--epsilon", "--epsilons", "--clusters", "--mechanism", "--public-table"),
     weaker=("TABLE", "--csv", "--label", *_READING),
+    engines=("processes",),
 )
+_OF_SWEEPS = ("population", "virtual")
 _LEARNER = EntryPoint("learner", None, deployed=True, keys_for_labels={PEERS.key: QUORUM.key})
 ENTRY_POINTS = {
     "run": _RUN,
-    "sweep": _RUN._replace(releases=False),
+    "sweep": _RUN._replace(releases=False, engines=_OF_SWEEPS),
     "compare": _RUN._replace(command="compare", releases=False),
-    "measure": _RUN._replace(command="measure", releases=False),
-    "audit": _RUN._replace(command="audit", releases=False),
+    "measure": _RUN._replace(command="measure", releases=False, engines=("population",)),
+    "audit": _RUN._replace(command="audit", releases=False, engines=("population",)),
     "federate": _RUN._replace(command="federate", pipeline="updates"),
     "learner": _RUN._replace(command="learner", pipeline=None, deployed=True, keys_for_labels=_LEARNER.keys_for_labels),
     "deploy": _RUN._replace(command="deploy", pipeline=None, deployed=True, stronger=(*_RUN.stronger, "--peers")),
     "load()": EntryPoint("", releases=False, prepares_release=True, stronger=("classes",)),
     "run()": EntryPoint("run", reader=plainly),
     "simulate()": EntryPoint("run", defaults=PYTHON_DEFAULTS),
-    "sweep()": EntryPoint("run", releases=False),
+    "sweep()": EntryPoint("run", releases=False, engines=_OF_SWEEPS),
     "compare()": EntryPoint(
         "compare", releases=False, stronger=("classes",), defaults=PYTHON_DEFAULTS, needs_target=True
     ),

@@ -171,7 +171,7 @@ class Field:
         """Raises a one-line error about the field ``name`` if ``value`` is not allowed."""
         assert self.rule is not None
         if not (value is None and self.optional) and not self.rule.admits(value):
-            allowed = self.with_unit(self.rule.text()) + (", or none" if self.optional else "")
+            allowed = self.with_unit(self.rule.text())
             raise ConfigurationError(f"{reprlib.repr(value)} given; it must be {allowed}", field=name)
 
 

@@ -25,6 +25,7 @@ MAX_RUNS = 100_000
 _KEY_OF = {name: setting.key for setting in SETTINGS for name in setting.names}
 _NOT_VARIED = {
     "seed": with_options("every point gets the same seeds; choose their number with {}", "--trials"),
+    "trials": with_options("every point has the same number of runs; choose it with {}", "--trials"),
     "engine": with_options("one engine runs all points; choose it with {}", "--engine"),
     "output.reports": "a sweep saves no reports; leave it out",
     **{f"data.{name}": "its value is a list; run one sweep for each list" for name in ("classes", *REPEATED)},
@@ -32,15 +33,11 @@ _NOT_VARIED = {
 
 
 def key_of(name: str) -> str:
-    """Returns the key of a varied setting, whose name is a common setting or the key itself."""
+    """Returns the key of a varied setting, whose name is a common setting or a key. The resolver refuses any other."""
     key = _KEY_OF.get(name.replace("-", "_"), name)
-    if key in _NOT_VARIED:
-        raise ConfigurationError(f"{name} given, but " + _NOT_VARIED[key], field="--vary")
-    if key not in KEYS:
-        section, _, word = name.rpartition(".")
-        meant = hints.meaning(section, word) or f"{name}.kind"
-        advice = f"did you mean {meant}?" if meant in KEYS else "name one such as loss, epsilon or conditions.delay"
-        raise ConfigurationError(f"{reprlib.repr(name)} is not a setting; {advice}", field="--vary")
+    meant = [word for meaning in hints.meanings_of("", key) for word in (*meaning.keys, meaning.name)]
+    if reason := _NOT_VARIED.get(key if key in KEYS or not meant else meant[0]):
+        raise ConfigurationError(f"{name} given, but " + reason, field="--vary")
     return key
 
 

@@ -4,21 +4,64 @@ The most similar spelling often misleads. The only key named ``epsilon`` is a pe
 ``path`` belongs to the topology. So the meaning of a word comes first, then a key of that name in another section, and
 only then a similar spelling. If nothing is close, the hint lists the keys instead of guessing.
 
-A configuration is read without knowing the command. So a hint names the options of ``run``, and says where another
-command needs another key.
+A ``Judge`` says which of these keys the command accepts with the user's other settings. Only those are offered.
 """
 
 import difflib
-import re
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple, Protocol
 
 from p2p_labeldp import common_settings
 from p2p_labeldp.config.conditions import Conditions
+from p2p_labeldp.config.entry_points import ENTRY_POINTS, EntryPoint
 from p2p_labeldp.config.fields import dotted, fields, walk
 from p2p_labeldp.config.sections import Config
-from p2p_labeldp.user_io.remedies import Wording, remedy
-from p2p_labeldp.user_io.unknown_arguments import KEY_OF, MEANINGS, meaning_of
+from p2p_labeldp.user_io import meanings
+from p2p_labeldp.user_io.meanings import BY_NAME, Meaning, Offer
+from p2p_labeldp.user_io.remedies import Wording, joined, remedy
+
+
+class Fit(NamedTuple):
+    """Whether a key can be used, and what else must change for it.
+
+    Args:
+        obstacle: The end of a sentence that says why it cannot be used; empty if it can.
+        engine: The option that chooses the engine which it needs.
+        companion: An override that must come with it.
+        replaced: The user's option, argument or key that must go.
+    """
+
+    obstacle: str = ""
+    engine: str = ""
+    companion: str = ""
+    replaced: str = ""
+
+
+class Judge(Protocol):
+    """Knows the command and its other settings. ``hint_checks.Call`` is one."""
+
+    @property
+    def entry(self) -> EntryPoint:
+        """The command or function."""
+
+    def has(self, key: str) -> bool:
+        """Returns whether the command reads the key with any settings."""
+
+    def fit(self, key: str, *, is_varied: bool = False) -> Fit:
+        """Says whether the key is accepted with these settings, and has an effect."""
+
+
+class AnyKey:
+    """The judge for a file that is read before the command is known."""
+
+    entry = ENTRY_POINTS["load()"]
+
+    def has(self, key: str) -> bool:
+        return key in _KEYS
+
+    def fit(self, key: str, *, is_varied: bool = False) -> Fit:
+        return Fit()
+
 
 _FIELDS = dict(walk(Config))
 _KEYS = [name for name, field in _FIELDS.items() if field.section is None]
@@ -26,93 +69,133 @@ _SAME_SECTION_LIKENESS = 0.72  # as of "joining" and "join"
 _LIKENESS = 0.8
 _VAGUE_NAMES = ("kind", "name", "method", "k", "p", "f")
 """Words whose meaning depends on their section, so that another section's key of this name is not what is meant."""
+_TEXTS = {key: meaning.text for meaning in meanings.MEANINGS for key in meaning.keys}
+_NO_KEYS = ("seed", "out", "engine")
+_OPTIONS = {setting.key: setting.option for setting in common_settings.SETTINGS} | {"mechanism.kind": "--mechanism"}
 
 
-def _each(names: str, meaning: str) -> dict[str, str]:
-    return dict.fromkeys(names.split(), meaning)
+def _of_key(key: str) -> Meaning:
+    return Meaning(key.rpartition(".")[2], _TEXTS.get(key, ""), (key,))
 
 
-_MEANINGS = {
-    **KEY_OF,
-    **{name: f"--{name}" for name in ("seed", "out", "engine")},
-    **_each("data path", "data.csv"),
+def _each(words: str, key: str) -> dict[str, Meaning]:
+    return dict.fromkeys(words.split(), _of_key(key) if key in _KEYS else Meaning(key))
+
+
+_IN_ANY_SECTION = {
+    **_each("data path file filename csv table", "data.csv"),
     **_each("dataset data_set", "data.name"),
-    "max_epsilon": "policy.epsilon",
-    "learner": "learner.model",
+    **_each("engine", "engine"),
+    **_each("max_epsilon", "policy.epsilon"),
+    **_each("learner", "learner.model"),
+    **_each("exchange", "exchange.kind"),
 }
-"""The key or the option that a word means in any section. Its synonyms are in ``unknown_arguments``."""
-_MEANINGS_IN_SECTION = {
+"""The words that mean something else as a key than as an option or argument."""
+_IN_SECTION = {
     "data": _each("size count", "data.peers"),
     "clusters": _each("k n number", "clusters.count"),
     "mechanism": {
         **_each("name type", "mechanism.kind"),
-        **_each("path file", "--mechanism"),
+        **_each("path file", "mechanism"),
         **_each("p f", "mechanism.flip_probability"),
-        "loss": "mechanism.tolerated_loss",
-        "target": "mechanism.target_epsilon",
+        **_each("target", "mechanism.target_epsilon"),
     },
-    "topology": {**_each("name type", "topology.kind"), "file": "topology.path"},
+    "topology": {**_each("name type", "topology.kind"), **_each("file", "topology.path")},
     "learner": _each("name kind type", "learner.model"),
-    "output": _each("path file dir", "--out"),
+    "output": _each("path file dir", "out"),
     "updates": _each("epsilon noise noise_multiplier", "updates.central_epsilon"),
-    **dict.fromkeys(("network", Conditions.PATH), _each("dropout drop_out", "conditions.leaving")),
 }
 """Words that mean something else in one section."""
-_FAULTS = ("leaving", "tolerated_loss", "loss", "delay", "outage_share")
-"""The meanings that are faults of the network. Other simulators use their words within longer names."""
-_OPTIONS = {setting.key: setting.option for setting in common_settings.SETTINGS} | {"mechanism.kind": "--mechanism"}
-_OTHER_CASES = {
-    "data.csv": "For a built-in data set it is data.name",
-    "data.peers": f"The number that `learner` waits for is {common_settings.QUORUM.key}",
-    "mechanism.target_epsilon": "For private updates it is updates.central_epsilon",
-    "mechanism.tolerated_loss": "For lost messages it is conditions.message_loss",
-    "updates.central_epsilon": "For a round of labels it is mechanism.target_epsilon",
-    "mechanism.delta": "That is only for masked_feature_sums. In resampling, delta follows from clusters.size, and for"
-    " private updates it is updates.delta",
-}
 
 
-def unknown_key(section: str, key: str, value: Any, *, is_in_file: bool) -> str:
-    """Returns the advice for a ``key`` that a section does not have. The top level is the section with no name."""
-    meant = meaning(section, key, value)
-    if meant is None:
-        return listing(section)
-    remark = ""
-    if meant.startswith("updates.") and section != "updates":
-        remark = "That key is only for private updates"
-    if section == Conditions.PATH and meant.startswith(section):  # users guess the units too
-        remark = listing(section).capitalize()
-    return advice_for(meant, written_in=section if is_in_file else None, remark=remark)
+def meanings_of(section: str, name: str) -> list[Meaning]:
+    """Returns what a name in a section can mean, the usual meaning first. The top level has the empty name."""
+    word = name.lower().replace("-", "_").lstrip("_")
+    return _known(section, word) or _by_spelling(section, word) or meanings.meanings_within(word)
 
 
-def meaning(section: str, key: str, value: Any = None) -> str | None:
-    """Returns the dotted name or the option that is most likely meant; None if nothing is close."""
-    word = key.lower().replace("-", "_").lstrip("_")
+def of_key_named(name: str) -> list[Meaning]:
+    """Returns the meaning of each key that has this name, with or without its section."""
+    return [_of_key(key) for key in _KEYS if name in (key, key.replace(".", "_"), key.rpartition(".")[2])]
+
+
+def offer(meaning: Meaning, judge: Judge, spelt: Callable[[str], str] = str, *, is_varied: bool = False) -> Offer:
+    """Offers the first key of a meaning that the judge accepts, as ``spelt`` writes it, or says why there is none."""
+    if not meaning.keys:
+        return Offer()
+    usual = judge.entry.key_of_option(meaning.keys[0])
+    keys = sorted(meaning.keys, key=lambda key: (not judge.has(key), key != usual))
+    obstacles = []
+    for key in keys:
+        fit = judge.fit(key, is_varied=is_varied)
+        if not fit.obstacle:
+            return Offer(spelt(key), meaning.text, _needs(fit))
+        obstacles.append(f"{meaning.text.partition(',')[0] or key} " + fit.obstacle)
+    return Offer(text=obstacles[0])
+
+
+def _needs(fit: Fit) -> str:
+    companion = fit.companion and Wording(f"--set {fit.companion}", python=fit.companion)
+    added = joined(" and ", filter(None, (fit.engine, companion)))
+    return (added and " with " + added) + (fit.replaced and f" in place of {fit.replaced}")
+
+
+def advice(section: str, name: str, judge: Judge, *, is_in_file: bool = False, is_varied: bool = False) -> str:
+    """Returns what to write in place of a name that a section does not have; nothing if no meaning is close."""
+    meant = meanings_of(section, name)
+    if meant and not meant[0].keys:
+        return "" if is_varied else _about_option(meant[0].name, judge.entry)
+    offers = meanings.offers_for(meant, lambda meaning: offer(meaning, judge, is_varied=is_varied))
+    if not offers or not offers[0].words:
+        return meanings.sentence(offers, "use")
+    usual, *others = offers
+    home, _, last = usual.words.rpartition(".")
+    remarks = [
+        usual.text and f"It is {usual.text}",
+        usual.needs and "Use it" + usual.needs,
+        f"Write {last} under [{home}]" if is_in_file and home != section else "",
+        meanings.sentence(others, "Use"),
+        listing(section).capitalize() if section == home == Conditions.PATH and not usual.text else "",  # with units
+    ]
+    explanation = joined(". ", filter(None, remarks))
+    question = f"did you mean {usual.words}?" + (explanation and " " + explanation)
+    if usual.words not in _OPTIONS or is_varied or judge.entry.command not in ("run", ""):
+        return question
+    return question + remedy(f". `run` also has the option {_OPTIONS[usual.words]}")
+
+
+def _about_option(name: str, entry: EntryPoint) -> str:
+    """Returns the advice for a word that no key has, but an option of ``run``."""
+    if name == "seed" and entry.deployed:
+        return "a real round has no seed, because a seed would reveal every flip"
+    if name not in (*_NO_KEYS, "mechanism"):
+        return ""
+    of_run = f"`run` takes it as the option --{name}"
+    has_argument = name == "seed" or (name == "engine" and entry.command not in ("compare", "learner"))
+    return Wording(of_run, python=f"use the argument {name}" if has_argument and entry.command else of_run)
+
+
+def for_unknown_key(section: str, name: str, value: Any, judge: Judge, *, is_in_file: bool) -> str:
+    """Returns the advice for a key, or for a whole table of keys, that a section does not have."""
+    if not isinstance(value, Mapping):
+        return advice(section, name, judge, is_in_file=is_in_file) or listing(section)
+    if meant := _similar_section(name):
+        is_nested_by_mistake = is_in_file and section and "." not in meant
+        return f"did you mean {meant}?" + (f" It is a section of its own, [{meant}]" if is_nested_by_mistake else "")
+    words = [*(str(key) for key in value if key not in _VAGUE_NAMES), name]
+    of_words = (advice(section, word, judge, is_in_file=is_in_file) for word in words)
+    return next(filter(None, of_words), listing(section))
+
+
+def in_short(section: str, name: str, value: Any, judge: Judge) -> str:
+    """Returns the short form of that advice. An option is not spelt out, because a Python caller can read this too."""
     if isinstance(value, Mapping):
-        return _meant_section(section, word, value)
-    return _known(section, word) or _by_spelling(section, word)
-
-
-def advice_for(meant: str, *, written_in: str | None = None, remark: str = "") -> str:
-    """Returns the advice to use a key or an option. ``written_in`` is the section in which a file has the wrong key."""
-    if meant.startswith("--"):
-        argument = meant.removeprefix("--").replace("-", "_")
-        return Wording(f"`run` takes it as the option {meant}", python=f"use the argument {argument}")
-    question = f"did you mean {meant}?"
-    if meant not in _KEYS:
-        is_nested_by_mistake = bool(written_in) and "." not in meant
-        return f"{question} It is a section of its own, [{meant}]" if is_nested_by_mistake else question
-    section, _, name = meant.rpartition(".")
-    place = "" if written_in in (None, section) else f"Write {name} under [{section}]"
-    sentences = ". ".join(filter(None, (place, _OTHER_CASES.get(meant), remark)))
-    advice = f"{question} {sentences}".rstrip()
-    if meant not in _OPTIONS:
-        return advice
-    return advice + remedy(f"{'.' if sentences else ''} `run` also has the option {_OPTIONS[meant]}")
-
-
-def _names_in(section: str) -> list[str]:
-    return [name.rpartition(".")[2] for name in _FIELDS if name.rpartition(".")[0] == section]
+        return f" (use {meant})" if (meant := _similar_section(name)) else ""
+    usual = next(iter(meanings_of(section, name)), None)
+    if usual is None or not usual.keys:
+        return " (not a key, but an option)" if usual and usual.name in _NO_KEYS else ""
+    found = offer(usual, judge)
+    return " (use " + found.words + found.needs + ")" if found.words else ""
 
 
 def listing(section: str) -> str:
@@ -122,24 +205,33 @@ def listing(section: str) -> str:
     return "the keys are " + ", ".join(_FIELDS[dotted(section, name)].with_unit(name) for name in _names_in(section))
 
 
-def _meant_section(section: str, word: str, content: Mapping[str, Any]) -> str | None:
-    """Returns the section that is meant by an unknown one, or else what its name or its first known key means."""
-    sections = {name.rpartition(".")[2]: name for name, field in _FIELDS.items() if field.section is not None}
-    if similar := difflib.get_close_matches(word, sections, n=1, cutoff=_SAME_SECTION_LIKENESS):
-        return sections[similar[0]]
-    by_key = (meaning(section, str(key)) for key in content if key not in _VAGUE_NAMES)
-    return next(filter(None, by_key), None) or _MEANINGS.get(word) or _MEANINGS.get(meaning_of(word))
+def _names_in(section: str) -> list[str]:
+    return [name.rpartition(".")[2] for name in _FIELDS if name.rpartition(".")[0] == section]
 
 
-def _known(section: str, word: str) -> str | None:
+def _similar_section(name: str) -> str | None:
+    sections = {path.rpartition(".")[2]: path for path, field in _FIELDS.items() if field.section is not None}
+    similar = difflib.get_close_matches(name.lower(), sections, n=1, cutoff=_SAME_SECTION_LIKENESS)
+    return sections[similar[0]] if similar else None
+
+
+def _known(section: str, word: str) -> list[Meaning]:
     """Returns what a word means if it is spelt correctly."""
-    name = dotted(section, word)
-    if name in _KEYS:
-        return name
-    meant = _MEANINGS_IN_SECTION.get(section, {}).get(word) or _MEANINGS.get(word) or _by_name(section, word)
-    if meant or word in _VAGUE_NAMES or meaning_of(word) == word:
-        return meant
-    return _known(section, meaning_of(word))
+    if dotted(section, word) in _KEYS:
+        return [_as_in_table(dotted(section, word))]
+    if special := _IN_SECTION.get(section, {}).get(word) or _IN_ANY_SECTION.get(word):
+        return [special]
+    if word in _VAGUE_NAMES:
+        return [] if section else meanings.meanings_of(word)
+    if word not in BY_NAME and (key := _by_name(section, word)):
+        return [_as_in_table(key)]
+    return meanings.meanings_of(word)
+
+
+def _as_in_table(key: str) -> Meaning:
+    """Returns the meaning of exactly this key, with the lead and the fallback of the table."""
+    meaning = next((one for one in meanings.MEANINGS if key in one.keys), _of_key(key))
+    return meaning._replace(keys=(key,))
 
 
 def _by_name(section: str, word: str) -> str | None:
@@ -149,20 +241,17 @@ def _by_name(section: str, word: str) -> str | None:
         return longer[0]
     same_words = [key for key in _KEYS if sorted(key.rpartition(".")[2].split("_")) == sorted(word.split("_"))]
     in_section = [key for key in same_words if key.rpartition(".")[0] == section]
-    elsewhere = [] if section and word in _VAGUE_NAMES else same_words
-    return next(iter(in_section or elsewhere), None)
+    return next(iter(in_section or same_words), None)
 
 
-def _by_spelling(section: str, word: str) -> str | None:
+def _by_spelling(section: str, word: str) -> list[Meaning]:
     """Returns what a misspelt word means. The keys of its own section come first."""
     own_names = _names_in(section)
-    if similar := difflib.get_close_matches(word, own_names, n=1, cutoff=_LIKENESS):
-        return _known(section, similar[0])
-    if section in ("network", Conditions.PATH):
-        parts = [part for fault in _FAULTS for part in MEANINGS if MEANINGS[part] == fault and part in word]
-        if parts:
-            return _known(section, parts[0])
-    all_words = [*_MEANINGS, *MEANINGS, *(key.rpartition(".")[2] for key in _KEYS)]
-    similar = difflib.get_close_matches(re.sub("^(n|num)_", "", word), all_words, n=1, cutoff=_LIKENESS)
-    similar = similar or difflib.get_close_matches(word, own_names, n=1, cutoff=_SAME_SECTION_LIKENESS)
-    return _known(section, similar[0]) if similar else None
+    all_words = [*_IN_ANY_SECTION, *meanings.WORDS, *(key.rpartition(".")[2] for key in _KEYS)]
+    similar = (
+        difflib.get_close_matches(word, own_names, n=1, cutoff=_LIKENESS)
+        or difflib.get_close_matches(word, all_words, n=1, cutoff=_LIKENESS)
+        or difflib.get_close_matches(meanings.bare(word), all_words, n=1, cutoff=_LIKENESS)
+        or difflib.get_close_matches(word, own_names, n=1, cutoff=_SAME_SECTION_LIKENESS)
+    )
+    return _known(section, similar[0]) if similar else []

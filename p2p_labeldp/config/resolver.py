@@ -15,17 +15,18 @@ What depends on the data is chosen later, and only if the origin allows it; see 
 """
 
 import itertools
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 import msgspec
 
-from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON, FLIP
+from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON, FLIP, SETTINGS
 from p2p_labeldp.config import (
     clusters,
     column_lists,
     conflicts,
     directions,
+    infinite_epsilon,
     key_checks,
     lost_values,
     pipelines,
@@ -37,6 +38,7 @@ from p2p_labeldp.config import (
 )
 from p2p_labeldp.config.changes import EXCLUSIVE, Change
 from p2p_labeldp.config.entry_points import EntryPoint
+from p2p_labeldp.config.hint_checks import Call
 from p2p_labeldp.config.origins import KEYS, Origin, flat, value_of, with_value
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sections import Config
@@ -62,7 +64,9 @@ def merged(source: Source, changes: Iterable[Change], entry: EntryPoint, *, seed
     """Takes the steps 1 to 6. It issues no warning and reads no file, so a sweep can call it for each point."""
     given = [change for change in changes if change.value is not None or not change.name]
     _check_varied(given)
-    entry = _with_pipeline(entry, source, given)
+    call = call_of(source, given, entry)
+    entry = call.entry
+    key_checks.check_typed(given, call)
 
     joined = column_lists.with_lists_of(source, given)
     ordered = _in_order(joined, entry)
@@ -73,7 +77,8 @@ def merged(source: Source, changes: Iterable[Change], entry: EntryPoint, *, seed
     for change in (*repeats.removals(source, applied, entry), *applied):
         _apply(tree, change)
     with renaming_field(names if entry.is_command else {}):  # a function renames the fields of all its errors
-        _check(tree, names)
+        _refuse_infinite_epsilon(tree, call, seed)
+        _check(tree, names, call)
         typed = {key for key, _ in flat(tree) if key in names}
         defaults = _defaults(tree, source, typed, entry)
         for key, value in defaults.items():
@@ -84,6 +89,18 @@ def merged(source: Source, changes: Iterable[Change], entry: EntryPoint, *, seed
     resolved = Resolved(config, origins, source, entry, changes=tuple(applied), as_typed=tuple(given), seed=seed)
     lost_in_source = lost_values.of_source(resolved)
     return resolved._replace(lost=(*lost_in_call, *lost_in_source))
+
+
+def call_of(source: Source, changes: Sequence[Change], entry: EntryPoint) -> Call:
+    """Returns the judge of the hints for these settings, which need not be valid."""
+    return Call(source, changes, _with_pipeline(entry, source, changes), merge=merged)
+
+
+def common_changes(given: Mapping[str, Any], spelt: Callable[[str], str]) -> list[Change]:
+    """Returns the mechanism and the common settings among options or arguments that have not been checked."""
+    keys = {"mechanism": "mechanism.kind"} | {name: setting.key for setting in SETTINGS for name in setting.names}
+    named = [(name, value) for name, value in given.items() if name in keys and isinstance(value, str | int | float)]
+    return [Change.of(keys[name], value, spelt(name)) for name, value in named]
 
 
 def _with_seed(resolved: Resolved) -> Resolved:
@@ -144,14 +161,21 @@ def _apply(tree: dict[str, Any], change: Change) -> None:
         tree.pop(excluded_name, None)
 
 
-def _check(tree: dict[str, Any], names: Mapping[str, str]) -> None:
+def _refuse_infinite_epsilon(tree: Mapping[str, Any], call: Call, seed: int | None) -> None:
+    for key, value in flat(tree):
+        if key in infinite_epsilon.KEYS and infinite_epsilon.is_infinite(value):
+            remedy = infinite_epsilon.remedy(key, call, has_seed=seed is not None)
+            raise ConfigurationError(f"{value} given; it must be a finite number above 0; " + remedy, field=key)
+
+
+def _check(tree: dict[str, Any], names: Mapping[str, str], call: Call) -> None:
     """Gives the values their usual spelling and checks them. ``names`` is as in ``Resolved``."""
     policy = tree.get("policy")
     if isinstance(policy, dict) and isinstance(policy.get("enrolment_key"), str):
         policy["enrolment_key"] = as_typed(policy["enrolment_key"])
     if isinstance(tree.get("data"), dict):
         tree["data"] = spellings.like_options(tree["data"])
-    key_checks.check(tree, names)
+    key_checks.check(tree, names, call)
     clusters.settle(tree.get("clusters", {}), overridden=names)
 
 

@@ -92,6 +92,11 @@ def _has_images(config: Config) -> bool:
     return config.data.name in IMAGE_SETS
 
 
+def is_run_by_peers(config: Config) -> bool:
+    """Returns whether the engines with peers can play this round of labels."""
+    return config.resamples or config.mechanism.kind == "masked_counts"
+
+
 def _plans_for_losses(config: Config) -> bool:
     """Returns whether the tolerated loss decides the flips of resampling, or which of its clusters report."""
     return config.resamples and (config.mechanism.target_epsilon is not None or config.conditions.leaving > 0)

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from p2p_labeldp.config import key_checks, saved_runs, saved_sweeps, text_files
+from p2p_labeldp.config import hints, key_checks, saved_runs, saved_sweeps, text_files
 from p2p_labeldp.config.changes import Change
 from p2p_labeldp.config.origins import GIVEN, KEYS, Origin, changed, flat, value_of
 from p2p_labeldp.config.saved_runs import SavedSettings
@@ -103,7 +103,7 @@ def _about_two_meanings(name: str) -> str:
 def _of_saved_run(saved: SavedSettings) -> Source:
     origins = saved.origins
     if origins is None:
-        key_checks.check(saved.values, ())
+        key_checks.check(saved.values, (), hints.AnyKey())
         origins = guessed_origins(msgspec.convert(saved.values, Config))
         origins.pop("clusters.count", None)  # it can have been suggested
     origins = {key: Origin.SAVED_RUN if origin in GIVEN else origin for key, origin in origins.items()}

@@ -63,5 +63,7 @@ def figure_name_of(key: str) -> str:
 
 def text_of(value: Any) -> str:
     """Returns a setting's value as one short line. Of a long path, the end is kept."""
+    if value is None:  # the word "none", which gives it, is also the name of the mechanism without privacy
+        return "default"
     text = f"{value:.10g}" if isinstance(value, float) else value if isinstance(value, str) else str(value).lower()
     return shortened(text[::-1], _LONGEST_VALUE)[::-1]

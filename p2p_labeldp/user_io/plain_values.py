@@ -10,13 +10,13 @@ import inspect
 import os
 import re
 import reprlib
-from collections.abc import Callable, Iterable, Mapping, Sequence, Sized
+from collections.abc import Callable, Iterable, Mapping, Sized
 from pathlib import Path
 from typing import Any, TypeVar, cast
 
 from p2p_labeldp.errors import ConfigurationError, warn_caller
 from p2p_labeldp.user_io import user_paths
-from p2p_labeldp.user_io.unknown_arguments import check_call
+from p2p_labeldp.user_io.unknown_arguments import KeysOfCall, check_call
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -54,16 +54,16 @@ def plain(value: Any, depth: int = _DEPTH) -> Any:
     return [plain(item, depth - 1) for item in numbers]
 
 
-def plain_arguments(function: F, keys: Sequence[str] = ()) -> F:
+def plain_arguments(function: F, keys_of: KeysOfCall | None = None) -> F:
     """Decorator that applies ``plain`` to the arguments of a function or coroutine function.
 
     It follows the annotations. Data are passed on unchanged, and an argument that takes a ``Path`` gets every path as
     a ``Path``, because a text could be mistaken for the name of a bundled configuration. Paths are resolved as
     ``user_paths`` says. An argument that takes a list gets one, or is refused by its name.
 
-    An unknown argument gets the error of ``unknown_arguments``, which can name one of the configuration's ``keys``.
+    An unknown argument gets the error of ``unknown_arguments``, which gets ``keys_of``.
     """
-    check = check_call(function, keys)
+    check = check_call(function, keys_of)
     parameters = inspect.signature(function).parameters.values()
     converters = {
         parameter.name: _choose_converter(parameter.name, str(parameter.annotation)) for parameter in parameters

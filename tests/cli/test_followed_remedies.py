@@ -18,14 +18,11 @@ def _in_an_empty_directory(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("command", "remedy"),
     [
-        ("run --target-epsilon 2", "use --epsilon"),
         ("run --latency=0.1", "use --set conditions.delay=VALUE"),
-        ("run --random-state 4", "use --seed"),
-        ("deploy compose --loss 0.1", "only `run`, `sweep` and `audit` simulate lost messages"),
-        ("plan --loss 0.1", "use --tolerated-loss"),
+        ("deploy compose --loss 0.1", "applies only to `run`, `audit` and `sweep`"),
         ("run --epsilons 1,2", "`compare --epsilons` tries several values"),
         ("run --num-clients 5", "use --peers"),
-        ("run --target ill", "use --label"),
+        ("run t.csv --target ill", "use --label"),
         ("run --config mine.toml", "as the first argument"),
         ("run --delta 1e-5", "use --cluster-size"),
         ("run --rounds 5", "there is one round"),

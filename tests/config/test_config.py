@@ -292,4 +292,4 @@ def test_users_table_replaces_a_name_and_needs_a_label():
         == "data.label: data.csv needs data.label, and data.label needs data.csv; give both or neither"
     )
     assert complaint({"data": {"name": "digits", "label": "ill"}}).startswith("data.label: ")
-    assert complaint({"data": {**own, "classes": True}}).endswith("a list of texts that are not empty, or none")
+    assert complaint({"data": {**own, "classes": True}}).endswith("a list of texts that are not empty")

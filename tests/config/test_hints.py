@@ -6,9 +6,10 @@ import pytest
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.common_settings import SETTINGS
-from p2p_labeldp.config import from_mapping, hints
+from p2p_labeldp.config import from_mapping
 from p2p_labeldp.config.origins import KEYS
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io.meanings import MEANINGS
 
 DATA = {"data": {"name": "iris"}}
 
@@ -75,11 +76,8 @@ def test_only_a_file_is_told_in_which_section_to_write_a_key():
     assert overridden.endswith("did you mean topology.degree?")
 
 
-def test_every_meaning_exists(capsys):
-    main(["run", "--help"])
-    options = capsys.readouterr().out.replace(",", " ").split()
-    for meanings in (hints._MEANINGS, hints._OPTIONS, *hints._MEANINGS_IN_SECTION.values()):
-        assert set(meanings.values()) <= {*KEYS, *options}
+def test_every_key_of_a_meaning_exists():
+    assert {key for meaning in MEANINGS for key in meaning.keys} <= set(KEYS)
 
 
 def test_seed_in_a_file_is_not_reported_as_a_fault_of_the_option(tmp_path, capsys):

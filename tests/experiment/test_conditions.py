@@ -214,9 +214,9 @@ def test_simulate_takes_conditions_for_a_users_arrays():
         ({"loss": 0.1}, "conditions.loss: .*message_loss"),
         ({"leaving": 1}, "conditions.leaving: 1.0 given"),
         ({"delay": "long"}, "conditions.delay: 'long' given"),
-        ({"drop_prob": 0.1}, r"did you mean conditions.message_loss\? The keys"),
-        ({"dropout": 0.1}, r"did you mean conditions.leaving\? The keys"),
-        ({"latency_ms": 200}, r"did you mean conditions.delay\? The keys"),
+        ({"drop_prob": 0.1}, r"did you mean conditions.message_loss\? It is the share"),
+        ({"dropout": 0.1}, r"did you mean conditions.leaving\? It is the share"),
+        ({"latency_ms": 200}, r"did you mean conditions.delay\? It is .* in seconds"),
         (
             {"burst": 1},
             r"no such key; the keys are message_loss \(probability\), delay \(seconds\), .* region_delay \(seconds\)",

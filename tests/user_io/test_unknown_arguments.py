@@ -43,7 +43,7 @@ def test_a_word_without_a_meaning_lists_the_arguments(name):
         ("audit", "size", "give cluster_size="),
         ("audit", "n_classes", "give num_classes="),
         ("simulate", "n_clusters", "give clusters="),
-        ("measure", "clusters", "give sizes="),
+        ("measure", "clusters", "sizes= decides"),
         ("measure", "n_jobs", "give jobs="),
         ("simulate", "dataset", "give data="),
         ("compare", "csv", "give data="),

@@ -69,7 +69,7 @@ def sweep(
     if source.file is None and varied.keys() & {"data.name", "data.csv"}:
         raise ConfigurationError("it names other data than the table; give a configuration as data", field="vary")
     changes = [*changes_of(source.settings_beside(settings)), *grid.changes_at(varied)]
-    first = source.resolved(changes, "sweep()", seed=seed)
+    first = source.resolved(changes, "sweep()", seed=seed, engine=engine)
     plan = plan_of(grid.Grid.of(first, varied, seed=seed, trials=trials), engine, table=source.table(first))
     for prefix, config in varied_tables.each(plan.grid).items():
         array_warnings.warn_of_table(plan.table_for(config), names=False, prefix=prefix)

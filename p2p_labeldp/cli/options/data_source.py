@@ -14,7 +14,7 @@ from p2p_labeldp.config import Config, protection, sources
 from p2p_labeldp.config.changes import Change, parsed
 from p2p_labeldp.config.data import TABLE_SUFFIXES
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
-from p2p_labeldp.config.origins import DEFAULTS, Origin
+from p2p_labeldp.config.origins import DEFAULTS, KEYS, Origin
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.config.uses import Use
@@ -178,10 +178,11 @@ class TableOptions:
         overrides: list[str] | None,
         command: str = "run",
         more: Sequence[Change] = (),
+        engine: str | None = None,
     ) -> Subject:
         """Checks the options and returns the configuration that they select.
 
-        ``more`` has the further options of the ``command`` that set a key.
+        ``more`` has the further options of the ``command`` that set a key, and ``engine`` is that of the hints.
         """
         csv, csv_name = self.csv, "--csv"
         if csv is None and configuration is not None and configuration.lower().endswith(TABLES):
@@ -193,7 +194,7 @@ class TableOptions:
         if own and command == "learner":
             # A configuration with a table must name a label, but a learner reads no column as such.
             source, data["label"] = sources.of_table(label="label"), None
-        elif own and self.label is None and not any(one.key == "data.label" for one in more):
+        elif own and self.label is None and not any(one.key == "data.label" or one.key not in KEYS for one in more):
             raise missing_label(title)
         else:
             source = sources.of_table() if own else sources.read(title)
@@ -206,7 +207,7 @@ class TableOptions:
         reading = [
             Change(f"data.{name}", value, of_table[f"data.{name}"]) for name, value in {"csv": csv, **data}.items()
         ]
-        resolved = resolve(source, [*reading, *settings], ENTRY_POINTS[command], seed=seed)
+        resolved = resolve(source, [*reading, *settings], ENTRY_POINTS[command].on(engine), seed=seed)
         return Subject(
             title=title,
             config=resolved.config,

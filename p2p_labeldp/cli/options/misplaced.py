@@ -4,44 +4,41 @@ Typer suggests the option with the most similar spelling, such as --read for --r
 only expect a setting under another name, or as an option when it is a key of the configuration.
 """
 
-from collections.abc import Collection, Iterator
-from contextlib import contextmanager
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from difflib import get_close_matches
+from typing import Any
 
-from p2p_labeldp.common_settings import LOSS, PEERS, QUORUM, SETTINGS
-from p2p_labeldp.config import uses
-from p2p_labeldp.config.scopes import SCOPES
+from p2p_labeldp.common_settings import SETTINGS
+from p2p_labeldp.config import grid, hints, resolver, sources
+from p2p_labeldp.config.changes import Change, parsed
+from p2p_labeldp.config.data import TABLE_SUFFIXES
+from p2p_labeldp.config.entry_points import ENTRY_POINTS
+from p2p_labeldp.config.hint_checks import Call
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io import meanings
+from p2p_labeldp.user_io.meanings import Meaning, Offer
 from p2p_labeldp.user_io.remedies import Wording
-from p2p_labeldp.user_io.unknown_arguments import KEY_OF, meaning_of
 
-_MEANINGS = {
-    "delta": ("updates.delta",),
-    "cluster_size": ("--cluster-size", "--size"),
-    **dict.fromkeys(("server", "server_address"), ("--learner", "--listen")),
-}
-"""The keys and options that a word can mean. Any other word can mean the option or the keys of its own name."""
 _ELSEWHERE = {
-    "loss": "only `run`, `sweep` and `audit` simulate lost messages",
     "vary": "`sweep --vary` tries several values",
     "epsilons": "`compare --epsilons` tries several values",
 }
 """Options that only other commands have."""
-_WITH_DATA = ("run", "compare", "measure", "deploy", "learner", "federate", "look", "examples")
+_WITH_DATA = ("run", "sweep", "compare", "measure", "deploy", "learner", "federate", "look", "examples")
 _IN_COMMANDS = {
     **{(command, "data"): "give it as the first argument, without an option" for command in _WITH_DATA},
-    **{
-        (command, "delta"): "delta is 1/S^2 in a cluster of S members, so use --cluster-size"
-        for command in ("run", "compare", "measure", "deploy", "learner")
-    },
-    ("run", "rounds"): "there is one round, because each label is released once; `federate` trains in several",
     ("compare", "flip"): "all mechanisms are compared at the same epsilon, so use --epsilon",
+    ("audit", "epsilon"): "it measures the epsilon of --flip; --epsilon is the target of another --mechanism",
+    ("audit", "peers"): "it audits one cluster, so use --cluster-size",
     **dict.fromkeys(
         [("peer", "X"), ("peer", "label"), ("peer", "data")],
         "features and label are in a JSON file, which is the first argument; `p2p-labeldp examples` writes such files",
     ),
 }
 """What to do in some commands, where no option has the meaning."""
+_OTHER_SENSES = {("account", "--loss"): "tolerated_loss", ("measure", "--peers"): ""}
+"""The options that do not mean what their name means elsewhere, with the name of their meaning if they have one."""
 _COMMANDS = {
     **dict.fromkeys(("train", "fit", "start"), "run"),
     **dict.fromkeys(("server", "serve"), "learner"),
@@ -52,20 +49,28 @@ _COMMANDS = {
 _LIKENESS = 0.75  # as of "sed" and "seed"; Typer's own limit would suggest --out for --rounds
 
 
-def advice_for(unknown: str, *, command: str, options: Collection[str]) -> str | None:
-    """Returns what to do in place of an ``unknown`` option of a command with these ``options``, if that is known."""
-    name = unknown.removeprefix("--").replace("-", "_")
-    word = meaning_of(name)
-    command = "run" if command == "sweep" else command  # it has the same settings
-    if word == LOSS.name and "--tolerated-loss" in options:
-        return f"{_ELSEWHERE[word]}; for members that fail, use --tolerated-loss"
-    if advice := _ELSEWHERE.get(name) or _IN_COMMANDS.get((command, word)):
+def advice_for(unknown: str, *, command: str, options: Collection[str], given: Mapping[str, Any]) -> str:
+    """Returns what to do in place of an ``unknown`` option of a command with these ``options``, if that is known.
+
+    ``given`` has the values of the user's other options and arguments, by the names of their parameters.
+    """
+    name = unknown.lstrip("-").replace("-", "_")
+    if name in _ELSEWHERE:
+        return _ELSEWHERE[name]
+    call = _call(command, given) if "--set" in options else None
+
+    def by_meaning(meant: Sequence[Meaning]) -> str:
+        if meant and (command, meant[0].name) in _IN_COMMANDS:
+            return _IN_COMMANDS[command, meant[0].name]
+        offers = meanings.offers_for(meant, lambda meaning: _offer(meaning, command, options, call))
+        return meanings.sentence(offers, "use")
+
+    if advice := by_meaning(meanings.meanings_of(name) or hints.of_key_named(name)):
         return advice
-    meant = _meant_by(name, command=command, options=options) or _meant_by(word, command=command, options=options)
-    if meant is not None:
-        return f"use {meant}"
     similar = get_close_matches(unknown.lstrip("-"), [one.lstrip("-") for one in options], n=1, cutoff=_LIKENESS)
-    return f"the most similar one is --{similar[0]}" if similar and len(similar[0]) > 1 else _ELSEWHERE.get(word)
+    if similar and len(similar[0]) > 1 and not meanings.meanings_of(name):
+        return f"the most similar one is --{similar[0]}"
+    return by_meaning(hints.meanings_of("", name)) if len(name) > 1 else ""
 
 
 def command_for(word: str) -> str | None:
@@ -73,22 +78,33 @@ def command_for(word: str) -> str | None:
     return _COMMANDS.get(word)
 
 
-def _meant_by(word: str, *, command: str, options: Collection[str]) -> str | None:
-    """Returns the first meaning of a word that has an effect on the command."""
-    keys = [key for key in SCOPES if word in (key, key.rpartition(".")[2]) or key == KEY_OF.get(word)]
-    meanings = _MEANINGS.get(word) or [f"--{word.replace('_', '-')}", *keys]
-    settings = SETTINGS
-    if command in ("learner", "manifest"):  # the peers of their round are not rows of the data
-        command = "learner"
-        settings = tuple(QUORUM if setting is PEERS else setting for setting in SETTINGS)
-    option_of = {setting.key: setting.option for setting in settings}
-    own_uses = uses.of(command) or uses.of(command, pipeline="updates")
-    for meaning in meanings:
-        if option_of.get(meaning, meaning) in options:
-            return option_of.get(meaning, meaning)
-        if "--set" in options and meaning in SCOPES and own_uses & SCOPES[meaning].uses:
-            return f"--set {meaning}=VALUE"
-    return None
+def _offer(meaning: Meaning, command: str, options: Collection[str], call: Call | None) -> Offer:
+    """Offers the command's own option for a meaning, or else a key. A command without a configuration has no call."""
+    by_name = {_OTHER_SENSES.get((command, option), option[2:].replace("-", "_")): option for option in options}
+    own = next((by_name[name] for name in meaning.names.split() if name in by_name), None)
+    if call is None or (own is not None and not call.reads_any(meaning.keys)):
+        return Offer() if own is None else Offer(own, meaning.text)
+    option_of = {call.entry.key_of_option(one.key): by_name[one.name] for one in SETTINGS if one.name in by_name}
+    return hints.offer(meaning, call, lambda key: own or option_of.get(key, f"--set {key}=VALUE"))
+
+
+def _call(command: str, given: Mapping[str, Any]) -> Call:
+    """Returns the settings of a command, as far as they can be read."""
+    entry = ENTRY_POINTS["learner" if command == "manifest" else command].on(given.get("engine"))
+    name = given.get("csv") or given.get("configuration")
+    source = sources.WITHOUT_DATA
+    changes: list[Change] = []
+    with suppress(ConfigurationError):
+        changes += map(parsed, given.get("overrides") or ())
+        varied = [parsed(text.partition(",")[0]) for text in given.get("vary") or ()]
+        changes += grid.changes_at(grid.varied_values((one.key, [one.value]) for one in varied))
+        if given.get("csv") or str(name).lower().endswith(TABLE_SUFFIXES):
+            source = sources.of_table(csv=str(name), label="label")
+        elif name is not None:
+            source = sources.read(name)
+    if command != "audit":  # its options are no keys
+        changes += resolver.common_changes(given, lambda name: "--" + name.replace("_", "-"))
+    return resolver.call_of(source, changes, entry)
 
 
 @contextmanager

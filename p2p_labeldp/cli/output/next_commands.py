@@ -1,15 +1,20 @@
 """The commands that a user may want after a round, written so that a shell runs them as printed."""
 
+from __future__ import annotations
+
 import itertools
 import os
 import shutil
 import sys
 from collections.abc import Sequence
 from pathlib import Path
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from p2p_labeldp.cli.options import size_sweep
 from p2p_labeldp.reports.terminal import layout
+
+if TYPE_CHECKING:
+    from p2p_labeldp.config import Config
 
 _PROGRAM = "p2p-labeldp"
 _OTHER_PROGRAMS = ("docker", "kubectl", "rm", "del")
@@ -80,40 +85,58 @@ def _quick_measurement_words() -> list[str]:
 
 
 def with_configuration(
-    configuration: str, settings: Sequence[str], *, peers: int, has_fixed_flip: bool = False
+    configuration: str, settings: Sequence[str], *, peers: int, config: Config | None = None
 ) -> list[NextCommand]:
-    """Returns the commands that measure and deploy resampling. ``settings`` are values for ``--set``.
+    """Returns the commands that measure and deploy resampling. ``settings`` are the ``--set`` of ``config``.
 
     The measurement always has a fixed flip probability, because epsilon falls with the cluster size only then. It is
     that of the user's configuration if they wrote or changed one, and otherwise the quick one.
     """
     from p2p_labeldp.config.changes import as_options, parsed
+    from p2p_labeldp.config.origins import DEFAULTS
     from p2p_labeldp.config.scopes import SCOPES
     from p2p_labeldp.config.sources import known
     from p2p_labeldp.config.uses import Use
 
-    def chosen(use: Use, settings: Sequence[str]) -> list[str]:
+    config = config or DEFAULTS
+
+    def chosen(use: Use, settings: Sequence[str], config: Config) -> list[str]:
         """Returns the configuration, with those settings that the next command does not ignore."""
         scopes = {setting: SCOPES.get(parsed(setting).key) for setting in settings}
-        used = [setting for setting, scope in scopes.items() if scope is None or use in scope.uses]
+        used = [setting for setting, scope in scopes.items() if scope is None or scope.includes(config, use)]
         return [as_argument(configuration), *as_options(used)]
 
     # A deployment gets the number of peers from --peers, and a measurement needs all rows for its large clusters.
     has_chosen_peers = any(parsed(setting).key == "data.peers" for setting in settings)
     settings = [setting for setting in settings if parsed(setting).key != "data.peers"]
     without_target = [setting for setting in settings if parsed(setting).key != "mechanism.target_epsilon"]
-    measured = chosen(Use("measure", engine="population"), without_target)
+    has_fixed_flip = config.mechanism.flip_probability is not None
+    flip = [] if has_fixed_flip else [size_sweep.FIXED_FLIP]
+    with_flip = config if has_fixed_flip else _with_any_flip(config)
+    measured = chosen(Use("measure", engine="population"), without_target, with_flip)
     if measured == [configuration] and configuration in known():
         measure = _quick_measurement_words()
     else:
-        flip = [] if has_fixed_flip else as_options([size_sweep.FIXED_FLIP])
-        measure = ["measure", *measured, *flip, "--sizes", "8,32,128", "--out", first_free_name("measured")]
+        measure = ["measure", *measured, *as_options(flip), "--sizes", "8,32,128", "--out", first_free_name("measured")]
     commands = [NextCommand("measure the privacy", measure)]
     if peers <= _MOST_PEERS:
         sizes = ["--peers", str(peers)] if has_chosen_peers else []  # `deploy` knows how many shards they need
-        deploy = ["deploy", "compose", *chosen(Use("deploy"), settings), *sizes, "--out", first_free_name("round")]
+        deploy = [
+            "deploy",
+            "compose",
+            *chosen(Use("deploy"), settings, config),
+            *sizes,
+            "--out",
+            first_free_name("round"),
+        ]
         commands.append(NextCommand("deploy in containers", deploy))
     return commands
+
+
+def _with_any_flip(config: Config) -> Config:
+    from msgspec.structs import replace
+
+    return replace(config, mechanism=replace(config.mechanism, flip_probability=0.1, target_epsilon=None))
 
 
 def command_line(words: Sequence[str]) -> str:
@@ -123,6 +146,11 @@ def command_line(words: Sequence[str]) -> str:
     line = quoted(words if words and words[0] in _OTHER_PROGRAMS else [*_program(), *words])
     # PowerShell takes a line that begins with quotes for a text, unless its operator & comes first.
     return f"& {line}" if sys.platform == "win32" and line.startswith('"') else line
+
+
+def as_started(line: str) -> str:
+    """Returns one of our commands with the words that start this program in place of its name."""
+    return command_line([]) + line.removeprefix(_PROGRAM)
 
 
 def _program() -> list[str]:

@@ -131,7 +131,9 @@ class MeasureOptions(Options):
             with answers.refusing("mechanism"):
                 kind, _ = own_mechanism.audited(self.mechanism)
             more.append(Change("mechanism.kind", kind and kind.key, "--mechanism"))
-        return self.table.subject(configuration, seed=self.seed, overrides=self.overrides, command="measure", more=more)
+        return self.table.subject(
+            configuration, seed=self.seed, overrides=self.overrides, command="measure", more=more, engine=self.engine
+        )
 
     @cached_property
     def cluster_sizes(self) -> list[int]:

@@ -62,7 +62,7 @@ class SweepOptions(Options):
         more = [Change("mechanism.kind", kind and kind.key, "--mechanism"), *self.settings.changes()]
         more += grid.changes_at(varied)
         first = self.table.subject(
-            self.configuration, seed=self.seed, overrides=self.overrides, command="sweep", more=more
+            self.configuration, seed=self.seed, overrides=self.overrides, command="sweep", more=more, engine=self.engine
         )
         with answers.refusing():
             return grid.Grid.of(first.resolved, varied, seed=self.seed, trials=self.trials)
@@ -74,7 +74,7 @@ class SweepOptions(Options):
 def _name_and_values(text: str) -> tuple[str, list[Any]]:
     name, _, values = (part.strip() for part in text.partition("="))
     words = values.split(",")
-    if not all(map(str.strip, words)) or values.startswith("["):
+    if not all(map(str.strip, words)) or values.startswith("[") or not all(name.split(".")):
         raise ConfigurationError(f"{reprlib.repr(text)} given; use NAME=V,V,..., as in loss=0,0.1", field="--vary")
     key = grid.key_of(name)
     return name, [parsed(f"{key}={word}").value for word in words]

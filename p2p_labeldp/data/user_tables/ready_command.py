@@ -89,19 +89,31 @@ def ready_command(
     epsilon: float = 1.0,
     public: str | None = None,
     settings: Sequence[str] = (),
+    is_named_as_table: bool = True,
 ) -> str:
     """Returns the ``run`` command for this table, quoted for a shell; with a ``public`` table, ``federate``.
 
-    ``settings`` are values for ``--set``.
+    ``settings`` are values for ``--set``. Unless the file ``is_named_as_table``, it needs ``--csv``, because the
+    command would take it for a configuration.
     """
     command, target = (
         ("run", ["--epsilon", f"{epsilon:g}"]) if public is None else ("federate", ["--public-table", public])
     )
-    arguments = ["p2p-labeldp", command, f"./{path}" if path.startswith("-") else path, "--label", label]
+    table = [_as_argument(path)] if is_named_as_table else ["--csv", path]
+    arguments = ["p2p-labeldp", command, *table, "--label", label]
     arguments += reading_options(choices)
     arguments += [word for setting in settings for word in ("--set", setting)]
     arguments += [*target, "--engine", "population", "--out", _free_directory(path)]
     return quoted(arguments)
+
+
+def looking_again(path: str, label: str, choices: Choices) -> str:
+    """Returns the ``look`` command that reads the table in the same way, with a label."""
+    return quoted(["p2p-labeldp", "look", _as_argument(path), "--label", label, *reading_options(choices)])
+
+
+def _as_argument(path: str) -> str:
+    return f"./{path}" if path.startswith("-") else path
 
 
 def reading_options(choices: Choices) -> list[str]:

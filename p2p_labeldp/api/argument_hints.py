@@ -1,0 +1,52 @@
+"""Offers a key of the configuration for an unknown argument, if the function accepts it with its other arguments."""
+
+import inspect
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from p2p_labeldp.config import grid, hints, resolver, sources
+from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.data import ROWS_IN_PYTHON
+from p2p_labeldp.config.entry_points import ENTRY_POINTS
+from p2p_labeldp.config.hint_checks import Call
+from p2p_labeldp.config.origins import flat
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io.meanings import Meaning, Offer
+from p2p_labeldp.user_io.unknown_arguments import Keys
+
+_ROWS = sources.of_values({"data": {"name": ROWS_IN_PYTHON[0]}})
+
+
+def keys_of(function: Callable[..., Any], arguments: Mapping[str, Any]) -> Keys:
+    """Returns the keys that a call of a function with a configuration can take."""
+    parameters = inspect.signature(function).parameters
+    call = _call(f"{function.__name__}()", {name: value for name, value in arguments.items() if name in parameters})
+
+    def offer(meaning: Meaning, argument: str | None) -> Offer:
+        if argument is not None:
+            is_judged = meaning.name != "label" and call.reads_any(meaning.keys)  # y= needs no table
+            return hints.offer(meaning, call, lambda _: argument) if is_judged else Offer(argument, meaning.text)
+        if "settings" in parameters:
+            return hints.offer(meaning, call, lambda key: f"settings={{{key!r}: ...}}")
+        if "conditions" in parameters and all(key.startswith("conditions.") for key in meaning.keys):
+            return hints.offer(meaning, call, lambda key: f"conditions={{{key.partition('.')[2]!r}: ...}}")
+        return Offer()
+
+    return Keys(hints.of_key_named, lambda word: hints.meanings_of("", word), offer)
+
+
+def _call(function: str, arguments: Mapping[str, Any]) -> Call:
+    data = arguments.get("data")
+    source = _ROWS
+    if isinstance(data, str | Path):
+        with suppress(ConfigurationError):
+            source = sources.read(data) if arguments.get("label") is None else sources.of_table(csv="a", label="b")
+    settings = arguments.get("settings")
+    changes = [Change.of(key, value) for key, value in flat(settings if isinstance(settings, Mapping) else {})]
+    changes += resolver.common_changes(arguments, lambda name: name)
+    if isinstance(vary := arguments.get("vary"), Mapping):
+        with suppress(ConfigurationError):
+            changes += grid.changes_at(grid.varied_values(vary.items()))
+    return resolver.call_of(source, changes, ENTRY_POINTS[function].on(arguments.get("engine")))
