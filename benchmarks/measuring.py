@@ -36,7 +36,7 @@ from scipy import stats
 
 import p2p_labeldp
 from p2p_labeldp.api.measuring.peer_plan import FEW_PEERS, PeerPlan
-from p2p_labeldp.auditing.error_bars.umbrella import by_umbrella_sampling
+from p2p_labeldp.auditing.epsilon_estimates.umbrella import by_umbrella_sampling
 from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
 from p2p_labeldp.engines.population_source import PopulationSource
 

@@ -20,7 +20,7 @@ from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.auditing import audit as audits
 from p2p_labeldp.auditing import caveats, contract, pools, ranges
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
-from p2p_labeldp.auditing.error_bars.umbrella import STEPS, check_steps
+from p2p_labeldp.auditing.epsilon_estimates.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.mechanism import measured_epsilon
 from p2p_labeldp.config import unused_keys
 from p2p_labeldp.config.entry_points import ENTRY_POINTS

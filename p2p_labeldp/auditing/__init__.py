@@ -5,7 +5,7 @@ This package never imports ``accounting``: an audit that used the accountant it 
 audit              one audit: lower bound and verdict
 lower_bound        Clopper-Pearson bounds on epsilon; ``LowerBound`` is a type of its own, never printed as
                    a guarantee
-error_bars         measured epsilon with a confidence interval, for ``measure`` and ``audit``
+epsilon_estimates  measured epsilon with a confidence interval, for ``measure`` and ``audit``
 distinguisher      expected distributions, and the event that best separates two neighbouring data sets
 pools              the same, and the audit, if only a part of the roster is in the pool
 many_classes       the attack and the audit with three or more classes

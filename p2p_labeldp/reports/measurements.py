@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from p2p_labeldp.auditing import many_classes
-from p2p_labeldp.auditing.error_bars.estimate import FLIP_RATE, UMBRELLA_SAMPLING
+from p2p_labeldp.auditing.epsilon_estimates.estimate import FLIP_RATE, UMBRELLA_SAMPLING
 from p2p_labeldp.results.rounding import digits_up, places_down, places_up
 
 METHODS = {

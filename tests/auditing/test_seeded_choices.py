@@ -6,8 +6,8 @@ import pytest
 from p2p_labeldp import randomness
 from p2p_labeldp.auditing import Rounds, seeded_choices
 from p2p_labeldp.auditing.audit import EVEN_ROWS, labels_of_peers, none_one_or_all
-from p2p_labeldp.auditing.error_bars.estimate import NoInterval
-from p2p_labeldp.auditing.error_bars.flip_rate import by_flip_rate, members_needed
+from p2p_labeldp.auditing.epsilon_estimates.estimate import NoInterval
+from p2p_labeldp.auditing.epsilon_estimates.flip_rate import by_flip_rate, members_needed
 from p2p_labeldp.mechanisms import randomized_response, resampling
 
 SIZE = 8

@@ -28,9 +28,9 @@ from p2p_labeldp.api.measuring import peer_plan, small_clusters
 from p2p_labeldp.auditing import audit as audits
 from p2p_labeldp.auditing import caveats, many_classes, peer_checks, pools
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
-from p2p_labeldp.auditing.error_bars.estimate import Estimate, NoInterval, NoUpperEnd
-from p2p_labeldp.auditing.error_bars.flip_rate import by_flip_rate
-from p2p_labeldp.auditing.error_bars.umbrella import by_umbrella_sampling
+from p2p_labeldp.auditing.epsilon_estimates.estimate import Estimate, NoInterval, NoUpperEnd
+from p2p_labeldp.auditing.epsilon_estimates.flip_rate import by_flip_rate
+from p2p_labeldp.auditing.epsilon_estimates.umbrella import by_umbrella_sampling
 from p2p_labeldp.auditing.lower_bound import lower_bound
 from p2p_labeldp.auditing.mechanism import CHUNK, Mechanism, Sampler, Source, measured_epsilon
 from p2p_labeldp.auditing.noisy_counts import audit_count

@@ -23,7 +23,7 @@ from p2p_labeldp.api.measuring import (
 )
 from p2p_labeldp.api.measuring.result import MeasureResult
 from p2p_labeldp.api.seeds import Seed, seed_of
-from p2p_labeldp.auditing.error_bars.umbrella import STEPS
+from p2p_labeldp.auditing.epsilon_estimates.umbrella import STEPS
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.engines import table as engine_table

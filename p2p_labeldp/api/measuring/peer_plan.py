@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from p2p_labeldp.api.measuring import small_clusters
 from p2p_labeldp.auditing import pools
 from p2p_labeldp.auditing.audit import EVEN_ROWS
-from p2p_labeldp.auditing.error_bars.flip_rate import members_needed
+from p2p_labeldp.auditing.epsilon_estimates.flip_rate import members_needed
 from p2p_labeldp.engines import round_costs, table
 from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
 from p2p_labeldp.errors import warn_caller

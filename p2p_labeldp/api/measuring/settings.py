@@ -18,7 +18,7 @@ from p2p_labeldp.api.measuring.cluster_audit import RELEASES
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.own_mechanism import Code
 from p2p_labeldp.auditing import pools
-from p2p_labeldp.auditing.error_bars.umbrella import STEPS, check_steps
+from p2p_labeldp.auditing.epsilon_estimates.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE
 from p2p_labeldp.config import Config, tolerated_loss, unused_keys
 from p2p_labeldp.config.uses import Use

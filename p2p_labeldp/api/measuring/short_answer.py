@@ -6,7 +6,7 @@ from msgspec.structs import asdict
 
 from p2p_labeldp.api.measuring import captions, model_quality, printed_tables, scores, size_choice
 from p2p_labeldp.api.measuring.row import Row
-from p2p_labeldp.auditing.error_bars.estimate import FLIP_RATE, UMBRELLA_SAMPLING
+from p2p_labeldp.auditing.epsilon_estimates.estimate import FLIP_RATE, UMBRELLA_SAMPLING
 from p2p_labeldp.reports import measurements
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, Tone

@@ -1,4 +1,4 @@
-"""The error bars of ``measure`` and ``audit``: measured epsilon with a confidence interval.
+"""Estimates epsilon from observed rounds, with a confidence interval, for ``measure`` and ``audit``.
 
 umbrella    for the population engine and users' mechanisms: umbrella sampling over their random draws
 flip_rate   for real peers: their flip rate, and the epsilon that follows from it

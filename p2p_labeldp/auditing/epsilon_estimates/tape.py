@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from p2p_labeldp.auditing.error_bars.estimate import NoInterval
+from p2p_labeldp.auditing.epsilon_estimates.estimate import NoInterval
 from p2p_labeldp.auditing.mechanism import Mechanism
 from p2p_labeldp.auditing.observations import Array
 

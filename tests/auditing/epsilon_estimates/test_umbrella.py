@@ -12,9 +12,9 @@ from support.commands.printed_output import words_of
 import p2p_labeldp
 from p2p_labeldp.accounting import cluster
 from p2p_labeldp.auditing.distinguisher import expected_attack
-from p2p_labeldp.auditing.error_bars.estimate import NoInterval
-from p2p_labeldp.auditing.error_bars.tape import Tape
-from p2p_labeldp.auditing.error_bars.umbrella import by_umbrella_sampling
+from p2p_labeldp.auditing.epsilon_estimates.estimate import NoInterval
+from p2p_labeldp.auditing.epsilon_estimates.tape import Tape
+from p2p_labeldp.auditing.epsilon_estimates.umbrella import by_umbrella_sampling
 from p2p_labeldp.engines.population_source import PopulationSource
 from p2p_labeldp.mechanisms import randomized_response, resampling
 

@@ -15,7 +15,7 @@ import numpy as np
 
 from p2p_labeldp.auditing import seeded_choices
 from p2p_labeldp.auditing.distinguisher import expected_attack
-from p2p_labeldp.auditing.error_bars.estimate import FLIP_RATE, Estimate, NoInterval
+from p2p_labeldp.auditing.epsilon_estimates.estimate import FLIP_RATE, Estimate, NoInterval
 from p2p_labeldp.auditing.observations import Array, Rounds
 from p2p_labeldp.auditing.pools import expected_pool_attack
 

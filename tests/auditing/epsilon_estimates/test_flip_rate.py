@@ -11,8 +11,8 @@ from p2p_labeldp import randomness
 from p2p_labeldp.accounting import cluster
 from p2p_labeldp.auditing import Rounds
 from p2p_labeldp.auditing.audit import none_one_or_all
-from p2p_labeldp.auditing.error_bars.estimate import NoInterval
-from p2p_labeldp.auditing.error_bars.flip_rate import by_flip_rate
+from p2p_labeldp.auditing.epsilon_estimates.estimate import NoInterval
+from p2p_labeldp.auditing.epsilon_estimates.flip_rate import by_flip_rate
 from p2p_labeldp.mechanisms import randomized_response
 
 

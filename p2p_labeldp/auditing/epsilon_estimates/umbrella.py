@@ -27,8 +27,8 @@ import scipy  # loads its slow parts at their first use
 
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.distinguisher import Direction, TailEvent, expected_attack, ones_distribution
-from p2p_labeldp.auditing.error_bars.estimate import UMBRELLA_SAMPLING, Estimate, NoInterval, NoUpperEnd
-from p2p_labeldp.auditing.error_bars.tape import Tape
+from p2p_labeldp.auditing.epsilon_estimates.estimate import UMBRELLA_SAMPLING, Estimate, NoInterval, NoUpperEnd
+from p2p_labeldp.auditing.epsilon_estimates.tape import Tape
 from p2p_labeldp.auditing.mechanism import Mechanism
 from p2p_labeldp.auditing.observations import UNSEEN, Array, Reals
 from p2p_labeldp.auditing.pools import PoolAttack, expected_pool_attack
