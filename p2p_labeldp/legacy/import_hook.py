@@ -168,6 +168,10 @@ class _WithOldNames(Loader):
 
         self._loader.exec_module(module)
         names = vars(module)
+        # The first import of a moved module by its old path would replace a function of that name, such as `sweep`.
+        for old in [f"{short}.{name}" for name in names]:
+            if old in _moves and (loaded := sys.modules.get(f"{PACKAGE}.{_moves[old]}")):
+                sys.modules[f"{PACKAGE}.{old}"] = loaded
         find_lazy_name = names.get("__getattr__")
         names["__getattr__"] = find
         if "__all__" in names:  # `import *` gives only what this list has

@@ -150,6 +150,7 @@ def test_only_modules_with_old_names_have_another_loader_than_pythons():
 OLD_IMPORTS = """
 import importlib.util
 import p2p_labeldp.api.measuring as new
+import p2p_labeldp.api.measuring.sweep
 import p2p_labeldp.studies.measuring.sweep
 import p2p_labeldp.measuring.kept
 from p2p_labeldp.owndata import reading

@@ -7,18 +7,18 @@
 - ``suggested_run``: the settings of the rounds behind the accuracy; ``model_quality``: trains and tests their models
 - ``settings``: the settings of a measurement, and their checks
 - ``one_size``: measures one cluster size; ``colluder``: what one member who helps the learner costs
-- ``saved_rows``: the file from which an interrupted sweep continues
-- ``result_files``: writes the table and the figures of a sweep; ``figures``: their values and words
+- ``all_sizes``: measures all sizes, in parallel
+- ``saved_rows``: the file from which an interrupted measurement continues
+- ``result_files``: writes the table and the figures of a measurement; ``figures``: their values and words
 - ``captions``: what ran and what failed, in the words that the terminal and the figures share
 - ``scores``: the leading score of the rows, and its means; ``size_choice``: the size up to which it shows no loss
 - ``short_answer``, ``printed_tables``: the answer that the command prints, and all tables with their notes
-- ``sweep``: measures many sizes in parallel
 """
 
+from p2p_labeldp.api.measuring.all_sizes import check, finished, sweep
 from p2p_labeldp.api.measuring.one_size import measure
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.measuring.saved_rows import SavedRows
 from p2p_labeldp.api.measuring.settings import MeasureSettings, planned_flip
-from p2p_labeldp.api.measuring.sweep import check, finished, sweep
 
 __all__ = ["SavedRows", "MeasureSettings", "Row", "check", "finished", "measure", "planned_flip", "sweep"]

@@ -1,4 +1,4 @@
-"""The table and the figures of a sweep."""
+"""The table and the figures of a measurement."""
 
 import csv
 from collections.abc import Sequence

@@ -149,7 +149,7 @@ class _Stops:
         self.stop("experiment.run_round:play", self.local_round)
         self.stop("optional.updates.experiment:play", self.local_updates)
         self.stop("api.comparing.trials:run_trials", self.comparison)
-        self.stop("api.measuring.sweep:measure", self.measurement)
+        self.stop("api.measuring.all_sizes:measure", self.measurement)
         self.stop("api.measuring.cluster_audit:ClusterAudit.of_resampling", self.audit)
         self.stop("api.measuring.cluster_audit:ClusterAudit.of_stated", self.audit_of_mechanism)
         # `learner`, `manifest create` and `deploy` all sign the deployed terms of a prepared round.

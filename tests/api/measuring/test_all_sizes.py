@@ -1,4 +1,4 @@
-"""A sweep measures each size once, however often it is interrupted and on however many processes."""
+"""Each size is measured once, however often the work is interrupted and on however many processes."""
 
 import json
 import sys
