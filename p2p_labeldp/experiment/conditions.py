@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import math
-import statistics
 from collections import Counter, defaultdict
 
 import msgspec
@@ -11,11 +9,12 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.accounting.planning import holding_minimum
+from p2p_labeldp.accounting.remaining_pool import least_tolerated_loss
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.interface import EngineResult
 from p2p_labeldp.engines.population_pools import PooledRound
-from p2p_labeldp.events import Ended, Held, Left, Listed, Name, Tallied
+from p2p_labeldp.events import Ended, Left, Listed, Name
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.results import turnout
@@ -89,40 +88,32 @@ def _tolerated_loss_needed(
         if not causes.keys() >= set(lost):
             return None
         return turnout.tolerated_loss_for_all(causes[cluster_id] for cluster_id in lost)
-    return _needed_without_pool(prepared, played, lost, left)
-
-
-def _needed_without_pool(prepared: PreparedRun, played: EngineResult, lost: list[int], left: set[Name]) -> float | None:
-    """Does the same for masked sums and the rule of 0.2.0, where only the events of the peers show what was missing."""
-    # legacy: the prediction for the rule of 0.2.0, which masked sums use too
-    from p2p_labeldp.legacy import leaving  # imports scipy.stats, which takes half a second
-
-    parameters = prepared.parameters
-    mechanism = prepared.mechanism
-    rosters: dict[int, set[Name]] = defaultdict(set)
+    if not played.collected.rosters:
+        return None
+    members: dict[int, set[Name]] = defaultdict(set)
     for event in played.events:
         if isinstance(event, Listed):
-            rosters[event.cluster].add(event.peer)
-    held = {event.peer for event in played.events if isinstance(event, Held)}
-    tallies = {
-        event.peer: int.from_bytes(event.holding).bit_count() for event in played.events if isinstance(event, Tallied)
-    }
+            members[event.cluster].add(event.peer)
+    masking = prepared.parameters.masking
+    rosters = [members[group] for group in ([0] if masking and masking.one_group else lost)]
+    if any(len(roster) < prepared.parameters.minimum_size for roster in rosters):  # it was lost for another reason
+        return None
+    if isinstance(prepared.mechanism, MaskedCounts):
+        return _needed_for_sums(prepared.mechanism, prepared.parameters.tolerated_loss, rosters, left)
+    from p2p_labeldp.legacy import lost_clusters  # legacy: these rosters follow the rule of 0.2.0
 
-    def reports(members: set[Name], loss: float) -> float:
-        size = len(members)
-        gone = len(members & left)
-        if size < parameters.minimum_size or loss <= parameters.tolerated_loss:  # it was lost for another reason
-            return 0.0
-        needed_members = holding_minimum(size, loss)
-        if isinstance(mechanism, MaskedCounts):  # the members that left must be why it failed
-            failed = size - gone < holding_minimum(size, parameters.tolerated_loss)
-            return float(failed and mechanism.group(size).quorum <= needed_members <= size - gone)
-        # Lost messages also cost probes and ready records. The members' own counts include these.
-        if prepared.config.conditions.affect_messages:
-            counted = statistics.median_low([tallies[peer] for peer in members & tallies.keys()] or [0])
-            if counted < needed_members:
-                return 0.0
-        return float(leaving.enough_hold(size, loss, left=gone, members=len(members & held)))
+    return lost_clusters.tolerated_loss_needed(prepared, played.events, rosters, left)
 
-    needed = [rosters[group] for group in ([0] if parameters.masking and parameters.masking.one_group else lost)]
-    return leaving.least_tolerated_loss(lambda loss: math.prod(reports(members, loss) for members in needed))
+
+def _needed_for_sums(
+    mechanism: MaskedCounts, tolerated_loss: float, rosters: list[set[Name]], left: set[Name]
+) -> float | None:
+    """Does the same for masked sums. A larger tolerated loss helps only if the members that left are why one failed."""
+
+    def is_saved(roster: set[Name], loss: float) -> bool:
+        size = len(roster)
+        remaining = len(roster - left)
+        too_few_remained = remaining < holding_minimum(size, tolerated_loss)
+        return too_few_remained and mechanism.group(size).quorum <= holding_minimum(size, loss) <= remaining
+
+    return least_tolerated_loss(lambda loss: float(all(is_saved(roster, loss) for roster in rosters)))
