@@ -33,6 +33,7 @@ Entry points:
 - ``dp_sgd``: training with Gaussian noise
 - ``gaussian_shares``: a sum of discrete Gaussian noise shares; ``masked_sums``: such a sum with too few honest members
 - ``one_pool``: one agreed pool of a given size, which is the value that an audit of that pool should find
+- ``looser_rosters``: the most flips that a member's limits can ask for, by the bound of ``looser_class_bound``
 - ``published_bounds``: the formula of the paper, for comparison only
 
 Used by ``planning``:

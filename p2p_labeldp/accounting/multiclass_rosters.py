@@ -11,7 +11,7 @@ With colluders, either one of them selects the victim, which costs the delta of 
 a smaller roster in which some flipped labels are known (``roster_colluders``). The known members then do not hide the
 victim.
 
-Rosters without an agreed pool use the same search, with the bound of ``legacy.class_bounds``.
+Rosters without an agreed pool use the same search, with the bound of ``looser_class_bound``.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from functools import lru_cache
 from typing import Protocol
 
 from p2p_labeldp.accounting.added_delta import added_delta, bias_exponent, needs_bias_factor
+from p2p_labeldp.accounting.looser_class_bound import EarlierBounds
 from p2p_labeldp.accounting.multiclass_pool import PoolBound
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.accounting.roster_colluders import remainder
@@ -134,8 +135,6 @@ class _Bounds(Protocol):
 def _pool_bounds(roster: ClassRoster, flip_probability: float, epsilon: float) -> _Bounds:
     if roster.case is Case.POOL and not roster.earlier:
         return _AgreedPools(roster, flip_probability, epsilon)
-    from p2p_labeldp.legacy.class_bounds import EarlierBounds  # legacy: the rule of 0.2.0, and the numbers of 0.5.0
-
     return EarlierBounds(roster, flip_probability, epsilon)
 
 

@@ -1,7 +1,7 @@
 """Calculates the guarantees of a round with more than two classes as the versions up to 0.5.0 stated them.
 
 ``verify`` refuses a statement whose numbers differ from the calculated ones in either direction, so an old statement
-needs the old bound (``class_bounds``). This module follows ``results.round_guarantees`` as it was in 0.5.0.
+needs the old bound (``looser_class_bound``). This module follows ``results.round_guarantees`` as it was in 0.5.0.
 """
 
 import math
@@ -9,7 +9,7 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from p2p_labeldp.accounting import multiclass, planning, pool_search
+from p2p_labeldp.accounting import looser_rosters, multiclass, planning, pool_search
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.planning import RosterPlan
@@ -17,7 +17,6 @@ from p2p_labeldp.accounting.ranges import check_flip
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import PERMUTE, all_views, guarantee_against_learner
 from p2p_labeldp.config import Config
-from p2p_labeldp.legacy import earlier_rosters
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results.result import ClusterResult, ViewResult
@@ -28,7 +27,7 @@ _WITH_ONE = "learner+1"
 
 
 def has_earlier_bound(versions: Mapping[str, str]) -> bool:
-    """Whether a statement that names these versions of packages has the bound of ``class_bounds``."""
+    """Whether a statement that names these versions of packages has the bound of ``looser_class_bound``."""
     return bool(_EARLIER_VERSION.match(versions.get("p2p_labeldp", "")))
 
 
@@ -101,7 +100,7 @@ def _fits(plan: RosterPlan, epsilon: float, delta: float, colluders: int = 0) ->
     flip = check_flip(plan.flip_probability, classes)
     if not plan.pool:  # the bound of the earlier rules has not changed
         return planning.roster_fits(size, holding, flip, epsilon, delta, colluders, num_classes=classes, rule=plan.rule)
-    return earlier_rosters.roster(size, holding, classes, plan.rule, colluders).fits(flip, epsilon, delta)
+    return looser_rosters.roster(size, holding, classes, plan.rule, colluders).fits(flip, epsilon, delta)
 
 
 def _epsilon(plan: RosterPlan, delta: float, colluders: int = 0) -> float:
@@ -111,4 +110,4 @@ def _epsilon(plan: RosterPlan, delta: float, colluders: int = 0) -> float:
         return planning.roster_epsilon(size, holding, flip, delta, colluders, num_classes=classes, rule=plan.rule)
     if _fits(plan, 0.0, delta, colluders):
         return 0.0
-    return pool_search.least_epsilon(earlier_rosters.roster(size, holding, classes, plan.rule, colluders), flip, delta)
+    return pool_search.least_epsilon(looser_rosters.roster(size, holding, classes, plan.rule, colluders), flip, delta)

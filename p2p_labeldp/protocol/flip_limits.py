@@ -20,7 +20,7 @@ checks its roster.
 
 from collections.abc import Collection
 
-from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting import looser_rosters, planning
 from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.mechanisms.log_odds import factor_of
@@ -38,9 +38,7 @@ def choose_flip_probability(plan: RosterPlan, target_epsilon: float, limits: Col
     needs = [_flips_needed_by(member_limits, plan, target_epsilon) for member_limits in limits]
     if all(enough <= plan.flip_probability for _, enough in needs):
         return plan.flip_probability
-    from p2p_labeldp.legacy.earlier_rosters import planned_flip  # legacy: what the peers of 0.5.0 accept
-
-    earlier_flip = planned_flip(plan.size, plan.holding_minimum, target_epsilon, plan.num_classes)
+    earlier_flip = looser_rosters.planned_flip(plan.size, plan.holding_minimum, target_epsilon, plan.num_classes)
     wanted_flips = [min(enough, earlier_flip) for necessary, enough in needs if necessary <= earlier_flip]
     return max([plan.flip_probability, *wanted_flips])
 

@@ -18,13 +18,12 @@ from scipy import stats
 from support import depth
 
 from p2p_labeldp import Accountant, account, plan
-from p2p_labeldp.accounting import multiclass, multiclass_pool, planning, pool_search
+from p2p_labeldp.accounting import looser_rosters, multiclass, multiclass_pool, planning, pool_search
 from p2p_labeldp.accounting.distributions import bit_draws
 from p2p_labeldp.accounting.distributions.reported_ones import ROUNDING
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.multiclass_pool import PoolBound
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.legacy import earlier_rosters
 
 VECTORS = json.loads(Path(__file__).with_name("many_classes.json").read_text())
 
@@ -243,10 +242,10 @@ def test_every_roster_that_version_0_5_accepted_is_still_accepted():
         classes = rng.choice([3, 4, 10, 256])
         holding = rng.randint(1, size)
         epsilon = math.exp(rng.uniform(math.log(0.01), math.log(12)))
-        flip = earlier_rosters.planned_flip(size, holding, epsilon, classes)
+        flip = looser_rosters.planned_flip(size, holding, epsilon, classes)
         assert planning.roster_fits(size, holding, flip, epsilon, size**-2, num_classes=classes, rule="malicious")
         for rule, colluders in product((Rule.MALICIOUS, Rule.CURIOUS), (0, 1)):
-            earlier = earlier_rosters.roster(size, holding, classes, rule, colluders).delta(flip, epsilon)
+            earlier = looser_rosters.roster(size, holding, classes, rule, colluders).delta(flip, epsilon)
             delta = planning.roster_profile(size, holding, flip, epsilon, colluders, num_classes=classes, rule=rule)
             assert delta <= earlier * (1 + planning.MARGIN) + 1e-15
 
@@ -254,7 +253,7 @@ def test_every_roster_that_version_0_5_accepted_is_still_accepted():
 @pytest.mark.parametrize(("classes", "earlier", "today"), [(10, 0.5298, 0.3031), (100, 0.97253, 0.64286)])
 @pytest.mark.slow
 def test_the_flips_for_150_members_fall_and_those_of_version_0_5_stay_known(classes, earlier, today):
-    assert earlier_rosters.planned_flip(150, 113, 1.0, classes) == earlier
+    assert looser_rosters.planned_flip(150, 113, 1.0, classes) == earlier
     assert planning.plan_roster(150, 1.0, 0.25, num_classes=classes, rule="malicious").flip_probability == today
 
 

@@ -9,14 +9,13 @@ import pytest
 from support import depth
 from support.exact import brute_force
 
-from p2p_labeldp.accounting import multiclass, planning
+from p2p_labeldp.accounting import looser_class_bound, multiclass, planning
 from p2p_labeldp.accounting.distributions import bit_draws
 from p2p_labeldp.accounting.distributions.binomial import pmf
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.legacy import class_bounds
 from p2p_labeldp.legacy.cut_off import cut_off_delta
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.optional.research import bounds
@@ -162,7 +161,11 @@ def test_a_plan_fits_and_a_smaller_flip_does_not(num_classes, size, target):
 @pytest.mark.medium
 def test_cells_and_the_divergence_of_a_shuffle_only_raise_the_bound(monkeypatch):
     fine = ClassRoster(150, 143, 0, 3).delta(0.3, 0.3)
-    coarser_settings = [(bit_draws, "FINE", 8), (class_bounds, "LARGEST_N", 5), (class_bounds, "REPORT_CELLS", 2)]
+    coarser_settings = [
+        (bit_draws, "FINE", 8),
+        (looser_class_bound, "LARGEST_N", 5),
+        (looser_class_bound, "REPORT_CELLS", 2),
+    ]
     for module, name, value in coarser_settings:
         with monkeypatch.context() as coarser:
             coarser.setattr(module, name, value)

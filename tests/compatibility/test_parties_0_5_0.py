@@ -20,9 +20,8 @@ from support.commands.peer_command import ADDRESS
 from support.features import WINDOWS
 from support.network.free_ports import free_ports
 
-from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting import looser_rosters, planning
 from p2p_labeldp.cli.app import main
-from p2p_labeldp.legacy import earlier_rosters
 
 RELEASE = "3129413d"
 CLASSES = ",".join("0123456789")
@@ -83,7 +82,7 @@ def assert_all_reported(played, flip, *, by, out="out"):
 
 
 def earlier_flip():
-    return earlier_rosters.planned_flip(3, 3, 1.0, 10)
+    return looser_rosters.planned_flip(3, 3, 1.0, 10)
 
 
 def test_new_parties_use_the_new_flips(play):

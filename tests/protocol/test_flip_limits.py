@@ -9,12 +9,11 @@ from support.inputs.earlier_releases import release
 from support.rounds.one_cluster import MIN_POOL_SIZE, PARAMETERS, SIZE, Cluster
 from support.rounds.recorded_round import THE_LEARNER, is_write
 
-from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting import looser_rosters, planning
 from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.events import Signed
-from p2p_labeldp.legacy import earlier_rosters
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.network import options
 from p2p_labeldp.network.peer_setup import PeerSetup
@@ -41,7 +40,7 @@ def min_flip():
 
 def earlier_flip():
     """Returns the flip probability that version 0.5.0 planned for the same roster."""
-    return earlier_rosters.planned_flip(SIZE, MIN_POOL_SIZE, 1.0, 10)
+    return looser_rosters.planned_flip(SIZE, MIN_POOL_SIZE, 1.0, 10)
 
 
 def chosen_flip(*limits, plan=None):
@@ -128,7 +127,7 @@ def test_a_peer_that_distrusts_a_curious_learner_has_its_limit_on_the_local_epsi
 
 @pytest.mark.medium
 def test_a_limit_on_colluders_that_only_the_earlier_flips_meet_gets_them():
-    earlier_bound = earlier_rosters.roster(SIZE, MIN_POOL_SIZE, 10, Rule.MALICIOUS, 1)
+    earlier_bound = looser_rosters.roster(SIZE, MIN_POOL_SIZE, 10, Rule.MALICIOUS, 1)
     limit = local_epsilon(earlier_flip(), 10) - 0.02
     assert earlier_bound.fits(earlier_flip(), limit, 1 / SIZE**2)
     result = round_result(policies={2: Policy(colluders=1, colluder_epsilon=limit)})
@@ -178,7 +177,7 @@ def test_manifest_check_expects_the_flips_that_the_peer_will_get(tmp_path, monke
     assert main(["keygen", "k"]) == 0
     ten_classes = ["by-hand", "--set=data.name=digits-10"]
     assert main(["manifest", "create", *ten_classes, "--key", "k", "--out", "round"]) == 0
-    max_flip = earlier_rosters.planned_flip(3, 3, 1.0, 10)
+    max_flip = looser_rosters.planned_flip(3, 3, 1.0, 10)
     _, learner_id = options.keys_of("k")
     check = ["manifest", "check", "round", "--learner", learner_id, "--classes", ",".join(TEN_CLASSES.classes)]
     for margin, status in ((0.01, 0), (-0.01, 1)):

@@ -1,7 +1,7 @@
 """Tables of the number of ones in N draws from n fair bits and the victim's bit.
 
 With more than two classes, a *fair bit* is a flipped label that is one of the victim's two possible labels, each with
-the same probability. The bounds of ``multiclass_pool`` and of ``legacy.class_bounds`` are sums over these tables. The
+the same probability. The bounds of ``multiclass_pool`` and of ``looser_class_bound`` are sums over these tables. The
 tables depend on no flip probability, epsilon or number of classes, so each is computed once in a process.
 """
 

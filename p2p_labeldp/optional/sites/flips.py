@@ -15,7 +15,7 @@ import math
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 
-from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting import looser_rosters, planning
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.mechanisms.randomized_response import largest_flip, local_epsilon
 from p2p_labeldp.optional.sites.invitation import Invitation
@@ -50,15 +50,14 @@ def flip_probability(study: Study) -> float:
     classes = len(study.classes)
     if classes == 2:
         return least_flip_probability(study)
-    from p2p_labeldp.legacy import earlier_rosters  # legacy: the bound with which those sites check a roster
 
     def planned(size: int) -> float:
         minimum = planning.holding_minimum(size, study.tolerated_loss)
-        return earlier_rosters.planned_flip(size, minimum, study.epsilon, classes)
+        return looser_rosters.planned_flip(size, minimum, study.epsilon, classes)
 
     def is_enough(size: int, flip: float) -> bool:
         minimum = planning.holding_minimum(size, study.tolerated_loss)
-        earlier = earlier_rosters.roster(size, minimum, classes, Rule.MALICIOUS)
+        earlier = looser_rosters.roster(size, minimum, classes, Rule.MALICIOUS)
         return earlier.fits(flip, study.epsilon, planning.roster_delta(size))
 
     return _for_all_sizes(study, planned, is_enough)

@@ -21,11 +21,10 @@ from support.rounds.five_sites import (
     signed_reach,
 )
 
-from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting import looser_rosters, planning
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.errors import PrivacyError
-from p2p_labeldp.legacy import earlier_rosters
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.optional.sites import flips, guarantee, messages, opening
@@ -57,7 +56,7 @@ def test_an_invitation_allows_a_range_whose_end_the_earlier_bound_accepts():
     (least, most), study = invitation.flip_range, invitation.study
     assert least < most - 0.05
     for size in range(study.minimum_size, study.most_rows + 1):
-        earlier = earlier_rosters.roster(size, planning.holding_minimum(size, study.tolerated_loss), 10, Rule.MALICIOUS)
+        earlier = looser_rosters.roster(size, planning.holding_minimum(size, study.tolerated_loss), 10, Rule.MALICIOUS)
         assert earlier.fits(most, study.epsilon, 1 / size**2)
         assert guarantee.covers(invitation, size, least)
     text = " ".join(guarantee.sentences(invitation))

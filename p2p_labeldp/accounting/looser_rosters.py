@@ -1,4 +1,8 @@
-"""Rosters with an agreed pool and more than two classes, calculated with the earlier bound of ``class_bounds``."""
+"""Rosters with an agreed pool and more than two classes, calculated with ``looser_class_bound``.
+
+Their flip probability is the most that a learner grants if a member's limits ask for more flips than the target needs
+(``protocol.flip_limits``), and the upper end of the range in a study's invitation. Peers of 0.5.0 accept no less.
+"""
 
 from functools import lru_cache
 

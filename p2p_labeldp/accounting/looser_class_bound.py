@@ -1,13 +1,13 @@
-"""The bound on delta that versions up to 0.5.0 used for a roster with more than two classes.
+"""A second, looser bound on the delta of a roster with more than two classes. Versions up to 0.5.0 had no other.
 
 It lets the learner see whether the victim's flipped label is one of its two candidates. That is valid, but with many
-classes it gives away most of the benefit of resampling, so ``accounting.multiclass_pool`` has replaced it. It is still
-needed for the rule of 0.2.0, for the flips that peers of earlier versions accept, and to verify their statements. Its
-numbers must therefore never change.
+classes it gives away most of the benefit of resampling, so guarantees now come from ``multiclass_pool``. This bound
+fixes the most flips that the limits of a member or a site can ask for (``looser_rosters``). It also serves the rule of
+0.2.0, and verifies the statements of earlier versions. Its numbers must therefore never change.
 
-A roster names s peers, and any p of them answer (``accounting.roster_cases``). Then r ~ Bin(s, p/s) of the s requests
+A roster names s peers, and any p of them answer (``roster_cases``). Then r ~ Bin(s, p/s) of the s requests
 get an answer. Peers report only if r is at least h, the roster's minimum number of answers. The reports are then r
-draws from the *pool* of p answering members, for which ``accounting.multiclass`` proves, with q = f/(K-1),
+draws from the *pool* of p answering members, for which ``multiclass`` proves, with q = f/(K-1),
 
     delta_{r,p}(eps) <= (1-f+q) E_n E_N [ D(n, N) ],   n ~ Bin(p-1, 2q),   N ~ Bin(r, (n+1)/p),
 
