@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, Self
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.api import sorted_view
 from p2p_labeldp.errors import ConfigurationError
 
 _DEPEND_ON_CLASSES = frozenset({"classes_", "predict", "predict_proba"})
@@ -84,7 +85,5 @@ class ResultWithModel(FittedClassifier):
 
         def __getattribute__(self, name: str) -> Any:
             if name in _DEPEND_ON_CLASSES and not self._follows_convention():
-                from p2p_labeldp.legacy import sorted_view  # legacy: programs of 0.8.0 pass results to scorers
-
                 return sorted_view.attribute(self, name)
             return super().__getattribute__(name)

@@ -31,10 +31,10 @@ class SortedClasses:
     def classes_(self) -> npt.NDArray[Any]:
         return np.sort(self.result._values_for_scorers())
 
-    def predict(self, X: Any) -> npt.NDArray[Any]:  # noqa: N803  # scikit-learn's name
+    def predict(self, X: Any) -> npt.NDArray[Any]:  # scikit-learn's name
         return np.asarray(self.result._values_for_scorers()[self.result._predict_indices(X)])
 
-    def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:  # noqa: N803  # scikit-learn's name
+    def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:  # scikit-learn's name
         return np.asarray(self.result.predict_proba(X)[:, np.argsort(self.result._values_for_scorers())])
 
 
