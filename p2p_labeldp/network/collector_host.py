@@ -172,10 +172,8 @@ async def run_learner(
         host.server.refuses_first_release = True
         was_signed_earlier = bool(log) or setup.proposal is not None
         if was_signed_earlier and not manifest.patience:
-            # legacy: peers of 0.1.0 can finish only a round that their version began, and it signed no patience
-            from p2p_labeldp.legacy.first_release import signed_by_first_release
-
-            host.server.refuses_first_release = not signed_by_first_release(collector.envelope, keys=setup.keys)
+            # Peers of 0.1.0 can finish only a round that their version began, and it signed no grace period.
+            host.server.refuses_first_release = not manifests.is_of_first_release(collector.envelope, keys=setup.keys)
 
         stored_at = max((event.at for event in log), default=0.0)
         if log and doubtful_date.needs_clock_confirmation(manifest, stored_at):

@@ -232,3 +232,8 @@ def _verify_and_decode(envelope: bytes, learner: bytes, verify: Callable[..., Si
         label_space=label_space,
         counted=counted,
     )
+
+
+def is_of_first_release(envelope: bytes, *, keys: KeyRing) -> bool:
+    """Whether version 0.1.0 signed this manifest. Peers of 0.1.0 send no probes and cannot read newer manifests."""
+    return "quorum" not in msgspec.msgpack.decode(keys.verify(KIND, envelope, max_bytes=MAX_ENVELOPE_BYTES).payload)
