@@ -12,7 +12,6 @@ from dataclasses import replace
 from typing import TypeAlias
 
 import msgspec
-import numpy as np
 
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.origins import with_value
@@ -25,11 +24,10 @@ from p2p_labeldp.defaults import LOSS_IF_ALL_STAY, LOSS_IF_PEERS_LEAVE
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.experiment import configured_data
 from p2p_labeldp.experiment.preparation import PreparedRun
-from p2p_labeldp.experiment.real_round import public_round
+from p2p_labeldp.experiment.real_round import public_round, signed_columns
 from p2p_labeldp.experiment.real_round.public_round import PublicRound, prepare_deployed
-from p2p_labeldp.optional.updates.protocol.manifest import open_federation
 from p2p_labeldp.optional.updates.public_run import PublicRun
-from p2p_labeldp.protocol.manifest import Manifest, open_manifest
+from p2p_labeldp.protocol.manifest import Manifest
 
 Source: TypeAlias = Config | PublicRound | PublicRun
 
@@ -93,43 +91,26 @@ def warning_if_earlier(planned: Source, envelope: bytes, keys: Keys, plan_again:
     """Lets a learner finish a round with the columns that a version up to 0.7.0 found in its table.
 
     A small table now gives other features. But peers may have spent their labels on the round, so the same command must
-    still finish it. A manifest names no columns. It has the mean of each feature, which shows how the table was read.
+    still finish it.
 
     Returns a warning if the manifest in ``envelope`` needs the ``earlier_rules``, and otherwise None.
 
-    ``plan_again`` repeats the steps that gave ``planned``, including the reading of the table.
+    ``planned`` has other columns than that manifest. ``plan_again`` repeats the steps that gave it, including the
+    reading of the table.
     """
-    if isinstance(planned, Config) and planned.data.csv is None:
-        return None
     with suppress(ConfigurationError, ProtocolError):  # the learner then refuses the round, and says why
-        signed_means = _signed_means(envelope, keys, is_run=isinstance(planned, PublicRun))
-        means, reading = _means_and_reading(planned)
-        if _are_close(means, signed_means):
-            return None
+        reading = _reading_of(planned)
         with earlier_rules():
-            earlier_means, earlier_reading = _means_and_reading(plan_again())
-        if _are_close(earlier_means, signed_means):
-            return _warning(earlier_reading, reading)
+            earlier = plan_again()
+            if signed_columns.are_the_same(earlier, envelope, keys):
+                return _warning(_reading_of(earlier), reading)
     return None
 
 
-def _are_close(means: list[float], signed_means: list[float]) -> bool:
-    """Returns whether the means are equal, apart from the rounding of another computer."""
-    return len(means) == len(signed_means) and np.allclose(means, signed_means, rtol=1e-9, atol=1e-12)
-
-
-def _signed_means(envelope: bytes, keys: Keys, *, is_run: bool) -> list[float]:
-    if is_run:
-        return list(open_federation(envelope, keys=keys, learner=keys.peer_id).manifest.shift)
-    return list(open_manifest(envelope, keys=keys, learner=keys.peer_id).manifest.clustering["mean"])
-
-
-def _means_and_reading(source: Source) -> tuple[list[float], TableReading]:
+def _reading_of(source: Source) -> TableReading:
     if isinstance(source, PublicRun):
-        return list(source.public.shift), source.public.reading
-    if isinstance(source, Config):
-        source = public_round.of(prepare_deployed(source))
-    return list(source.clustering["mean"]), source.reading
+        return source.public.reading
+    return (public_round.of(prepare_deployed(source)) if isinstance(source, Config) else source).reading
 
 
 def _warning(earlier: TableReading, today: TableReading) -> str:

@@ -22,6 +22,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.experiment import default_count
 from p2p_labeldp.experiment.preparation import PreparedRun, SignedTimes
+from p2p_labeldp.experiment.real_round import signed_columns
 from p2p_labeldp.experiment.real_round.public_round import PublicRound, prepare_deployed
 from p2p_labeldp.network import changed_settings
 from p2p_labeldp.network.collector_host import stored_round
@@ -67,7 +68,7 @@ def claim_directory(
 @contextmanager
 def with_signed_columns(source: RoundSource, planned: _Plan, envelope: bytes | None, keys: Keys) -> Iterator[_Plan]:
     """Yields the plan with the columns of the manifest in ``envelope``. The block reads its table in the same way."""
-    if envelope is not None:
+    if envelope is not None and signed_columns.have_changed(planned, envelope, keys):
         from p2p_labeldp.legacy import signed_rounds  # legacy: earlier versions chose other columns of a small table
 
         if warning := signed_rounds.warning_if_earlier(planned, envelope, keys, source.plan):
@@ -120,11 +121,19 @@ def with_signed_defaults(planned: _Labels, signed: Manifest | None, say: _Say, *
     prepared = prepare_deployed(planned, signed=clustering_of(signed))
     if signed is None:
         return prepared
-    if not signed.patience:
+    if not signed.patience and _has_other_loss_or_split(prepared, planned, signed):
         from p2p_labeldp.legacy import signed_rounds  # legacy: versions up to 0.3.0 signed no patience
 
         prepared = signed_rounds.as_signed(prepared, planned, signed, loss_is_given=loss_is_given, say=say)
     return _adopt_signed_times(prepared, signed, say)
+
+
+def _has_other_loss_or_split(prepared: PreparedRun, planned: _Labels, signed: Manifest) -> bool:
+    """Returns whether the tolerated loss, or the clusters that a labelled table gives, are not the ``signed`` ones."""
+    if prepared.parameters.tolerated_loss != signed.tolerated_loss:
+        return True
+    has_table = isinstance(planned, Config) and planned.data.csv is not None
+    return has_table and prepare_deployed(planned).parameters.clustering != signed.clustering
 
 
 def _adopt_signed_times(prepared: PreparedRun, signed: Manifest, say: Callable[[str], None]) -> PreparedRun:

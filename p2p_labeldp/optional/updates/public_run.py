@@ -14,11 +14,13 @@ from p2p_labeldp import config as configs
 from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.uses import Use
+from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network import options
 from p2p_labeldp.optional.updates import given_limits, preparation, run_parameters, table_settings
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms
+from p2p_labeldp.optional.updates.protocol.manifest import open_federation
 from p2p_labeldp.optional.updates.protocol.policy import MOST_LOCAL_STEPS, exceeds
 from p2p_labeldp.optional.updates.public_rows import PublicRows
 from p2p_labeldp.runtime.waiting import PATIENCE_SECONDS
@@ -43,6 +45,11 @@ class PublicRun(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     def to_json(self) -> str:
         """Returns the content of the file that ``read`` reads. Its name must end in ``UPDATES_SUFFIX``."""
         return msgspec.json.encode(self).decode() + "\n"
+
+    @staticmethod
+    def signed_means(envelope: bytes, keys: Keys) -> list[float]:
+        """Returns the mean of each feature in the manifest of a run that the learner with these keys has signed."""
+        return list(open_federation(envelope, keys=keys, learner=keys.peer_id).manifest.shift)
 
     @property
     def join_seconds(self) -> float:
