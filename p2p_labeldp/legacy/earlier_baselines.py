@@ -22,14 +22,13 @@ def with_best_constant(verdict: Verdict) -> Verdict:
     best = max(rows, key=lambda label: (rows[label], label == stated))
     sentence = verdict.sentence.replace(f"{stated!r} gets {rows.get(stated)}", f"{stated!r} gets {rows[best]}")
     sentence = sentence.replace(f"always predicting {stated!r}", f"always predicting {best!r}")
-    usefulness = verdict.usefulness
-    lowest_accuracy = min(verdict.accuracy, *verdict.interval)
-    may_be_beaten = verdict.risk is None and lowest_accuracy <= verdict.constant_accuracy
-    is_by_chance = sentence.startswith("useful only by chance")  # the model of a single cluster
-    if usefulness is Usefulness.USEFUL and (may_be_beaten or is_by_chance):
-        usefulness = Usefulness.HARDLY
-        sentence = re.sub(r"^useful([^,:]*)[^:]*", r"hardly useful\1", sentence)
-    return msgspec.structs.replace(verdict, usefulness=usefulness, sentence=sentence, commonest=best)
+    return msgspec.structs.replace(verdict, sentence=sentence, commonest=best)
+
+
+def as_hardly_useful(verdict: Verdict) -> Verdict:
+    """Returns a saved verdict that called its model useful, with the next lower rating."""
+    sentence = re.sub(r"^useful([^,:]*)[^:]*", r"hardly useful\1", verdict.sentence)
+    return msgspec.structs.replace(verdict, usefulness=Usefulness.HARDLY, sentence=sentence)
 
 
 def commonest_class(labels: Labels, clusters: Labels, flips: Mapping[int, float], num_classes: int) -> int:

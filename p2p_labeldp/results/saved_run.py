@@ -32,7 +32,7 @@ from p2p_labeldp.events import (
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.adversaries import SITE, mechanism_code
 from p2p_labeldp.results.result import Result
-from p2p_labeldp.results.verdict import Verdict
+from p2p_labeldp.results.verdict import Usefulness, Verdict
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -130,9 +130,24 @@ def corrected_verdict(saved: Verdict | None) -> Verdict | None:
     """Returns a verdict from a file as it is shown. An earlier version may have compared with a worse constant."""
     if saved is None or not any(one.rows for one in saved.classes):
         return saved
-    from p2p_labeldp.legacy.earlier_baselines import with_best_constant  # legacy: it rewrites that version's sentence
+    rows = {one.label: one.rows for one in saved.classes}
+    if rows.get(saved.commonest) != max(rows.values()):
+        from p2p_labeldp.legacy.earlier_baselines import with_best_constant  # legacy: up to 0.9.0, it was estimated
 
-    return with_best_constant(saved)
+        saved = with_best_constant(saved)
+    if _is_overrated(saved):
+        from p2p_labeldp.legacy.earlier_baselines import as_hardly_useful  # legacy: those versions asked for less
+
+        saved = as_hardly_useful(saved)
+    return saved
+
+
+def _is_overrated(verdict: Verdict) -> bool:
+    """Returns whether a verdict calls a model useful that may be no better than the best constant."""
+    lowest_accuracy = min(verdict.accuracy, *verdict.interval)
+    may_be_beaten = verdict.risk is None and lowest_accuracy <= verdict.constant_accuracy
+    is_by_chance = verdict.sentence.startswith("useful only by chance")  # the model of a single cluster
+    return verdict.usefulness is Usefulness.USEFUL and (may_be_beaten or is_by_chance)
 
 
 def _is_of_real_peers(result: Result) -> bool:
