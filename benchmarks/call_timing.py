@@ -73,6 +73,7 @@ from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.messages import CallReply, Done, GetRoster, Mail, PoolReply, Post, Push, RosterReply
 from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.peer.phase import PeerState
+from p2p_labeldp.protocol.wire import CODEC
 from p2p_labeldp.randomness import secure
 from p2p_labeldp.runtime.address import NOWHERE, Address
 from p2p_labeldp.runtime.effects import Persist, Send
@@ -367,7 +368,8 @@ def is_as_expected(name: str, pairs: Pairs, control: Pairs) -> bool:
 async def with_a_port(store: Store, *, sockets: int, memory: int) -> dict[str, tuple[Pairs, Pairs]]:
     opened = opened_round()
     setup = setup_of(opened, store, (HERE, 1))
-    peer, host = setup.peer(opened), Host(key=OWN.signing_key, client=Silent(), sink=lambda _: None, store=store)
+    peer = setup.peer(opened)
+    host = Host(key=OWN.signing_key, client=Silent(), sink=lambda _: None, store=store, codec=CODEC)
     host.start(peer, elapsed=0.0)
     channel = give_roster(peer, store)
     host._run_effects_and_set_timer()

@@ -37,6 +37,8 @@ def added_delta(
     bias = numbers * INDEX_BIAS * (1 + factor_of(epsilon))
     if case is Case.POOL:  # a peer that is cut off does not report, whatever it selected
         return bias
+    if holding_minimum >= size:  # if all members must answer, nobody can be cut off
+        return bias
     # legacy: under the rule of 0.2.0, a learner gains by cutting peers off
     from p2p_labeldp.legacy.cut_off import cut_off_delta
 

@@ -17,6 +17,7 @@ from typing import Any, TypeVar
 
 import msgspec
 
+from p2p_labeldp._version import __version__
 from p2p_labeldp.config import pixels, tolerated_loss
 from p2p_labeldp.config.fields import dotted
 from p2p_labeldp.config.origins import GIVEN, Origin, flat
@@ -147,8 +148,9 @@ def parse(text: str, file: Path) -> SavedSettings:
     is_real = engine == _DEPLOYMENT
     values = _without_defaults(tree, result, given, had_real_peers=is_real)
     _find_files(values, file)
+    is_earlier = result is not None and result.versions.get("p2p_labeldp") != __version__
     # Private updates must not be steered by a protected row, unless a seed has made all rows public.
-    if result is not None and (result.pipeline == "labels" or result.seed is not None):
+    if result is not None and is_earlier and (result.pipeline == "labels" or result.seed is not None):
         from p2p_labeldp.legacy.saved_tables import keep_second_header  # legacy: up to 0.11.0, it was a person
 
         keep_second_header(values, result.versions)
