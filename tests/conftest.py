@@ -65,7 +65,7 @@ def pytest_asyncio_loop_factories(config, item):
 
 
 FIRST = (
-    "test_documents.py",
+    "manual/test_commands.py",
     "end_to_end/test_by_hand.py",
     "end_to_end/test_kills.py",
     "reports/dashboard/test_watched.py",

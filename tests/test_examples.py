@@ -1,7 +1,7 @@
 """Runs the programs of ``examples/`` as a user does, in an empty directory.
 
-The manual runs the other examples and shows their output, so ``test_documents.py`` tests those. ``.ci/as-a-user`` runs
-this file again with an installed wheel, so it uses no fixture of ``conftest.py``.
+The manual runs the other examples and shows their output, so ``manual/test_commands.py`` tests those.
+``.ci/as-a-user`` runs this file again with an installed wheel, so it uses no fixture of ``conftest.py``.
 """
 
 import os
