@@ -44,12 +44,13 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
     sent = sum(event.messages for event in traffic), sum(event.bytes for event in traffic)
     played = _as_played(config, collected, events, run_round.noisy_of(prepared, collected), sent)
     guarantees = guarantees_of(prepared, collected.rosters, collected.counted, open_to_all=open_to_all)
+    notes = about_several_rows(prepared.notes)
     origin = Origin(
         peers=sum(roster.size for roster in collected.rosters),
         seed=None,
         clock=None,
-        notes=about_several_rows(prepared.notes),
-        plain_notes=None,
+        notes=notes,
+        plain_notes={} if notes else None,  # these notes name no option
         complete=collected.complete,
         turnout=all_members,
         open_to_all=open_to_all,
