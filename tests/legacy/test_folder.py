@@ -34,6 +34,71 @@ from p2p_labeldp.cli.app import main
 assert main("run iris --engine virtual --seed 1 --set data.peers=24 --set clusters.count=1 --out run {}".split()) == 0
 assert main(["verify", "run"]) == 0
 """
+LOST_SUM = """
+from p2p_labeldp import load, run
+settings = ["data.peers=24", "clusters.count=1", "mechanism.kind=masked_counts", "conditions.leaving=0.15"]
+assert run(load("iris", settings), engine="virtual", seed=1).result.conditions.tolerated_loss_needed
+"""
+MORE_FLIPS = """
+from p2p_labeldp import load, run
+def flips(*limits):
+    settings = load("iris", ["data.peers=24", "clusters.count=1", *limits])
+    return run(settings, engine="virtual", seed=1).result.clusters[0]
+usual = flips()
+assert flips(f"policy.local_epsilon={usual.local_epsilon - 0.01}").flip_probability > usual.flip_probability
+"""
+TABLE = """
+import pathlib
+from p2p_labeldp.cli.app import main
+rows = [f"{i // 2},{20 + i % 9},{50 + i % 7},{'ab'[i % 5 < 2]}" for i in range(60)]
+pathlib.Path("table.csv").write_text("\\n".join(["patient_id,age,weight,y", *rows]))
+"""
+SAVED_RUN = f"""{TABLE}
+assert main("run table.csv --label y --epsilon 1 --engine population --seed 1 --out saved".split()) == 0
+for command in ("report saved", "predict saved table.csv", "run saved --out repeated"):
+    assert main(command.split()) == 0
+"""
+RESUMED_LEARNER = f"""{TABLE}
+import signal
+from unittest import mock
+from support.network.free_ports import free_ports
+from p2p_labeldp.runtime.sockets.host import Host
+start = Host.start
+def start_and_stop(*arguments, **options):
+    start(*arguments, **options)
+    signal.raise_signal(signal.SIGTERM)
+pathlib.Path("round.toml").write_text("data = {{ csv = 'table.csv', label = 'y' }}\\nexchange.patience = 0")
+assert main(["keygen", "k"]) == 0
+learner = f"learner round.toml --key k --listen 127.0.0.1:{{free_ports(1)[0]}}".split()
+with mock.patch.object(Host, "start", start_and_stop):
+    assert main([*learner, "--exit-status"]) == 128 + signal.SIGTERM
+    assert main([*learner, "--out", "real"]) == 0
+assert main(["report", "real"]) == 0
+"""
+UNSORTED_CLASSES = """
+from p2p_labeldp import simulate
+rows = [[i] for i in range(60)]
+done = simulate(rows, ["well", "ill"] * 30, classes=["well", "ill"], epsilon=1.0, engine="population", seed=1)
+assert list(done.classes_) == ["well", "ill"]
+"""
+INVITATION = """
+import pathlib
+from p2p_labeldp.cli.app import main
+pathlib.Path("study.toml").write_text(f'''
+title = "Heart"
+sites = ["Graz", "Linz", "Wels"]
+label = "diagnosis"
+classes = ["a", "b", "c"]
+features.age.range = [0, 120]
+max_rows = 2
+last_day = 2100-01-01
+start = {{ enough = 3, least = 3 }}
+learner = {{ address = "http://127.0.0.1:7400", id = "{"1" * 64}", run_by = "one owner" }}
+relays = [{{ address = "http://127.0.0.1:7401", id = "{"2" * 64}", run_by = "another owner" }}]
+''')
+assert main(["keygen", "office.key"]) == 0
+assert main("invite study.toml --key office.key --out study.invite".split()) == 0
+"""
 SOCKET_ROUND = """
 import pathlib
 from support.network import own_clock
@@ -54,6 +119,13 @@ TODAY = {
     "the warm-up of a zygote": "from p2p_labeldp.engines.processes import zygote; zygote.warm_up()",
     "a local round": LOCAL_ROUND.format(""),
     "masked counts": LOCAL_ROUND.format("--set mechanism.kind=masked_counts"),
+    "a masked sum that too many peers leave": LOST_SUM,
+    "limits that ask for more flips": MORE_FLIPS,
+    "the report, predictions and repeat of a saved run": SAVED_RUN,
+    "a learner that resumes without a grace period": RESUMED_LEARNER,
+    "classes that are not sorted": UNSORTED_CLASSES,
+    "an invitation with three classes": INVITATION,
+    "a plan if all members answer": "from p2p_labeldp import plan; plan(cluster_size=20, epsilon=1, rule='all_answer')",
     "a round on sockets, with state files": SOCKET_ROUND.format("malicious"),
 }
 ON_SOCKETS = "a round on sockets, with state files"
