@@ -105,6 +105,22 @@ def with_second_deployment(round_: Round) -> str:
     return "each deployment fetched its own result"
 
 
+def created_again(round_: Round) -> str:
+    """Creates the files again beside their claims. The learner's commands must fetch the result of the first round."""
+    without_fault(round_)
+    first = (round_.result / "guarantee.json").read_text()
+    shutil.rmtree(round_.result)
+    round_.follow("clean up")
+    with suppress(AssertionError):  # its claims exist already
+        round_.follow("start the round")
+    round_.wait_for_end([LEARNER, *round_.shards])
+    *fetch, _clean_up = re.findall(r"^ *kubectl (.*)$", round_.learner_said(), re.MULTILINE)
+    for command in fetch:
+        round_.kubectl(*shlex.split(command))
+    assert (round_.result / "guarantee.json").read_text() == first, "the round ran again"
+    return "the round was over, and the learner's commands fetched its result"
+
+
 def without_peers(round_: Round) -> str:
     """Starts only the learner, whose Job must fail at its deadline."""
     round_.kubectl("create", "-f", "round/learner.yaml")
@@ -200,6 +216,7 @@ CASES = {
     "no-fault": Case(f"{SMALL} --shard-image {SHARD_IMAGE}", without_fault),
     "slow-pods": Case(TABLE, with_a_tenth_of_a_core),
     "second-deployment": Case(SMALL, with_second_deployment),
+    "created-again": Case(SMALL, created_again),
     "masked-counts": Case(f"{SMALL} --set mechanism.kind=masked_counts", without_fault),
     "late-learner": Case(SMALL, with_late_learner),
     "no-peers": Case(f"{SMALL} --set exchange.deadlines.join=10 --set exchange.deadlines.exchange=10", without_peers),
