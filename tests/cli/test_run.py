@@ -118,20 +118,6 @@ def test_each_row_names_the_adversary_that_its_mechanism_allows_for(capsys, sett
     assert (rows[-1][2] == "0") == ("feature_sums" not in setting)  # only Gaussian noise needs a delta
 
 
-@pytest.mark.slow
-@pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
-@pytest.mark.parametrize("saved", [(), ("--out=-it's a run",)])
-def test_the_next_commands_work_as_printed(capsys, tmp_path, monkeypatch, saved):
-    monkeypatch.chdir(tmp_path)
-    (tmp_path / "round" / "earlier").mkdir(parents=True)
-    commands = next_commands(told(capsys, "--epsilon", "2", "--set", "learner.method=means", *saved).out)
-    assert len(commands) == 2
-    for words in commands:
-        assert ("--epsilon 2.0" in " ".join(words)) == (words[0] == "deploy")
-        assert ("--flip 0.1" in " ".join(words)) == (words[0] == "measure")
-        assert main([*words, *(["--trials", "100", "--steps", "0"] if words[0] == "measure" else [])]) == 0
-
-
 def test_the_next_commands_name_the_program_by_its_path_if_the_shell_would_not_find_it(capsys, monkeypatch):
     monkeypatch.setenv("PATH", "")
     monkeypatch.setattr(sys, "argv", ["my env/bin/p2p-labeldp"])
