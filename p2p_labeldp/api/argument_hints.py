@@ -26,7 +26,8 @@ def keys_of(function: Callable[..., Any], arguments: Mapping[str, Any]) -> Keys:
 
     def offer(meaning: Meaning, argument: str | None) -> Offer:
         if argument is not None:
-            is_judged = meaning.name != "label" and call.reads_any(meaning.keys)  # y= needs no table
+            labels_own_rows = argument == "y=" or (argument == "label=" and call.source is _ROWS)  # which is no key
+            is_judged = call.reads_any(meaning.keys) and not labels_own_rows
             return hints.offer(meaning, call, lambda _: argument) if is_judged else Offer(argument, meaning.text)
         if "settings" in parameters:
             return hints.offer(meaning, call, lambda key: f"settings={{{key!r}: ...}}")

@@ -97,6 +97,8 @@ class Call:
         rivals = [one for one in self._known_changes if one.key in (key, _RIVALS.get(key))]
         others = [one for one in self._known_changes if one not in rivals]
         replaced = next((one.name or one.key for one in rivals if one.value is not None), "")
+        if key == "data.label" and replaced and not is_varied:  # a table is refused without that option
+            return Fit(obstacle=f"is set by {replaced}")
         refusals = []
         for companion in dict.fromkeys(["", _COMPANIONS.get(key, "")]):
             beside = [*others, parsed(companion)] if companion else others

@@ -145,6 +145,8 @@ def _by_meaning(title: str, unknown: str, meant: Sequence[Meaning], names: Seque
         return f"give {own}="
 
     def offer(meaning: Meaning) -> Offer:
+        if (title, meaning.name) in _REMEDIES:
+            return Offer()
         argument = next((f"{name}=" for name in meaning.names.split() if name in names), None)
         if keys is not None:
             return keys.offer(meaning, argument)

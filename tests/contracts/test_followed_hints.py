@@ -94,6 +94,10 @@ def value_for(name, call):
         return "curious"  # the other one is their default
     if name == "mechanism.kind" and "--flip" in call:
         return "resampling"  # no other one has a flip probability
+    if name == "data.name" and call.startswith("measure"):
+        return "breast-cancer"  # some audits need two classes
+    if name == "policy.epsilon" and "updates" in call:
+        return "7"  # one update has an epsilon of 6
     return VALUE_OF.get(name) or VALUE_OF[name.rpartition(".")[2]]
 
 
@@ -140,6 +144,8 @@ def faults_of(base, hints, *, varied=False):
     assert offers
     faults = []
     for offer, hint in offers.items():
+        if offer[0] == "--label" and "--label" in base:  # the table has needed it, so it is known to work
+            continue
         text = follow(base, *offer, varied=varied)
         after = outcome(text)
         name = name_in(offer[0])

@@ -80,12 +80,15 @@ def command_for(word: str) -> str | None:
 
 def _offer(meaning: Meaning, command: str, options: Collection[str], call: Call | None) -> Offer:
     """Offers the command's own option for a meaning, or else a key. A command without a configuration has no call."""
+    if (command, meaning.name) in _IN_COMMANDS:
+        return Offer()
     by_name = {_OTHER_SENSES.get((command, option), option[2:].replace("-", "_")): option for option in options}
     own = next((by_name[name] for name in meaning.names.split() if name in by_name), None)
     if call is None or (own is not None and not call.reads_any(meaning.keys)):
         return Offer() if own is None else Offer(own, meaning.text)
     option_of = {call.entry.key_of_option(one.key): by_name[one.name] for one in SETTINGS if one.name in by_name}
-    return hints.offer(meaning, call, lambda key: own or option_of.get(key, f"--set {key}=VALUE"))
+    for_any_key = None if own in option_of.values() else own  # --model of `deploy` does not set updates.model
+    return hints.offer(meaning, call, lambda key: for_any_key or option_of.get(key, f"--set {key}=VALUE"))
 
 
 def _call(command: str, given: Mapping[str, Any]) -> Call:
