@@ -184,7 +184,7 @@ def test_the_arguments_of_k_means_have_no_effect(name):
         ({"groups": IDS, "data": "iris", "X": None, "y": None}, "groups: given with data"),
         ({"clusters": IDS}, "clusters: .* as groups="),
         ({"clusters": KMeans()}, r"clusters: .* groups=KMeans\(...\).fit_predict\(X\)"),
-        ({"model": GradientBoostingClassifier()}, r"model: .*LabelDPClassifier as .*#your-own-model"),
+        ({"model": GradientBoostingClassifier()}, r"model: .*LabelDPClassifier.* predict, as .*#your-own-model"),
     ],
 )
 def test_a_wrong_argument_gets_its_remedy(arguments, message):
