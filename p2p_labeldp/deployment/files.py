@@ -69,7 +69,7 @@ def as_yaml(documents: Sequence[Mapping[str, Any]], *, heading: str) -> str:
     return comment + yaml.dump_all(documents, Dumper=_ReadableDumper, sort_keys=False, width=120)
 
 
-class _ReadableDumper(getattr(yaml, "CSafeDumper", yaml.SafeDumper)):  # type: ignore[misc]
+class _ReadableDumper(getattr(yaml, "CSafeDumper", yaml.SafeDumper)):  # type: ignore[misc]  # chosen at run time
     """Writes shared values in full, without anchors, and a script line by line, in block style.
 
     It uses libyaml's emitter if it can, which is much faster for large Secrets.
