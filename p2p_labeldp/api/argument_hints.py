@@ -26,7 +26,8 @@ def keys_of(function: Callable[..., Any], arguments: Mapping[str, Any]) -> Keys:
 
     def offer(meaning: Meaning, argument: str | None) -> Offer:
         if argument is not None:
-            labels_own_rows = argument == "y=" or (argument == "label=" and call.source is _ROWS)  # which is no key
+            # The labels of rows in Python are no key.
+            labels_own_rows = meaning.name == "label" and (call.source is _ROWS or not argument.startswith("label"))
             is_judged = call.reads_any(meaning.keys) and not labels_own_rows
             return hints.offer(meaning, call, lambda _: argument) if is_judged else Offer(argument, meaning.text)
         if "settings" in parameters:

@@ -12,8 +12,9 @@ _NEW_ROUND = "For a new round, which adds to epsilon, run where you deployed:"
 
 def section(commands: OperatorCommands) -> layout.TextSection:
     """Returns the last lines of a learner that ``deploy`` has written. They have no title, to save a margin."""
-    parts = [_FETCH, layout.Commands(commands.fetch), _NEW_ROUND, layout.Commands(commands.new_round)]
-    return layout.TextSection("", parts)
+    fetch = layout.Commands(commands.fetch)
+    new_round = layout.Commands(commands.new_round)
+    return layout.TextSection("", [_FETCH, fetch, _NEW_ROUND, new_round])
 
 
 def say_already_over(what: str, out: str, say: Callable[[str], None]) -> None:
