@@ -72,7 +72,7 @@ _OF_FAULTS_AND_NOISE = (
         "leaving",
         "the share of the peers that drop out",
         ("conditions.leaving",),
-        f"{_DROPPING_OUT} {_OFFLINE} leave leaver crash quit drop straggler {_OF_PEERS}",
+        f"{_DROPPING_OUT} {_OFFLINE} leave leaver crash quit drop straggler {_OF_PEERS} participation turnout",
     ),
     Meaning(
         "tolerated_loss",
@@ -156,6 +156,12 @@ MEANINGS = (
         ("updates.rounds",),
         "round",
         lead="each label is released once, so there is one round; `federate` trains in several",
+    ),
+    Meaning(
+        "sampling_rate",
+        "the probability that a peer takes part in a round",
+        ("updates.sampling_rate",),
+        "participation client_fraction fraction_fit",
     ),
     Meaning("test_size", "the share of the rows held out", ("data.test_share",), "test_fraction holdout"),
     Meaning("label y", "the label of each row", ("data.label",), "labels target label_column target_column column"),

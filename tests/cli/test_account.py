@@ -87,6 +87,13 @@ def test_rounds_without_fresh_flips_count_as_more_reports(capsys):
     assert (record["worst_ones"], record["direction"]) == (0, "add")
 
 
+@pytest.mark.parametrize(("rounds", "direction", "label"), [("1", "remove", 1), ("2", "add", 0)])
+def test_the_worst_case_is_said_in_words(capsys, rounds, direction, label):
+    assert resampling(capsys, 4, 0.1, "--rounds", rounds)["direction"] == direction
+    assert main([*replacing(CLUSTER, ["--cluster-size", "4"]), "--rounds", rounds, "--verbose"]) == 0
+    assert f"the reports suggest that the person has label {label}." in words_of(capsys.readouterr().out)
+
+
 def test_fewer_reports_give_a_smaller_epsilon(capsys):
     record = resampling(capsys, 4, 0.1, "--reports", "1", "--epsilon", "0.5")
     assert record["epsilon"] == pytest.approx(0.8649974374866045, abs=1e-8)

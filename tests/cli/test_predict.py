@@ -111,7 +111,7 @@ def test_the_header_is_found_by_the_models_columns_and_notes_are_printed(capsys,
 def test_rows_with_a_label_are_compared_with_their_predictions(capsys, run, tmp_path):
     rows = [[*NEW[0], "ill"], [*NEW[1], "ill"], [*NEW[2], "well"], [*NEW[1], "well"], [*NEW[1], ""]]
     _, said = scored(capsys, run, tmp_path / "new.csv", table(["age", "sex", "crp", "ward", "state"], rows))
-    assert "'state', 2 of 3 predictions are right (0.667): ill 1 of 2, well 1 of 1" in said
+    assert "'state', 2 of 3 predictions are right (0.667): 1 of 2 for 'ill', 1 of 1 for 'well'" in said
 
 
 def test_a_round_without_reports_is_named_as_the_cause(capsys, run, tmp_path):

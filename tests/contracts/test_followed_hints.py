@@ -29,7 +29,7 @@ OTHER_WORDS = "Drop-Out dropout_rate client_dropout stragglers byzantine_clients
 ALL_WORDS = [*WORDS, *OTHER_WORDS.split()]
 VALUES = {
     "0.15": "loss message_loss delay outage_share leaving tolerated_loss colluding_share colluding flip"
-    " flip_probability test_share test_size",
+    " flip_probability test_share test_size sampling_rate",
     "0.7": "epsilon target_epsilon central_epsilon max_epsilon",
     "0.0001": "delta",
     "2": "colluders clusters count rounds epochs fan_out",
@@ -271,6 +271,13 @@ def test_all_other_commands_have_the_options_that_they_offer():
 def test_dropping_out_leads_first_to_peers_that_leave(word):
     for mistake in (f"sweep --vary {word}=0,0.5", f"run --set mechanism.{word}=0.5", f"run --{word} 0.5"):
         assert name_in(offers_in(hint_of(Call(mistake)))[0][0]) == "conditions.leaving"
+
+
+def test_participation_leads_to_the_setting_that_decides_who_takes_part():
+    of_labels = hint_of(Call("sweep --vary participation=0.5,0.9"))
+    of_updates = hint_of(Call("federate --participation 0.5"))
+    assert name_in(offers_in(of_labels)[0][0]) == "conditions.leaving"
+    assert "updates.sampling_rate" in of_updates
 
 
 @pytest.mark.parametrize("word", ["colluders", "collusion", "corrupt", "byzantine"])

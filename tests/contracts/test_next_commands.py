@@ -132,6 +132,12 @@ def test_after_a_run(settings):
             answer_of([*words, "--trials", "100", "--steps", "0"])
 
 
+@pytest.mark.parametrize("leaving", [0, 0.1])
+def test_a_run_says_that_the_suggested_deployment_lacks_its_faults(leaving):
+    answer = answer_of(shlex.split(f"run iris --engine population --set conditions.leaving={leaving}"))
+    assert ("without the simulated faults" in " ".join(answer.split())) == bool(leaving)
+
+
 @pytest.mark.parametrize(
     "settings", ["updates --engine population", "iris --peers 20 --engine virtual --set exchange.deadlines.exchange=1"]
 )

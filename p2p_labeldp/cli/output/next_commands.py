@@ -129,7 +129,8 @@ def with_configuration(
             "--out",
             first_free_name("round"),
         ]
-        commands.append(NextCommand("deploy in containers", deploy))
+        difference = " without the simulated faults" if config.conditions.affect_round else ""
+        commands.append(NextCommand(f"deploy in containers{difference}", deploy))
     return commands
 
 

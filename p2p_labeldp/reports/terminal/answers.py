@@ -59,9 +59,10 @@ def accounted(record: Mapping[str, Any], *, mechanism: str = "resampling", verbo
         with_larger_delta = [view for view in views if view["delta"] > record["delta"]]
         privacy += [privacy_section.at_larger_delta(view["epsilon"], view["delta"]) for view in with_larger_delta]
     if verbose and record["worst_ones"] is not None:
+        suggested_label = 0 if record["direction"] == "add" else 1
         privacy.append(
-            f"Epsilon is largest if {record['worst_ones']} of the other members have label 1"
-            f" (direction {record['direction']})."
+            f"Epsilon is largest if {record['worst_ones']} of the other members have label 1, and the reports suggest"
+            f" that the person has label {suggested_label}."
         )
     points = [(f"{point['epsilon']:g}", digits_up(point["delta"])) for point in record["profile"]]
     profile = [TextTable(points, ("epsilon", "delta against the learner alone"), sides=">")] if points else []
