@@ -6,6 +6,7 @@ const DRAWN = [
   [drawRound, ["round", "joined"]],
   [drawResult, ["result"]],
   [drawPhases, ["phase", "spans", "result"]],
+  [drawClock, ["phase", "spans", "result", "clock"]],
   [drawSteps, ["steps", "round", "known", "joined", "rules"]],
   [drawOutcomes, ["outcomes", "reasons"]],
   [drawResources, ["traffic", "resources", "round", "result"]],
@@ -18,6 +19,7 @@ const DRAWN = [
 
 function render() {
   drawing = false;
+  if (!cells.has("round")) return;  // the window can be resized before the first state arrives
   const changed = dirty;
   dirty = new Set();
   for (const [drawIt, kinds] of DRAWN) if (kinds.some((kind) => changed.has(kind))) drawIt();
@@ -62,8 +64,7 @@ byId("list").addEventListener("toggle", () => redraw("peer"));
 addEventListener("resize", () => redraw("time", "peer"));
 const slowly = matchMedia("(prefers-reduced-motion: reduce)").matches;
 setInterval(() => {
-  const phase = cells.get("phase");
-  if (!phase || byId("link").dataset.state !== "live" || since() === null) return;
-  tick();
+  if (byId("link").dataset.state !== "live" || since() === null) return;
+  redraw("clock");
   if (running()) redraw("time");
 }, slowly ? 1000 : 250);

@@ -59,7 +59,6 @@ function drawPhases() {
     item.title = about;
     if (done) item.firstChild.style.width = "";
   });
-  tick();
   const [, title, about] = PHASES[current] || [];
   let text = `${title}: ${about}.`;
   if (phase.name === "over") text = "The round is over. The result is below the phases.";
@@ -74,9 +73,8 @@ function announce(text) {
   }
 }
 
-function tick() {
+function drawClock() {
   const phase = cells.get("phase");
-  if (!phase) return;
   const number = PHASES.findIndex(([name]) => name === phase.name);
   const now = since();
   const about = number < 0 ? "" : PHASES[number][2];

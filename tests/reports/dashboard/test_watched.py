@@ -113,6 +113,28 @@ async def test_each_phase_is_announced_and_gets_its_bar_when_it_begins(tmp_path)
         assert tab.complaints == []
 
 
+TOO_EARLY = """
+    setInterval = (step) => {  // the last statement of the page's script calls this
+        events.addEventListener("state", step);
+        dispatchEvent(new Event("resize"));
+        render();
+    };
+"""
+"""Resizes the window before the first state arrives, and lets the clock tick before that state is drawn."""
+
+
+async def test_the_page_waits_for_its_first_state_before_it_draws(tmp_path):
+    async with browser(tmp_path) as new_tab:
+        tab = await new_tab()
+        await tab.call("Page.addScriptToEvaluateOnNewDocument", source=TOO_EARLY)
+        with serving(("127.0.0.1", 0), title="tiny", kind=Kind.STUDY, say=print) as page:
+            page.playing(peers=3, clusters=1, engine="processes", pace=phases(peers=3, engine="processes"))
+            page.happened(Opened(peer="learner", id="aa"))
+            await opened(tab, page.url)
+            await tab.until("document.getElementById('clock').textContent.includes('The round opened')")
+        assert tab.complaints == []
+
+
 @pytest.fixture
 def finished_run():
     """The page of a round with the default clock and deadlines, which stays after the round."""
