@@ -145,6 +145,8 @@ class _Trial:
     def __init__(self, public: PublicRows, parameters: FederationTerms, chosen: Updates) -> None:
         self._parameters = parameters
         self._chosen = chosen
+        # The settings of a table are chosen for its size, and include a budget. A built-in data set has plain defaults.
+        self._is_sized = chosen.budget is not None
         self._rng = np.random.default_rng(0)  # everything here is public
 
         sample_size = max(200, _MOST_CELLS // len(public.shift))
@@ -175,13 +177,16 @@ class _Trial:
         plain = msgspec.structs.replace(
             self._chosen, **{key: getattr(Updates(), key) for key in _KEYS if key not in kept}
         )
+        if not self._is_sized:
+            return plain
         return table_settings.for_size(plain, rows=self._parameters.population, dimension=self._dimension, given=kept)
 
     def is_useful(self, peers: int, settings: Updates) -> bool:
         """Returns whether runs with so many peers and these settings give a useful model on average."""
         if np.ptp(self._labels) == 0:
             return False
-        if peers != self._parameters.population and "learning_rate" not in self._unusual_keys:
+        has_sized_rate = self._is_sized and "learning_rate" not in self._unusual_keys
+        if has_sized_rate and peers != self._parameters.population:
             rate = table_settings.learning_rate(settings, rows=peers, dimension=self._dimension)
             settings = msgspec.structs.replace(settings, learning_rate=rate)
         rounds = self._factors_and_noise(peers, settings)

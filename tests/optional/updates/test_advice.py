@@ -1,10 +1,14 @@
 """The advice after a poor model names its cause, and offers more rows or a larger epsilon only if they would help."""
 
+import json
+import re
+
 import numpy as np
 import pytest
 from support import depth
 
 from p2p_labeldp import config, federate
+from p2p_labeldp.cli import main
 from p2p_labeldp.optional.updates import run_parameters, table_settings
 from p2p_labeldp.optional.updates.advice import for_a_useful_model
 from p2p_labeldp.optional.updates.public_rows import PublicRows
@@ -61,6 +65,15 @@ def test_a_harmful_setting_is_named(key, value):
     said = advice({f"updates.{key}": value})
     assert f"updates.{key}={value:g}" in said
     assert not offers_more(said)
+
+
+def test_on_a_built_in_data_set_no_default_is_blamed(tmp_path):
+    """Its defaults differ from those of a table of that size, and it has no budget."""
+    command = "federate breast-cancer --peers 60 --set updates.max_radius=500 --engine population --quiet --out"
+    assert main([*command.split(), str(tmp_path / "run")]) == 0
+    result = json.loads((tmp_path / "run" / "result.json").read_text(encoding="utf-8"))
+    said = " ".join(result["verdict"]["advice"])
+    assert re.findall(r"updates\.[a-z_]+=[\d.]+", said) == ["updates.max_radius=500"]
 
 
 def test_a_run_with_much_noise_is_told_its_setting_and_the_rows_that_it_would_take():
