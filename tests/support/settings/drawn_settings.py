@@ -60,6 +60,9 @@ _VALUES = {
 
 _ONLY_ON_BUNDLED_DATA = [("updates", "mechanism.tolerated_loss"), ("updates", "mechanism.colluding_share")]
 
+_MECHANISMS = ("mechanism.kind", "updates.masked")
+"""These come first if the wanted key needs another setting. Any key of the default mechanism rules out the others."""
+
 _ONLY_TOGETHER = {
     "topology.path": {"topology.kind": "file"},
     "policy.colluders": {"policy.colluder_epsilon": 20.0},
@@ -119,8 +122,7 @@ def in_conflict(command, pipeline, seed):
         rng = random.Random(f"{seed} {command} {pipeline} {key}")
         for _ in range(_ATTEMPTS):
             use = rng.choice(possible)
-            needed = [key, "mechanism.kind"] if SCOPES[key].lacks(config_of(TABLE), use) else [key]
-            values = _settings(rng, use, TABLE, needed, share=0.1)
+            values = _settings(rng, use, TABLE, [key], share=0.1)
             other = _value(rng, key)
             if values.get(key, other) != other and _are_valid(values | {key: other}, use):
                 pair = (values.pop(key), other)
@@ -138,6 +140,7 @@ def _data_for(key, rng, use):
 
 
 def _settings(rng, use, data, missing, share=0.4):
+    """Returns valid settings, if possible with the ``missing`` keys, of which the first is wanted most."""
     values = {} if use.command == "audit" else data | {"data.peers": _PEERS}
     if use.pipeline == "updates" and use.command != "federate":
         values["updates.magnitude"] = _value(rng, "updates.magnitude")  # any such key asks for private updates
@@ -146,6 +149,8 @@ def _settings(rng, use, data, missing, share=0.4):
     keys = [key for key in FIELDS if use in SCOPES[key].uses and key not in _KEYS_OF_DATA]
     keys = [key for key in keys if key in missing or rng.random() < share]
     rng.shuffle(keys)
+    if SCOPES[missing[0]].lacks(config_of(values), use):
+        keys = [*(key for key in _MECHANISMS if use in SCOPES[key].uses), *keys]
     for key in keys * 2:  # some keys become possible only through another one
         if key in values:
             continue
