@@ -129,8 +129,8 @@ def with_configuration(
             "--out",
             first_free_name("round"),
         ]
-        difference = " without the simulated faults" if config.conditions.affect_round else ""
-        commands.append(NextCommand(f"deploy in containers{difference}", deploy))
+        purpose = "deploy without the simulated faults" if config.conditions.affect_round else "deploy in containers"
+        commands.append(NextCommand(purpose, deploy))
     return commands
 
 
