@@ -22,7 +22,8 @@ Integers = npt.NDArray[np.integer[Any]]
 
 _INTERCEPT_PRIOR = 25.0  # variance; it allows a share of cases down to about 1 in 20,000
 _SCORE_PRIOR = 2.0  # variance of the log odds among the rows that is expected before any total is seen
-_MOST_STEPS = 40
+_MOST_STEPS = 80
+_UNDAMPED_STEPS = 40
 _MOST_HALVINGS = 12
 _SETTLED = 2e-3  # root mean square change of the log odds at which the steps end
 _STILL_MOVING = 0.02  # change in the last step, relative to the spread of the log odds, above which a fit is reported
@@ -93,11 +94,17 @@ class LabelSums:
 
         ``prior`` is the variance of the coefficients' normal prior. By default it is estimated from the totals, by
         MacKay's rule: the squared norm of the coefficients, divided by the number that the totals determine.
+
+        If noise has put the totals far from what any risks would give, the steps can overshoot and jump between two
+        points. The line search does not end this, because V and the prior change with every step. So once a fit has
+        taken ``_UNDAMPED_STEPS``, the length of the steps is halved whenever they turn back.
         """
         first = prior or _SCORE_PRIOR / max(float(np.einsum("ij,ij->", terms, terms)) / len(terms), 1e-9)
         priors = np.r_[_INTERCEPT_PRIOR, np.full(terms.shape[1], first)]
         beta = np.zeros(len(priors))
         odds = np.zeros(len(terms))
+        last_change = np.zeros(len(terms))
+        length = 1.0
         for turn in range(_MOST_STEPS):
             risks = expit(odds)
             slopes, precision = self._slopes_and_precision(terms, risks)
@@ -106,6 +113,10 @@ class LabelSums:
             covariance = np.linalg.inv(slopes.T @ weighted + np.diag(1 / priors))
             step = covariance @ (weighted.T @ misfit - beta / priors)
             change = step[0] + terms @ step[1:]
+            if turn >= _UNDAMPED_STEPS and change @ last_change < 0:
+                length /= 2
+            step = length * step
+            change = length * change
             loss = misfit @ (precision @ misfit) + beta**2 @ (1 / priors)
             for _ in range(_MOST_HALVINGS):
                 left = self.totals - self.weights @ expit(odds + change)
@@ -115,12 +126,14 @@ class LabelSums:
                 change = change / 2
             beta = beta + step
             odds = odds + change
+            last_change = change
+            movement = np.mean(change**2) / length**2  # a damped step is short, but no nearer to the end
             if prior is None and turn > 2:
                 priors[1:] = (beta[1:] @ beta[1:] + first) / (1 + (1 - np.diag(covariance) / priors)[1:].sum())
-            if turn > 4 and np.mean(change**2) < _SETTLED**2:
+            if turn > 4 and movement < _SETTLED**2:
                 break
         # With classes that are almost separable, the last steps are slow, but change too little to be worth a warning.
-        if np.mean(change**2) > _STILL_MOVING**2 * max(1.0, float(odds.var())):
+        if movement > _STILL_MOVING**2 * max(1.0, float(odds.var())):
             convergence.report()
         return beta
 

@@ -7,6 +7,8 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from scipy.optimize import brentq
+from scipy.special import expit
 from sklearn.datasets import load_breast_cancer
 from sklearn.exceptions import ConvergenceWarning
 from sklearn.linear_model import LogisticRegression
@@ -112,6 +114,26 @@ def test_the_fit_to_true_labels_is_only_in_a_seeded_result(monkeypatch):
     private, caught = warned(run, seed=None)
     assert (private.result.learner.converged, private.result.learner.baseline_converged, caught) == (True, None, [])
     assert len(warned(private.yardsticks)[1]) == 1
+
+
+def test_a_fit_settles_although_noise_has_made_the_sum_of_the_labels_negative():
+    """Undamped steps would jump between two intercepts, on either side of the one that fits."""
+    terms, noise = np.linspace(-1, 1, 48)[:, None], 50.0
+    weights, totals = label_sums.directions(terms, noise).T, np.array([-13.0, 0.0])
+
+    def gradient(intercept):
+        risk = expit(intercept)
+        spread = risk * (1 - risk)
+        covariance = spread * weights @ weights.T + noise * np.eye(2)
+        misfit = totals - risk * weights.sum(axis=1)
+        return (
+            spread * weights.sum(axis=1) @ np.linalg.solve(covariance, misfit) - intercept / label_sums._INTERCEPT_PRIOR
+        )
+
+    with convergence.watched() as fits:
+        fitted = label_sums.LabelSums(weights=weights, totals=totals, variance=noise).fit(terms)
+    assert fits.converged
+    assert fitted == pytest.approx([brentq(gradient, -10, 0), 0.0], abs=0.003)
 
 
 def test_the_estimator_passes_on_the_warning_of_its_classifier():
