@@ -50,8 +50,11 @@ ORDERS = (
 
 
 @pytest.fixture
-def in_each_order(tmp_path, monkeypatch, capsys):
-    """Returns a function that calls ``job`` for each order of the table, with the same secret random choices."""
+def in_each_order(tmp_path, monkeypatch, capsys, own_state):
+    """Returns a function that calls ``job`` for each order of the table, with the same secret random choices.
+
+    The secret that orders equal rows is drawn from them too, so the tests do the same on every computer.
+    """
 
     def results(job):
         found = []
@@ -64,10 +67,9 @@ def in_each_order(tmp_path, monkeypatch, capsys):
             # The files have one name and size, and maybe one time.
             experiment.configured_data._read_table_cached.cache_clear()
             with monkeypatch.context() as patch:
-                if number:
-                    fixed = random.Random(2).randbytes
-                    patch.setattr(os, "urandom", fixed)
-                    patch.setattr(random, "_urandom", fixed)
+                fixed = random.Random(2).randbytes
+                patch.setattr(os, "urandom", fixed)
+                patch.setattr(random, "_urandom", fixed)
                 found.append(job())
         return found[1:]
 
