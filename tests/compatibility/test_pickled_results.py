@@ -2,7 +2,8 @@
 
 ``pickles.zip`` was written from invented rows and bundled data sets: in ``stored-0.4.0/`` by commit e5d9c479, in
 ``stored-0.7.0/`` by 36fca79b, in ``stored-0.8.0/`` by 6f36965f, in ``stored-0.9.0/`` by 18a044dd, in
-``stored-0.10.0/`` by 45e922a0, and in ``stored-0.11.0/`` by c332e496. Never regenerate them.
+``stored-0.10.0/`` by 45e922a0, in ``stored-0.11.0/`` by c332e496, and in ``stored-0.12.0/`` by cc590bff. Never
+regenerate them.
 
     NAME.pickle         what the function or method NAME returned; a suffix says how it was called
     predictions.json    for each model, some rows and what it predicted for them
@@ -19,6 +20,7 @@ import pickle
 import pkgutil
 import warnings
 import zipfile
+from collections import Counter
 from pathlib import Path
 
 import numpy as np
@@ -28,10 +30,11 @@ from sklearn.exceptions import InconsistentVersionWarning
 
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import UserTable
+from p2p_labeldp.events import Ended, Left
 
 ARCHIVES = {
     version: zipfile.Path(io.BytesIO((Path(__file__).parent / f"stored-{version}/pickles.zip").read_bytes()))
-    for version in ("0.4.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0")
+    for version in ("0.4.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0")
 }
 PREDICTIONS = {version: json.loads((files / "predictions.json").read_bytes()) for version, files in ARCHIVES.items()}
 RESULTS = [
@@ -93,3 +96,21 @@ def test_a_table_of_0_7_0_has_no_groups():
     table = UserTable.__new__(UserTable)
     table.__setstate__([np.zeros((1, 1)), np.zeros(1), LabelSpace(classes=("no", "yes")), ("age",), (), None, (), ()])
     assert copy.deepcopy(table).groups is None
+
+
+@pytest.mark.medium
+def test_a_run_on_arrays_keeps_the_events_of_peers_that_left():
+    run = unpickled("0.12.0", "run-left")
+    for same in [run, *copies_of(run)]:
+        events = list(same.facts)
+        outcomes = Counter(event.outcome for event in events if isinstance(event, Ended))
+        assert outcomes == same.result.outcomes == {"reported": 49, "abstained": 66, "failed": 5}
+        assert sum(isinstance(event, Left) for event in events) == 5
+
+
+@pytest.mark.medium
+def test_a_run_with_one_cluster_keeps_the_shares_of_its_classes():
+    run = unpickled("0.12.0", "simulate-shares")
+    for same in [run, *copies_of(run)]:
+        shares = [(one.label, round(one.share, 3), one.interval) for one in same.result.shares]
+        assert shares == [("0", 0.474, (0.375, 0.575)), ("1", 0.526, (0.425, 0.625))]

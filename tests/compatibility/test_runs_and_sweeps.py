@@ -1,26 +1,33 @@
-"""A run with the origins of its settings, a sweep and saved measurements of version 0.11.0 can be used.
+"""A run with the origins of its settings, a sweep and saved measurements of versions 0.11.0 and 0.12.0 can be used.
 
-``stored-0.11.0/`` was written by commit c332e496. Never regenerate it.
+``stored-0.11.0/`` was written by commit c332e496, and ``stored-0.12.0/`` by cc590bff. Never regenerate them.
 
     ward.csv, run/                invented rows, and a seeded run on them in clusters of 24, without the column ``bed``
     new.csv, predicted-run.csv    some rows, and what its model predicted for them
     sweep/                        the runs of ``SWEEP`` with two trials, without the figures
     measure/                      the rows of ``MEASURE``
+    left/                         a seeded run on arrays in which peers left; from 0.12.0 on
+    shares/                       a seeded run with one cluster, which has the share of each class; from 0.12.0 on
 """
 
+import json
 from pathlib import Path
 
 import pandas as pd
 import pytest
-from support.rounds.stored_rounds import check_predictions, json_output, work_in_copy_of
+from support.rounds.stored_rounds import check_predictions, json_output, verified_statuses, work_in_copy_of
 
+from p2p_labeldp.cli import main
+
+VERSIONS = ["0.11.0", "0.12.0"]
 SWEEP = "sweep ward.csv --label outcome --vary epsilon=0.5,2 --seed 1 --jobs 1 --out sweep"
 MEASURE = "measure iris --sizes 4,8 --trials 2000 --seed 1 --jobs 1 --out measure"
 
 
-@pytest.fixture(autouse=True)
-def _stored(tmp_path, monkeypatch):
-    work_in_copy_of(Path(__file__).with_name("stored-0.11.0"), tmp_path, monkeypatch)
+@pytest.fixture(autouse=True, params=VERSIONS)
+def version(request, tmp_path, monkeypatch):
+    work_in_copy_of(Path(__file__).with_name(f"stored-{request.param}"), tmp_path, monkeypatch)
+    return request.param
 
 
 @pytest.mark.slow
@@ -32,6 +39,26 @@ def test_a_model_predicts_the_same_classes_and_scores():
 def test_a_saved_run_is_repeated_with_the_same_reports(capsys):
     json_output(capsys, "run run --out again")
     pd.testing.assert_frame_equal(pd.read_csv("again/noisy.csv"), pd.read_csv("run/noisy.csv"))
+
+
+@pytest.mark.medium
+def test_a_repeat_with_another_result_blames_the_table_and_refuses_the_saved_seed(capsys):
+    file = Path("run/result.json")
+    result = json.loads(file.read_bytes())
+    result["accuracy"]["private"] = 0.123
+    file.write_text(json.dumps(result))
+    assert main(["run", "run", "--out", "again"]) == 2
+    assert "so the table has changed" in capsys.readouterr().err
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("version", VERSIONS[1:], indirect=True)
+@pytest.mark.parametrize("run", ["left", "shares"])
+def test_a_run_with_leaving_peers_or_one_cluster_is_verified_reported_and_repeated(capsys, run):
+    assert "ok" in verified_statuses(capsys, f"verify {run}").values()
+    json_output(capsys, f"report {run} --out page.html")
+    json_output(capsys, f"run {run} --out again")
+    pd.testing.assert_frame_equal(pd.read_csv("again/noisy.csv"), pd.read_csv(f"{run}/noisy.csv"))
 
 
 @pytest.mark.slow
@@ -51,7 +78,7 @@ def test_a_continued_sweep_keeps_its_saved_runs_and_the_columns_of_its_table(cap
 
 @pytest.mark.medium
 @pytest.mark.usefixtures("without_figure_files")
-def test_a_measurement_reuses_its_rows(capsys, monkeypatch):
+def test_a_measurement_reuses_its_rows(capsys, monkeypatch, version):
     monkeypatch.setattr("p2p_labeldp.api.measuring.one_size._cluster_audit", lambda *_: pytest.fail("measured again"))
     rows = json_output(capsys, MEASURE)["rows"]
-    assert [row["version"] for row in rows] == ["0.11.0"] * 2
+    assert [row["version"] for row in rows] == [version] * 2
