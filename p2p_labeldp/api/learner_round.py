@@ -34,7 +34,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Event
-from p2p_labeldp.experiment import default_count, release_check, stronger_noise, training
+from p2p_labeldp.experiment import default_count, mixed_columns, release_check, stronger_noise, training
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.real_round import deployed_learner, learner_start, public_round
 from p2p_labeldp.experiment.real_round.organiser import Organiser
@@ -242,6 +242,9 @@ async def open_round(
                 if envelope is None:  # the settings of a round that has begun can no longer change
                     due = await asyncio.to_thread(release_check.check, prepared)
                     array_warnings.warn(map(for_python, due))
+                    assert isinstance(public, PublicRound)
+                    if mixing := await asyncio.to_thread(public_round.about_mixing, public, table.rows):
+                        mixed_columns.log(mixing)
                 if warning := deployed_learner.open_round_warning(prepared, keys):
                     array_warnings.warn([warning], UserWarning)
                 setup = replace(setup, watcher=organiser)

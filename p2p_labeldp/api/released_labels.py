@@ -41,7 +41,7 @@ from p2p_labeldp.data.user_tables import vector_advice
 from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.experiment import PUBLIC_SEED, central_release, early_warnings
+from p2p_labeldp.experiment import PUBLIC_SEED, central_release, early_warnings, mixed_columns
 from p2p_labeldp.experiment.suggested_clusters import count_for
 from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
@@ -269,6 +269,8 @@ def release_labels(
         peers = _one_each("peers", check_peers(peers), labels.size)
     array_warnings.warn(array_warnings.about_features(X, labels, repeats=peers is None))
     array_warnings.warn(array_warnings.about_order(labels))
+    if kind.key in mixed_columns.MECHANISMS:
+        _note_mixing(X, cluster, has_groups=groups is not None)
     account = Accountant() if accountant is None else accountant
     sizes = np.bincount(cluster).tolist()
     delta = 0.0
@@ -315,6 +317,16 @@ def release_labels(
         sums_delta=delta,
         rule=rule,
     )
+
+
+def _note_mixing(X: Any, cluster: Ids, *, has_groups: bool) -> None:
+    try:
+        features = _features(X, len(cluster))
+    except ConfigurationError:  # with groups, X can be anything that the caller's model reads
+        return
+    columns = mixed_columns.plain_columns(getattr(X, "columns", None), features.shape[1])
+    if mixing := mixed_columns.of_rows(features, cluster, columns, has_groups=has_groups):
+        mixed_columns.log(mixing)
 
 
 def _replaces(flip: SubclassFlip, flips: Sequence[float], num_classes: int) -> bool:

@@ -58,6 +58,8 @@ def plan_round(options: DeployOptions, platform: Platform) -> Planned:
     with renaming_field({**source.options, **fields}):
         config = _choose_contacts_and_clusters(source, platform, brief=not options.verbose)
         plan = _plan_labels(options, source, config, shard_count)
+    if plan.mixing:
+        note(plan.mixing)
     _note_shards(shard_count, plan)
     return Planned(plan, config, plan.public_round or source.resolved.source.as_toml())
 

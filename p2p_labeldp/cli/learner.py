@@ -29,7 +29,7 @@ from p2p_labeldp.cli.usage.learner import LearnerOptions
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import PreparedRun, Run
+from p2p_labeldp.experiment import PreparedRun, Run, mixed_columns
 from p2p_labeldp.experiment.real_round import deployed_learner, learner_start
 from p2p_labeldp.experiment.real_round.organiser import Organiser
 from p2p_labeldp.experiment.real_round.promised_flips import promised_flip
@@ -156,6 +156,8 @@ def _prepare_or_resume(options: LearnerOptions, learner: _Learner[_LabelPlan]) -
     prepared = learner_start.plan_or_resume(options.source, learner.plan, signed, options.serving.say)
     if signed is not None:
         return prepared, []
+    if mixing := mixed_columns.of_round(prepared):  # a table without labels got this note when it was read
+        options.serving.say(f"note: {mixing}")
     warnings = options.source.early_warnings(prepared)
     has_owners = options.source.has_owners(learner.plan)  # in a round that `deploy` wrote, nobody else can join
     if warnings and options.key is not None and has_owners:

@@ -10,7 +10,7 @@ from p2p_labeldp.cli.options.manifest_file import ROUND_KEY_BYTES, ROUND_KEY_SUF
 from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.cli.usage.manifest import CreateOptions
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.experiment import PreparedRun, config_checks
+from p2p_labeldp.experiment import PreparedRun, config_checks, mixed_columns
 from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.network.options import keys_in
 from p2p_labeldp.protocol import manifest as manifests
@@ -42,6 +42,8 @@ def _prepare(options: CreateOptions) -> PreparedRun:
     config_checks.check_deployable(prepared.config)
     for note in config_checks.printed_majority_notes(prepared.config):
         layout.say(f"note: {note}")
+    if mixing := mixed_columns.of_round(prepared):
+        layout.say(f"note: {mixing}")
     for warning in options.source.early_warnings(prepared):
         layout.say(f"warning: {warning}")
     return prepared

@@ -47,6 +47,7 @@ class Plan:
         guarantee: What the limits of the peers guarantee in a round of labels, whichever rosters the learner signs.
         remark: Why the clusters are much larger than the user asked for, if they are.
         equal_size: A ``clusters.size`` that would save calls without a larger delta; None if there is none.
+        mixing: The note on the columns that the clusters mix, if there are any.
     """
 
     settings: tuple[str, ...]
@@ -66,6 +67,7 @@ class Plan:
     guarantee: PeerGuarantee | None = None
     remark: str = ""
     equal_size: int | None = None
+    mixing: str = ""
 
     @property
     def peers(self) -> int:

@@ -38,6 +38,7 @@ from p2p_labeldp.experiment import (
     cluster_remarks,
     config_checks,
     fitted_clusters,
+    mixed_columns,
     prepare,
     release_check,
     single_cluster,
@@ -121,6 +122,7 @@ def make(
         guarantee=peer_limits.guarantee_of(limits),
         remark=str(cluster_remarks.of_round(prepared, count_is_given=count_is_given)),
         equal_size=suggested_clusters.size_to_save_calls(prepared.config, prepared.split, smallest),
+        mixing=mixed_columns.of_round(prepared),
     )
 
 

@@ -10,6 +10,7 @@
 - ``leading_score``: which score judges a model in every command, and when its accuracy would mislead
 - ``class_shares``: the share of each class, which is all that a single cluster shows
 - ``adversaries``: their names and order, also in a study among sites, and what each rule of resampling may claim
+- ``separation``: how well the clusters separate each column, and so how much of its effect a model can show
 - ``gossip_spread``: how many peers knew their whole cluster when the rosters were signed
 - ``turnout``: who reported or fell silent and why clusters were lost, from the learner's events alone
 - ``run_directory``, ``saved_run``: write the files of a run, and read their totals

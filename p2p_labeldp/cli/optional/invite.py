@@ -36,7 +36,7 @@ def command(
     if not out.endswith(SUFFIX):
         raise ConfigurationError(f"{out!r} given; the name must end in {SUFFIX}", field="--out")
     with misplaced.without_reading_options():
-        text = office.invite(Path(description), keys_in(key))
+        text = office.invite(Path(description), keys_in(key), note=lambda text: layout.say(f"note: {text}"))
     made = invitation.opened(text)
     new_file.write(out, text.encode(), mode=0o644, field="--out", kind=new_file.INVITATION)
     heading = f'{out}: "{made.study.title}", {len(made.study.sites)} sites'

@@ -37,6 +37,7 @@ from p2p_labeldp.experiment import (
     config_checks,
     configured_data,
     fitted_clusters,
+    mixed_columns,
     preparation,
     suggested_clusters,
 )
@@ -214,9 +215,17 @@ def of_table(
     if not rows_are_sample:
         merges = bool(config.exchange.mail)
         notes.append(low_turnout.note(sizes, minimum_size, sizes_with if size is None else None, merges=merges))
+    notes.append(about_mixing(public_round, rows))
     for note in filter(None, notes):
         say(f"note: {note}")
     return public_round
+
+
+def about_mixing(public: PublicRound, rows: npt.NDArray[np.float64]) -> str:
+    """Returns the note of ``mixed_columns`` for a round that was fitted to these rows; empty if none is due."""
+    if public.config.mechanism.kind not in mixed_columns.MECHANISMS:
+        return ""
+    return mixed_columns.of_public_table(rows, Clustering.from_payload(public.clustering), public.reading.columns)
 
 
 def read_features(

@@ -3,6 +3,7 @@
 import os
 import re
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
@@ -10,6 +11,7 @@ import numpy as np
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data import kmeans_clusters, user_tables
+from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.user_tables.findings import FIELD
 from p2p_labeldp.errors import (
     ConfigurationError,
@@ -33,8 +35,8 @@ from p2p_labeldp.user_io.wording import counted
 _ID = re.compile("[0-9a-f]{64}")
 
 
-def invite(description: Path, keys: Keys) -> str:
-    """Returns the text of a new invitation, or raises ``ConfigurationError``."""
+def invite(description: Path, keys: Keys, note: Callable[[str], None] = lambda _text: None) -> str:
+    """Returns the text of a new invitation, or raises ``ConfigurationError``. ``note`` hears of mixed columns."""
     text = invitations.text_of(description, "STUDY")
     study = invitations.study_in(text)
     folder = description.parent
@@ -45,7 +47,7 @@ def invite(description: Path, keys: Keys) -> str:
         random=os.urandom(16).hex(),
         learner=_id(study.learner.id, folder, "learner.id"),
         relays=tuple(_id(relay.id, folder, "relays.id") for relay in study.relays),
-        centres=_centres(study, folder),
+        centres=_centres(study, folder, note),
         flip_probability=flips.flip_probability(study),
         adversary="malicious",
     )
@@ -65,9 +67,11 @@ def _id(given: str, folder: Path, field: str) -> str:
     return text
 
 
-def _centres(study: Study, folder: Path) -> list[list[float]]:
+def _centres(study: Study, folder: Path, note: Callable[[str], None]) -> list[list[float]]:
     if study.clusters.table is None:
         return [[0.5] * len(study.features)]
+    from p2p_labeldp.experiment import mixed_columns  # slow to import, and `admit` does not need it
+
     file = folder / user_paths.resolved(study.clusters.table, field="clusters.table")
     with renaming_field({FIELD: "clusters.table"}):
         features = table.features_of(user_tables.read(file, label=[*study.features]), study)
@@ -82,6 +86,12 @@ def _centres(study: Study, folder: Path) -> list[list[float]]:
     low, high = np.array([feature.range for feature in study.features.values()]).T
     unscaled = fitted.centroids * fitted.scale + fitted.mean
     centres: list[list[float]] = ((unscaled - low) / (high - low)).round(4).tolist()
+    published = Clustering(
+        mean=low, scale=high - low, centroids=np.array(centres), cluster_of_centroid=np.arange(len(centres))
+    )
+    columns = mixed_columns.plain_columns([*study.features], len(study.features))
+    if mixing := mixed_columns.of_public_table(features, published, columns):
+        note(mixing)
     return centres
 
 
