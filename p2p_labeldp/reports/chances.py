@@ -51,5 +51,10 @@ def about_guessing(epsilon: float, delta: float) -> str:
     return f"{guess} is right at most {right_guesses} times in 100"
 
 
+def about_local(local_epsilon: float, delta: float = 0.0) -> str:
+    """Returns the clause for a learner that has help, for the dialogue and the report page alike."""
+    return f"only the random change protects an answer, and {about_guessing(local_epsilon, delta)}"
+
+
 def _in_100(probability: float) -> int:
     return math.ceil(100 * probability - 1e-9)

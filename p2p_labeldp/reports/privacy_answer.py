@@ -248,10 +248,12 @@ def _with_help(claims: Claims, local: ViewResult, verb: str, *, open_to_all: boo
         return Statement(f"There {verb} none if {case}", "the learner can then learn the labels")
     detections = _detections_in_100(local)
     reason = (
-        f"the same test can then say “yes” up to {detections} times in 100, and"
-        f" {chances.about_guessing(local.epsilon, local.delta)} (local {_format_guarantee(local)})"
+        f"{chances.about_local(local.epsilon, local.delta)}. The same test can then say “yes” up to {detections} times"
+        f" in 100 (local {_format_guarantee(local)})"
     )
-    return Statement(f"It {verb} {_rating(local, claims)} if {case}", reason)
+    # "Moderate" would reassure a reader about a guess that can be right 95 times in 100.
+    word = "weak" if _rating(local, claims) == "weak" else "weaker"
+    return Statement(f"It {verb} {word} if {case}", reason)
 
 
 def _explain_by_test(view: ViewResult) -> str:

@@ -13,18 +13,24 @@ person could type for another class:
     none, 1-2, 3-5           a, b, c       any others; a letter that begins a class is skipped
 """
 
+import math
 import re
 from collections.abc import Sequence
 from itertools import count, islice, product
 
 from p2p_labeldp.accounting.planning import holding_minimum
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.cli.dialogue.public_answers import PublicAnswer
 from p2p_labeldp.cli.dialogue.quoting import quote_lines
 from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
 from p2p_labeldp.cli.dialogue.typed_choices import match_choice, simplify, split_words
+from p2p_labeldp.errors import ConfigurationError, PrivacyError
+from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.manifest import Manifest
-from p2p_labeldp.reports.chances import about_guessing
+from p2p_labeldp.protocol.roster import plan_for
+from p2p_labeldp.reports.chances import about_guessing, about_local
 
+_MAX_PLANNED_SIZE = 100  # the organiser chooses the size, and the flips of a large group take long to plan
 _CONSENTS = ("yes", "y")
 _WHOLE_NUMBER = re.compile(r"(?P<sign>[-+]?) ?(?P<digits>\d{1,9})(?:[.,]0)?(?P<rest>\D*)")
 _OR_MORE = re.compile(r"^\+|\b(or more|oder mehr|ou plus|o mas|o piu|ou mais|of meer)\b")
@@ -67,10 +73,7 @@ def ask_consent(terminal: Terminal, manifest: Manifest, public_answers: Sequence
     )
     # A closed round is not safe either, because the organiser can own the enrolment key.
     who = "Anyone may join, so the organiser alone" if manifest.enrolment_key is None else "Whoever enrols people"
-    terminal.say(
-        "But an organiser with one ally among the members can learn your private answer almost for certain."
-        f" {who} can add one."
-    )
+    terminal.say(f"But the organiser may have one ally among the members. {who} can add one. {_about_ally(manifest)}")
     reply = simplify(terminal.ask("Type 'yes' to accept this (it is not your private answer yet): "))
     if not reply:
         raise Declined
@@ -78,6 +81,23 @@ def ask_consent(terminal: Terminal, manifest: Manifest, public_answers: Sequence
     while reply not in _CONSENTS:
         terminal.say("This only asks whether you take part. Your private answer comes afterwards, and is hidden.")
         reply = terminal.ask_or_stop("Type 'yes' to take part, or press Enter to stop: ")
+
+
+def _about_ally(manifest: Manifest) -> str:
+    """Says what a guess can achieve with an ally. The flips follow the size of the group, which is still open."""
+    size = manifest.minimum_size
+    unlimited = f"Then {about_local(math.inf)}."
+    if size > _MAX_PLANNED_SIZE:
+        return unlimited
+    try:
+        flip = plan_for(size, manifest, rule=Rule.MALICIOUS).flip_probability
+    except (ConfigurationError, PrivacyError):  # no group of this size meets the target
+        return unlimited
+    epsilon = local_epsilon(flip, len(manifest.classes))
+    return (
+        f"Then {about_local(epsilon)} in a group of {size}. The organiser can form larger groups, in which the guess"
+        " can be almost certain."
+    )
 
 
 def ask_label(terminal: Terminal, classes: Sequence[str]) -> int:

@@ -1,5 +1,6 @@
 """Neither the screen nor the person's files reveal the private answer, and the person knows what they agree to."""
 
+import re
 import shutil
 from dataclasses import replace
 
@@ -13,6 +14,7 @@ from p2p_labeldp.cli.dialogue import own_folder, participation
 from p2p_labeldp.network.options import keys_of
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.randomness import Secret
+from p2p_labeldp.reports import chances
 
 PRIVATE = "Number of your private answer"
 
@@ -117,10 +119,22 @@ def test_every_round_needs_consent_to_the_sentence_about_an_ally(account, is_clo
         return admission.enrol(bytes.fromhex(own_id), ENROLMENT_KEYS).hex()
 
     status, terminal = account.talk({"Type 'yes'": "no", "Paste the reply": enrolment})
-    assert "one ally among the members can learn your private answer almost for certain" in terminal.screen
+    assert "may have one ally among the members" in terminal.screen
+    assert f"{chances.about_local(2.34)} in a group of 8" in terminal.screen  # as after the report
+    assert "larger groups, in which the guess can be almost certain" in terminal.screen
     assert ("Anyone may join, so the organiser alone can add one" in terminal.screen) != is_closed
     assert (status, account.setups) == (5, [])
     assert not terminal.has_asked(PRIVATE)
+
+
+@pytest.mark.parametrize(
+    ("terms", "guess"),
+    [({"target_epsilon": 0.2}, "at most [678]. times"), ({"minimum_size": 500}, "practically always")],
+)
+def test_the_guess_of_an_ally_follows_the_flips(account, terms, guess):
+    account.round = question(**terms)
+    _, terminal = account.talk({"Type 'yes'": ""})
+    assert re.search(f"one ally.*{guess}", terminal.screen)
 
 
 def test_a_private_answer_at_the_prompt_for_consent_does_not_decide_who_takes_part(account):

@@ -177,7 +177,8 @@ def test_the_page_begins_with_the_verdict_both_epsilons_and_one_figure():
     assert "The model is useful at this epsilon:</strong> better than &#39;&lt;a&gt;" in text
     assert "The protection is strong against the learner alone, if it follows the protocol" in text
     assert "(epsilon 0.300 at delta 1.00e" in text
-    assert "It is moderate if the learner cheats" in text
+    assert "It is weaker if the learner cheats" in text
+    assert chances.about_local(1.5) in text
     assert "(local epsilon 1.500 at delta 0)." in text
     assert text.count("<figure>") == 1
     assert "most frequent label 0.600" in text
