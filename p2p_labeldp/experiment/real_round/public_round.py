@@ -27,8 +27,8 @@ from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.columns import feature_columns
-from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, NumberColumn
-from p2p_labeldp.data.user_tables.disclosure import published_cells
+from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
+from p2p_labeldp.data.user_tables.disclosure import label_like_columns, published_cells
 from p2p_labeldp.data.user_tables.files import table_layout
 from p2p_labeldp.data.user_tables.findings import about_several_rows
 from p2p_labeldp.errors import ConfigurationError, renaming_field
@@ -304,11 +304,9 @@ def extract_features(
 
 def label_warnings(reading: TableReading) -> list[str]:
     """Returns a warning for each column of a learner's table that may be the label, because it holds the classes."""
-    classes = {name.casefold() for name in reading.classes}
     return [
-        f"column {column.name!r} holds the classes; if it is the label, a learner must not have it"
-        for column in reading.columns
-        if isinstance(column, CategoryColumn) and classes <= {name.casefold() for name in column.categories}
+        f"column {name!r} holds the classes; if it is the label, a learner must not have it"
+        for name in label_like_columns.find(reading.columns, reading.classes, reading.label)
     ]
 
 

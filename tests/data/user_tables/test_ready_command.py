@@ -15,10 +15,11 @@ def preview(tmp_path, header, rows):
     return [finding.text for finding in look.findings], choices
 
 
-@pytest.mark.parametrize("copies", [0, 2])
+@pytest.mark.parametrize("copies", [0, 6])
 def test_equal_rows_are_counted_with_the_suggested_answers(tmp_path, copies):
-    rows = list(product("pqrst", [2, 3, 4, "5more"]))
-    notes, _ = preview(tmp_path, "make,doors", rows + rows[:copies])
+    rows = [(i**3 / 8, [2, 3, 4, "5more"][i % 4]) for i in range(20)]
+    rows.append((rows[-1][0], 2))  # only the column with the question tells it from the last one
+    notes, _ = preview(tmp_path, "price,doors", rows + rows[:copies])
     assert [int(note.split()[0]) for note in notes if "earlier row" in note] == ([copies] if copies else [])
 
 

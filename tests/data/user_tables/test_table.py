@@ -280,7 +280,7 @@ def test_one_gap_is_written_in_the_singular(tmp_path):
 
 
 def test_rows_that_are_alike_are_counted(tmp_path):
-    found = loaded(tmp_path, {"age": lambda i: i % 10})
+    found = loaded(tmp_path, {"age": lambda i: (i % 10) ** 3 / 8})
     assert warnings(found) == [{"30"}]
 
 

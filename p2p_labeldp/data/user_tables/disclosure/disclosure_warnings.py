@@ -17,7 +17,7 @@ from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.columns.column_readings import is_missing
 from p2p_labeldp.data.user_tables.columns.feature_columns import Features
 from p2p_labeldp.data.user_tables.columns.identifier_columns import PERSON_WORDS, PLACE, words
-from p2p_labeldp.data.user_tables.disclosure import repeated_people
+from p2p_labeldp.data.user_tables.disclosure import equal_rows, repeated_people
 from p2p_labeldp.data.user_tables.disclosure.label_ranges import Ranges, telling_ranges
 from p2p_labeldp.data.user_tables.disclosure.personal_columns import is_contact
 from p2p_labeldp.data.user_tables.disclosure.revealing_columns import (
@@ -44,7 +44,7 @@ _MIN_CLASS = 5  # the same for the rows of one class
 _SHORT_NAME = 5  # letters
 _PREFIX = r"(is|has|had|was|no[nt]?|un|sub|pre|post|prev|old|new|true)"
 _MOST_LINES = 5  # columns that give some labels away and get a line of their own
-_YES_OR_NO = re.compile(r"(?i)yes|no( [a-z ]+)?|true|false|ja|nein|oui|non|s[ií]|none|unknown|[ynjtf]|[012](\.0)?")
+YES_OR_NO = re.compile(r"(?i)yes|no( [a-z ]+)?|true|false|ja|nein|oui|non|s[ií]|none|unknown|[ynjtf]|[012](\.0)?")
 _PERSONAL = re.compile(r"(?i)(name|mail|phone|telefon|address|adresse|street|stra(ss|ß)e|birth(?!s)|ssn|iban|passport)")
 
 
@@ -72,18 +72,18 @@ def worded_warnings(rows: Rows, found: Features, *, label: str, remedy: str = ""
     lines += repeated_people.in_table(rows, found, hashes, label=label)
     if any(finding.open for finding in found.findings):  # an answer can add a column that tells the rows apart
         return lines
-    return [*lines, *_equal_rows(hashes)]
+    return [*lines, *_equal_rows(found.columns, hashes)]
 
 
 def _has_only_yes_and_no(cells: Cells) -> bool:
     """Returns whether a column only says who has something, such as a telephone."""
-    return all(is_missing(text) or _YES_OR_NO.fullmatch(text) for text in cells.texts)
+    return all(is_missing(text) or YES_OR_NO.fullmatch(text) for text in cells.texts)
 
 
 def about_repeats(features: npt.NDArray[np.float64], names: Sequence[str]) -> list[str]:
     """Returns the warnings of an array, shape (n, d), that seems to have several rows of one person."""
     hashes = row_hashes(features.T)
-    return [*repeated_people.in_array(features, names, hashes), *_equal_rows(hashes)]
+    return [*repeated_people.in_array(features, names, hashes), *_equal_rows(features.T, hashes)]
 
 
 def is_named_as_personal(name: str) -> bool:
@@ -97,11 +97,11 @@ def named_like_the_label(columns: Iterable[str], label: str, *, remedy: str = ""
     return [
         f"{name!r} contains the name of the label column; if it reveals the label, no label is protected" + advice
         for name in sorted(columns)
-        if _names_the_label(name, label)
+        if names_the_label(name, label)
     ]
 
 
-def _names_the_label(name: str, label: str) -> bool:
+def names_the_label(name: str, label: str) -> bool:
     """Returns whether a column's name contains that of the label.
 
     A short name is often the end of an unrelated word, as in ``workclass`` or ``skill``. So it counts only where a word
@@ -114,8 +114,9 @@ def _names_the_label(name: str, label: str) -> bool:
 
 
 def repeated_rows(columns: Iterable[npt.NDArray[np.float64]]) -> list[str]:
-    """Returns a warning if rows have equal features. ``columns`` has one array or more, each of shape (n,)."""
-    return _equal_rows(row_hashes(columns))
+    """Returns a warning if more rows are equal than chance explains. Each of the ``columns`` has shape (n,)."""
+    columns = list(columns)
+    return _equal_rows(columns, row_hashes(columns))
 
 
 def row_hashes(columns: Iterable[npt.NDArray[np.float64]]) -> npt.NDArray[np.uint64]:
@@ -127,8 +128,8 @@ def row_hashes(columns: Iterable[npt.NDArray[np.float64]]) -> npt.NDArray[np.uin
     return total
 
 
-def _equal_rows(hashes: npt.NDArray[np.uint64]) -> list[str]:
-    same = np.count_nonzero(np.diff(np.sort(hashes)) == 0)  # ``np.unique`` hashes, which is 20 times as slow here
+def _equal_rows(columns: Iterable[npt.NDArray[np.float64]], hashes: npt.NDArray[np.uint64]) -> list[str]:
+    same = equal_rows.count_unexplained(columns, hashes)
     if not same:
         return []
     return [

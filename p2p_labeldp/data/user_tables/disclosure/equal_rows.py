@@ -1,0 +1,66 @@
+"""Decides whether chance explains a table's equal rows. It reads no label.
+
+Equal rows can be one person who was entered twice. But if two questions allow only eight combinations, nearly every row
+of a survey repeats another. So the repeats are compared with those of people who answer each question independently.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Iterator
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.data.user_tables.columns.column_readings import Floats
+
+_RELATED_ANSWERS = 1.5  # factor on the expected repeats, because real answers are not independent
+_DEVIATIONS = 3  # by which the repeats must exceed that number
+_ROWS_PER_ANSWER = 10  # from which the values of a column are taken for a fixed list of answers
+
+
+def count_unexplained(columns: Iterable[Floats], hashes: npt.NDArray[np.uint64]) -> int:
+    """Returns the number of rows that repeat an earlier one, or 0 if chance explains it. Each row has a hash."""
+    repeats = int(np.count_nonzero(np.diff(np.sort(hashes)) == 0))  # ``np.unique`` is 20 times as slow here
+    if not repeats:
+        return 0
+    _, first_rows, copies = np.unique(hashes, return_index=True, return_counts=True)
+    matches = np.full(len(copies), len(hashes) - 1.0)  # the other rows that are expected to equal each distinct one
+    for answers in _questions(columns):
+        matches *= _chance_of_same_answer(answers, first_rows, copies)
+        # Of k equal rows, k - 1 are repeats. If k - 1 is Poisson with the mean m, then 1/k has the mean (1 - e^-m)/m.
+        means = np.maximum(matches, 1e-12)
+        expected = _RELATED_ANSWERS * float(copies @ (1 + np.expm1(-means) / means))
+        if repeats > expected + _DEVIATIONS * math.sqrt(expected):  # further questions only lower the expectation
+            return repeats
+    return 0
+
+
+def _questions(columns: Iterable[Floats]) -> Iterator[Floats]:
+    """Yields the columns, but joins 0/1 columns that follow and exclude each other, as categories do."""
+    codes: Floats | None = None
+    for values in columns:
+        if not ((values == 0) | (values == 1)).all():
+            yield values
+        elif codes is None:
+            codes = values
+        elif (codes * values).any():
+            yield codes
+            codes = values
+        else:
+            codes = codes + (codes.max() + 1) * values
+    if codes is not None:
+        yield codes
+
+
+def _chance_of_same_answer(answers: Floats, first_rows: npt.NDArray[np.intp], copies: npt.NDArray[np.intp]) -> Floats:
+    """Returns the probability that another person gives the answer of each distinct row, which has so many copies."""
+    values, counts = np.unique(answers, return_counts=True)
+    with_answer = counts[np.searchsorted(values, answers[first_rows])]
+    known = values[np.isfinite(values)]
+    if len(answers) >= _ROWS_PER_ANSWER * len(values) or len(known) < 2:
+        return np.asarray(with_answer / len(answers))
+    # The copies of a row must not explain themselves. But rounded numbers, such as ages, have few values to take.
+    among_others = (with_answer - copies) / (len(answers) - copies)
+    step = np.diff(known).min()
+    return np.asarray(np.maximum(among_others, step / (known[-1] - known[0] + step)))

@@ -1,0 +1,34 @@
+"""Finds the label in a learner's table, which must not have it, by a column whose categories are the classes.
+
+A column with "benign" and "malignant" is hardly anything else. But any question of a survey can have the answers yes
+and no, or share a scale with the others. Such a column needs a second sign: its name or its place.
+"""
+
+from collections.abc import Sequence
+
+from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ColumnReading
+from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import YES_OR_NO, names_the_label
+
+_UNNAMED = "label"
+_USUAL_NAMES = ("label", "target", "class", "outcome", "answer", "y")
+_COLUMNS_OF_A_SCALE = 3  # two could be the label and its copy
+
+
+def find(columns: Sequence[ColumnReading], classes: Sequence[str], label: str) -> list[str]:
+    """Returns the names of the columns that may be the label."""
+    wanted = {name.casefold() for name in classes}
+    names = [
+        column.name
+        for column in columns
+        if isinstance(column, CategoryColumn) and wanted <= {name.casefold() for name in column.categories}
+    ]
+    has_yes_and_no = sum(bool(YES_OR_NO.fullmatch(name)) for name in wanted) >= 2
+    if not has_yes_and_no and len(names) < _COLUMNS_OF_A_SCALE:
+        return names
+    # A label usually stands last. If the user has named it, a table with that column has been refused already.
+    last = [column.name for column in columns[-1:] if label == _UNNAMED]
+    return [name for name in names if name in last or _is_named_like(name, label)]
+
+
+def _is_named_like(name: str, label: str) -> bool:
+    return name.casefold() in _USUAL_NAMES or names_the_label(name, label) or names_the_label(label, name)
