@@ -16,7 +16,7 @@ import typer
 from typer.core import TyperCommand
 
 from p2p_labeldp._version import __version__
-from p2p_labeldp.cli import short_help
+from p2p_labeldp.cli import short_help, typer_threads
 from p2p_labeldp.cli.help_layout import Group, Layout
 from p2p_labeldp.cli.options import one_letter, paths, repeated
 from p2p_labeldp.cli.output import streams
@@ -223,7 +223,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     """
     if arguments is None:  # the process ends after this command, so skip the garbage collection at exit
         atexit.register(gc.freeze)
-    with streams.guarded(until_exit=arguments is None):
+    with streams.guarded(until_exit=arguments is None), typer_threads.keeping_variable():
         return _run(arguments)
 
 
