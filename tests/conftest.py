@@ -9,18 +9,24 @@ import re
 
 import pytest
 from hypothesis import HealthCheck, settings
+from hypothesis.internal.conjecture import providers
 from support import depth
 from support.few_dots import FewDots
 from support.file_times import FileTimes
 from support.inputs import tiny_images
 from support.rounds.synthetic_round import make_round
+from support.seeded_system import seed_global_generators, seeded_system
 
 from p2p_labeldp.cli.output import progress
+from p2p_labeldp.data import row_order
 from p2p_labeldp.runtime.sockets import event_loop
 
 # The time of an example depends on the computer's load, so only the number of examples limits a test.
-settings.register_profile("unhurried", deadline=None, suppress_health_check=[HealthCheck.too_slow])
+settings.register_profile("unhurried", deadline=None, suppress_health_check=[HealthCheck.too_slow], derandomize=True)
 settings.load_profile("unhurried")
+# Hypothesis also tries the constants of our imported modules, so its examples would depend on earlier tests.
+# It has no setting for this.
+providers.is_local_module_file = lambda _file: False
 
 gc.set_threshold(50_000)  # allocations between garbage collections; the default of 700 makes tests slower
 # No test needs a public certificate authority. Loading them would cost each started process 80 ms.
@@ -90,6 +96,26 @@ def pytest_collection_modifyitems(config, items):
     items.sort(key=lambda item: places.get(item.nodeid.partition("::")[0], len(FIRST)))
 
 
+@pytest.fixture(autouse=True)
+def _seeded_randomness(request, monkeypatch):
+    """Seeds all randomness of a test's own process with the name of the test, also that of private runs."""
+    seed_global_generators(request.node.nodeid)
+    with seeded_system(request.node.nodeid):
+        yield
+        monkeypatch.undo()  # first, because a test's own patch of os.urandom would bring ours back later
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_fixture_setup(fixturedef, request):
+    """Seeds a fixture that tests share with its own name, because any of them can be the first to ask for it."""
+    if fixturedef.scope == "function":
+        return (yield)
+    seed = f"{request.node.nodeid} {fixturedef.argname} {request.param_index}"
+    seed_global_generators(seed)
+    with seeded_system(seed):
+        return (yield)
+
+
 @pytest.fixture(autouse=True, scope="module")
 def _short_collections():
     """Keeps the objects of earlier files from the garbage collector. A pass over all of them would stop the peers that
@@ -103,6 +129,7 @@ def _state_of_the_session(tmp_path_factory):
     """Keeps fixtures that outlive a test, and the processes that they start, out of the user's state directory."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
+        row_order._secret()  # otherwise the first test that reads a table would draw it for all others
         yield
 
 

@@ -114,7 +114,7 @@ for _ in range(2):
 @needs("fork")
 def test_equal_contents_give_different_results_even_in_forked_processes():
     """This uses another process, because the one that runs the tests may have threads, and forking it could cause a
-    deadlock."""
+    deadlock. Two of its keys are equal by chance with a probability below 2^-240."""
     command = [sys.executable, "-c", FORKING_PROGRAM, KEY.public.hex(), INFO.hex()]
     output = subprocess.run(command, capture_output=True, text=True, check=True).stdout
     ciphertexts = [bytes.fromhex(line) for line in output.splitlines()]

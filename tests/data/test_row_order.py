@@ -8,7 +8,7 @@ from threading import Barrier
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from support.features import has_mode
 
@@ -41,7 +41,6 @@ ROWS = st.lists(st.tuples(st.tuples(VALUES, VALUES, VALUES), st.integers(0, 2)),
 
 
 @pytest.mark.slow
-@settings(derandomize=True)
 @given(ROWS, st.randoms())
 def test_every_order_of_the_rows_gives_the_same_order(rows, random):
     shuffled = random.sample(rows, len(rows))

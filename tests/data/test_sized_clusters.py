@@ -60,7 +60,7 @@ def test_no_cluster_is_too_small_and_they_are_about_even(rows, size):
     assert sizes.max() < 2 * size
 
 
-@settings(max_examples=depth.choose(usual=25, full=400), derandomize=True)
+@settings(max_examples=depth.choose(usual=25, full=400))
 @given(st.integers(1, 90), st.integers(1, 4), st.sampled_from([1, 2, 3, 1000]), st.integers(1, 30), st.integers(0, 99))
 def test_any_table_gets_clusters_of_at_least_the_size(rows, features, values, size, seed):
     table = np.random.default_rng(seed).integers(values, size=(rows, features))

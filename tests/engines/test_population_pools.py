@@ -65,7 +65,7 @@ TOO_SMALL = keys_of(peers=24, adversary="curious", leaving=0.3, tolerated_loss=0
 TOO_SMALL["policy.minimum_size"] = 6
 
 
-@settings(max_examples=depth.choose(usual=15, full=500), derandomize=True, phases=[Phase.explicit, Phase.generate])
+@settings(max_examples=depth.choose(usual=15, full=500), phases=[Phase.explicit, Phase.generate])
 @given(
     data=st.sampled_from(["breast-cancer", "wine", "iris"]),
     keys=OF_ONE_SIZE | OF_ANY_SIZES,

@@ -2,7 +2,6 @@
 
 import dataclasses
 import json
-import os
 import random
 import typing
 from pathlib import Path
@@ -11,6 +10,7 @@ import msgspec
 import numpy as np
 import pytest
 from support import depth
+from support.seeded_system import seeded_system
 
 import p2p_labeldp
 from p2p_labeldp import config, experiment
@@ -66,10 +66,7 @@ def in_each_order(tmp_path, monkeypatch, capsys, own_state):
             Path("round.toml").write_text(ROUND)
             # The files have one name and size, and maybe one time.
             experiment.configured_data._read_table_cached.cache_clear()
-            with monkeypatch.context() as patch:
-                fixed = random.Random(2).randbytes
-                patch.setattr(os, "urandom", fixed)
-                patch.setattr(random, "_urandom", fixed)
+            with seeded_system("every order"):
                 found.append(job())
         return found[1:]
 

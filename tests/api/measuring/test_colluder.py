@@ -20,7 +20,7 @@ def row_of(size, flip, data="breast-cancer", leaving=0.0):
     return one_size.measure(MeasureSettings(config=config.from_mapping(keys), trials=2, steps=0, accuracy=False), size)
 
 
-@settings(derandomize=True, max_examples=depth.choose(usual=3, full=100))
+@settings(max_examples=depth.choose(usual=3, full=100))
 @given(size=st.integers(2, 12), flip=st.floats(0.01, 0.49), other=st.sampled_from([{}, {"leaving": 0.25}]))
 @example(size=16, flip=0.1, other={})  # at its larger delta, the colluder has the smaller epsilon here
 @example(size=3, flip=0.1, other={"data": "iris"})

@@ -104,7 +104,7 @@ OTHER_MECHANISMS = st.sampled_from(
 
 
 @pytest.mark.slow
-@settings(derandomize=True, max_examples=depth.choose(usual=8, full=300))
+@settings(max_examples=depth.choose(usual=8, full=300))
 @given(
     data=st.sampled_from(DATA),
     size=st.integers(5, 30),

@@ -259,7 +259,6 @@ ANY_COLUMN = st.builds(
 
 @pytest.mark.slow
 @settings(
-    derandomize=True,
     max_examples=depth.choose(usual=75, full=150),
     deadline=None,
     suppress_health_check=list(HealthCheck),
@@ -295,7 +294,6 @@ COLUMN = st.tuples(st.sampled_from(CELLS), st.booleans()).flatmap(
 
 @pytest.mark.slow
 @settings(
-    derandomize=True,
     max_examples=depth.choose(usual=20, full=60),
     deadline=None,
     suppress_health_check=list(HealthCheck),

@@ -10,7 +10,7 @@ from p2p_labeldp.optional.nodes.node_alarms import Alarms
 
 
 @pytest.mark.medium
-@settings(derandomize=True, max_examples=60)
+@settings(max_examples=60)
 @given(st.lists(st.none() | st.tuples(st.sampled_from("abcd"), st.integers(0, 3)), min_size=20, max_size=40))
 def test_alarms_fire_by_time_and_name_and_only_in_their_last_setting(steps):
     alarms, expected = Alarms(), {}

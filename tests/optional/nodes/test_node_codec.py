@@ -36,7 +36,7 @@ class Loose(Message, tag=True):
 
 CODEC = NodeCodec(Plain | Typed | Loose)
 FLOAT64 = node_arrays.TYPES.index(np.dtype("<f8"))
-quick = settings(derandomize=True, max_examples=100)
+quick = settings(max_examples=100)
 ARRAYS = hnp.arrays(
     st.sampled_from([kind.newbyteorder(order) for kind in node_arrays.TYPES for order in "<>"]),
     hnp.array_shapes(min_dims=0, max_dims=3, min_side=0, max_side=3),

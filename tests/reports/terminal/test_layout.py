@@ -36,7 +36,7 @@ def test_a_paragraph_has_a_hanging_indent(monkeypatch):
     ]
 
 
-@settings(max_examples=50, derandomize=True)
+@settings(max_examples=50)
 @given(words=st.lists(st.text("abc.", min_size=1, max_size=12), min_size=1, max_size=40), columns=st.integers(25, 120))
 def test_any_paragraph_fits_and_keeps_its_words(words, columns):
     with pytest.MonkeyPatch.context() as monkeypatch:

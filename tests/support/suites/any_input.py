@@ -209,7 +209,6 @@ SETTINGS = settings(
     stateful_step_count=25,
     phases=[Phase.generate],  # a failure is found by its seed; shrinking it would take minutes
     deadline=None,
-    derandomize=True,
     database=None,
     suppress_health_check=list(HealthCheck),
 )
