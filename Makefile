@@ -25,15 +25,8 @@ install:  ## a virtual environment in .venv with the package and all tools
 package:
 	@$(STEP) package
 
-versions:  ## installs the newest releases and writes tests/versions.txt; run `make test-all` before you commit it
-	$(PYTHON) -m venv --clear $(VENV)
-	$(BIN)/pip install --quiet --editable '.[all]'
-	{ grep '^#' tests/versions.txt; $(BIN)/pip freeze --exclude-editable | grep -v ' @ '; } > $(VENV)/versions.txt
-	mv $(VENV)/versions.txt tests/versions.txt
-	awk -F '==|;' 'NR == FNR { new[$$1] = $$2; next } $$1 in new { sub(/==[^;]*/, "==" new[$$1]) } 1' \
-		tests/versions.txt configs/deploy/peer-requirements.txt > $(VENV)/peer.txt
-	mv $(VENV)/peer.txt configs/deploy/peer-requirements.txt
-	touch $(BIN)/.installed
+versions:  ## writes the newest releases into tests/versions.txt; run `TEST_DEPTH=full .ci/run` before you commit it
+	.ci/versions
 
 # uv fills the further environments of the checks. It downloads each release once, and links its files into all of them.
 uv: $(UV)

@@ -10,17 +10,22 @@ types. `testing COMMAND...` runs a command with the settings of the tests. The v
 # An old Python must be able to run this file, so that it can say what to do.
 
 import os
+import re
 import shutil
 import signal
 import subprocess
 import sys
+import tempfile
+import textwrap
+import time
 from pathlib import Path
 
 OLDEST = (3, 11)
-NEWER_PYTHONS = ("python3.14", "python3.13", "python3.12", "python3.11")
+PYTHONS = ("3.11", "3.12", "3.13", "3.14", "3.15")  # for which the tested versions have wheels; .ci/wheels checks that
 VENV = Path(os.environ.get("VENV") or ".venv")
 BIN = VENV / ("Scripts" if sys.platform == "win32" else "bin")
-REQUIREMENTS = (Path("pyproject.toml"), Path("tests/versions.txt"))
+TESTED_VERSIONS = Path("tests/versions.txt")
+REQUIREMENTS = (Path("pyproject.toml"), TESTED_VERSIONS)
 TEST_SETTINGS = {
     "OPENBLAS_NUM_THREADS": "1",  # because idle threads spin
     "OMP_NUM_THREADS": "1",
@@ -38,6 +43,15 @@ processes and a deployed round. They leave out:
   make test-slow    the tests that take longer, and the commands of the manual"""
 # Each of these installations includes those before it. A file of this name in BIN shows when it was made.
 INSTALLATIONS = {".package": ".", ".tests": ".[test]", ".installed": ".[all]"}
+# The ways in which pip names a package that has no wheel, the most certain first. Older releases call it a conflict.
+NO_WHEEL = (
+    r"No matching distribution found for ([\w.-]+)",
+    r"no matching distributions available for your environment:\s+([\w.-]+)",
+    r"The user requested \(constraint\) ([\w.-]+)",
+    r"The conflict is caused by:\s+\S+ \S+ depends on ([\w.-]+)",
+)
+NO_INDEX = r"Retrying \(Retry\(total=0|Could not fetch URL"  # pip then finds no wheel either
+SECONDS_BETWEEN_LINES = 10  # of progress in a log; a terminal has one line, which changes every second
 
 
 def program(name):
@@ -59,7 +73,7 @@ def suitable_python():
     """Returns this Python or, if it is too old, a newer one of the search path. Apple's is too old, for example."""
     if sys.version_info >= OLDEST:
         return sys.executable
-    for name in NEWER_PYTHONS:
+    for name in (f"python{version}" for version in reversed(PYTHONS)):
         if shutil.which(name):
             return shutil.which(name)
     remedy = "Install a newer one from https://www.python.org/downloads/"
@@ -75,15 +89,116 @@ def is_current(stamp):
     return stamp.exists() and all(stamp.stat().st_mtime >= file.stat().st_mtime for file in REQUIREMENTS)
 
 
+def ask_environment(code):
+    """Returns what the environment's Python prints for this code. That is nothing if it fails, or does not exist."""
+    try:
+        done = subprocess.run([program("python"), "-c", code], capture_output=True, check=False)  # noqa: S603  our code
+    except OSError:
+        return ""
+    return done.stdout.decode().strip()
+
+
+def has_module(name):
+    return ask_environment(f"import importlib.util; print(bool(importlib.util.find_spec({name!r})))") == "True"
+
+
+def step_of_pip(output):
+    """Returns a few words on what pip is doing, given its output so far."""
+    unpacked = re.search(r"^Installing collected packages: (.*)", output, re.M)
+    if unpacked:
+        return f"unpacking {len(unpacked[1].split(','))} packages"
+    fetched = re.findall(r"^Collecting ([\w.-]+)", output, re.M)
+    return f"fetching package {len(fetched)}, {fetched[-1]}" if fetched else "preparing"
+
+
+def show_progress(process, log):
+    """Says how far pip is, until it has ended."""
+    at_terminal = sys.stdout.isatty()
+    width = shutil.get_terminal_size().columns - 1
+    began = time.monotonic()
+    while process.poll() is None:
+        try:
+            process.wait(timeout=1 if at_terminal else SECONDS_BETWEEN_LINES)
+        except subprocess.TimeoutExpired:
+            line = f"  {time.monotonic() - began:.0f} s: {step_of_pip(log.read_text(errors='replace'))}"
+            print(f"\r{line[:width]:{width}}" if at_terminal else f"{line}\n", end="", flush=True)
+    if at_terminal:
+        print(f"\r{'':{width}}\r", end="", flush=True)
+
+
+def run_pip(*arguments):
+    """Runs pip with a line of progress in place of its output, and returns its status and that output."""
+    words = [program("python"), "-m", "pip", "--no-input", *arguments]
+    with tempfile.TemporaryDirectory() as folder:
+        log = Path(folder, "pip.log")
+        with log.open("wb") as file:
+            process = subprocess.Popen(words, stdout=file, stderr=file)  # noqa: S603  our own command
+        show_progress(process, log)
+        return process.returncode, log.read_text(errors="replace")
+
+
+def install_wheels(*arguments):
+    """Installs without a compiler. Returns None, or the name of a package that has no wheel. Other errors exit."""
+    status, output = run_pip("install", "--only-binary", ":all:", *arguments)
+    if status == 0:
+        return None
+    lacking = [name for pattern in NO_WHEEL for name in re.findall(pattern, output)]
+    is_offline = re.search(NO_INDEX, output)
+    if lacking and not is_offline:
+        return lacking[0]
+    print(*output.splitlines()[-15:], sep="\n", file=sys.stderr)
+    if is_offline:
+        sys.exit("pip cannot reach its package index. Check your network and proxy, and try again.")
+    return sys.exit("The installation did not finish. The last lines of pip are above.")
+
+
+def without_wheel(package, python):
+    """Returns the message for a package of which no suitable release has a wheel for this version of Python."""
+    problem = f"pip finds no suitable wheel of {package} for Python {python} on this computer, and nothing is compiled."
+    working = (
+        f"Python {PYTHONS[0]} to {PYTHONS[-1]} work on Linux with glibc 2.34 or later, on macOS 14 or later with"
+        " Apple silicon, and on Windows for x86-64."
+    )
+    other = [version for version in PYTHONS if version != python][-1]
+    start = f"py -{other}" if sys.platform == "win32" else f"python{other}"
+    remedy = f"To use another Python, delete the folder {VENV}, and type:"
+    if python in PYTHONS:
+        remedy = f"On these systems, check whether `pip config list` shows a mirror or a constraint. {remedy}"
+    return f"{wrapped(problem, working, remedy)}\n  {start} make.py {subprocess.list2cmdline(sys.argv[1:])}"
+
+
+def wrapped(*sentences):
+    return textwrap.fill(" ".join(sentences), 79, break_on_hyphens=False, break_long_words=False)
+
+
+def install_project(wanted):
+    """Installs the tested versions or, if one of them has no wheel for this Python, the newest that have wheels."""
+    python = ask_environment("import sysconfig; print(sysconfig.get_python_version())")
+    print(f"Installing p2p_labeldp{wanted[1:]} into {VENV}, for Python {python}.", flush=True)
+    began = time.monotonic()
+    lacking = install_wheels("--constraint", TESTED_VERSIONS, "--editable", wanted)
+    if lacking:
+        problem = f"The tested version of {lacking} has no wheel for Python {python} on this computer."
+        print(wrapped(problem, "Taking the newest releases that have wheels, which we have not tested."), flush=True)
+        lacking = install_wheels("--editable", wanted)
+    if not lacking and not has_module("dp_accounting"):
+        # It works without its one dependency that lacks wheels, as p2p_labeldp/accounting/library.py explains.
+        pins = re.findall(r"^(?:absl-py|dp-accounting)==\S+", TESTED_VERSIONS.read_text(), re.M)
+        lacking = install_wheels("--no-deps", *pins)
+    if lacking:
+        sys.exit(without_wheel(lacking, python))
+    print(f"Installed in {time.monotonic() - began:.0f} s.", flush=True)
+
+
 def set_up(needed):
     """Makes the installation ``needed``, or keeps a larger one current if the environment already has it."""
     present = [name for name in INSTALLATIONS if name == needed or (BIN / name).exists()]
     largest = present[-1]
     if is_current(BIN / largest):
         return
-    run(suitable_python(), "-m", "venv", VENV)
-    wanted = INSTALLATIONS[largest]
-    run(program("python"), "-m", "pip", "install", "--quiet", "--constraint", REQUIREMENTS[1], "--editable", wanted)
+    if not has_module("pip"):  # a working environment keeps its Python, because venv would mix two of them
+        run(suitable_python(), "-m", "venv", VENV)
+    install_project(INSTALLATIONS[largest])
     (BIN / largest).touch()
     if hasattr(os, "sync"):
         os.sync()  # peers with deadlines must not wait until a new environment is on disk

@@ -17,6 +17,7 @@ from support.inputs import tiny_images
 from support.rounds.synthetic_round import make_round
 from support.seeded_system import seed_global_generators, seeded_system
 
+from p2p_labeldp.accounting import library
 from p2p_labeldp.cli.output import progress
 from p2p_labeldp.data import row_order
 from p2p_labeldp.runtime.sockets import event_loop
@@ -130,6 +131,15 @@ def _state_of_the_session(tmp_path_factory):
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
         row_order._secret()  # otherwise the first test that reads a table would draw it for all others
+        yield
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _skip_without_dp_accounting():
+    """Skips a test at the moment when the package would refuse to go on without that library."""
+    with pytest.MonkeyPatch.context() as patch:
+        if not library.is_installed():
+            patch.setattr(library, "require", functools.partial(pytest.skip, library.MISSING))
         yield
 
 

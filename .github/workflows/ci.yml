@@ -40,6 +40,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
+        os: [macos-latest, windows-latest]
+        python-version: ["3.11", "3.x"]  # the oldest and the newest
         include:
           - { os: macos-latest, make: make, python: .venv/bin/python }
           - { os: windows-latest, make: python make.py, python: .venv\Scripts\python }
@@ -51,7 +53,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version: ${{ matrix.python-version }}
           cache: pip
           cache-dependency-path: tests/versions.txt
       - run: ${{ matrix.make }} demo

@@ -29,6 +29,7 @@ Entry points:
 - ``coalition``: the learner with members that follow the protocol
 - ``multiclass``: certified bounds for more than two classes, if all members answer
 - ``repeated_rounds``: several rounds with fresh flips, through dp-accounting
+- ``library``: checks that dp-accounting is installed
 - ``ledger``: different releases of the same labels added up: label rounds, DP-SGD, updates
 - ``dp_sgd``: training with Gaussian noise
 - ``gaussian_shares``: a sum of discrete Gaussian noise shares; ``masked_sums``: such a sum with too few honest members

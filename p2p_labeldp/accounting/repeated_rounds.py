@@ -21,6 +21,7 @@ from typing import Any
 
 import numpy as np
 
+from p2p_labeldp.accounting import library
 from p2p_labeldp.accounting.distributions import branch_and_bound
 from p2p_labeldp.accounting.distributions.exact_loss import checked_cluster, loss_at_delta
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
@@ -85,6 +86,7 @@ def fresh_rounds_epsilon(
 
 def _loss_distribution(pair: Pair, interval: float) -> Any:
     """Returns dp-accounting's distribution of ln(left/right) under ``left``, losses rounded up."""
+    library.require()
     from dp_accounting.pld import pld_pmf
 
     left, _, losses = pair.losses()

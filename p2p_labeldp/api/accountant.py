@@ -14,7 +14,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp._version import __version__
-from p2p_labeldp.accounting import planning, targets
+from p2p_labeldp.accounting import library, planning, targets
 from p2p_labeldp.accounting.ledger import dp_events, sum_of_releases
 from p2p_labeldp.accounting.ledger.history import AnyRelease, History, Subset
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
@@ -108,6 +108,7 @@ class Accountant:
         self._budget = budget
         self._history = History()
         self._seeded = False
+        self._is_total_wanted = True
         self._process: int | None = os.getpid()  # the only process that can record; None in an unpickled copy
         self._lock = threading.RLock()
 
@@ -409,6 +410,8 @@ class Accountant:
             )
         with self._lock:
             history = changed(self._history)
+            if self._is_total_wanted and not library.is_installed() and max(map(len, history.subsets)) > 1:
+                library.require()  # now, because its user would otherwise learn this only after the release
             if self._budget is not None:
                 largest, delta = self._budget
                 if claims := _claims(history.releases):
@@ -420,6 +423,13 @@ class Accountant:
                     )
             self._history = history
             self._seeded |= seeded
+
+
+def unrequested_accountant() -> Accountant:
+    """Returns an account that the user has not asked for. It goes on recording even if it cannot compute a total."""
+    accountant = Accountant()
+    accountant._is_total_wanted = False
+    return accountant
 
 
 def distinct_clusters(clusters: Iterable[Members]) -> tuple[Members, ...]:

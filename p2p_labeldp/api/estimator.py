@@ -22,7 +22,7 @@ from sklearn.utils.validation import check_is_fitted, validate_data
 
 from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER
 from p2p_labeldp.api import array_warnings, given_parameters, inner_classifier
-from p2p_labeldp.api.accountant import Accountant
+from p2p_labeldp.api.accountant import Accountant, unrequested_accountant
 from p2p_labeldp.api.common_arguments import ENCODE_FIRST, OWN_MODEL_RECIPE
 from p2p_labeldp.api.released_labels import (
     EPSILON,
@@ -207,7 +207,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         if self.accountant is not None:
             return self.accountant
         if "_shared_accountant" not in vars(self):
-            self._shared_accountant = Accountant()
+            self._shared_accountant = unrequested_accountant()
         return self._shared_accountant
 
     @explains_arguments

@@ -16,6 +16,7 @@ import typer
 from typer.core import TyperCommand
 
 from p2p_labeldp._version import __version__
+from p2p_labeldp.accounting import library
 from p2p_labeldp.cli import short_help, typer_threads
 from p2p_labeldp.cli.help_layout import Group, Layout
 from p2p_labeldp.cli.options import one_letter, paths, repeated
@@ -105,7 +106,6 @@ COMMANDS = (*_SUMMARIES, *_RENAMED)
 _BEYOND_A_PEER = {
     **{name: name for name in ("scipy", "networkx", "jinja2", "joblib", "matplotlib", "pooch", "requests", "rich")},
     "sklearn": "scikit-learn",
-    "dp_accounting": "dp-accounting",
     "python_calamine": "python-calamine",
     "yaml": "PyYAML",
 }
@@ -244,6 +244,8 @@ def _run(arguments: Sequence[str] | None) -> int:
     except ConfigurationError as exc:
         return _print_error(str(exc), BAD_INPUT)
     except ModuleNotFoundError as exc:
+        if exc.name == library.MODULE:
+            return _print_error(library.MISSING, BAD_INPUT)
         if exc.name not in _BEYOND_A_PEER:
             raise
         return _print_error(_not_installed(exc.name), BAD_INPUT)

@@ -8,6 +8,7 @@ the standard library.
 """
 
 import hashlib
+import re
 import sys
 import tomllib
 from collections.abc import Mapping
@@ -52,12 +53,15 @@ def files() -> dict[str, str]:
     """Returns the text of each file of the build context, by its relative path."""
     package = {name: file.read_text(encoding="utf-8") for name, file in _files_of_package().items()}
     project = tomllib.loads(package["configs/deploy/pyproject.toml"])["project"]
+    versions = package["configs/deploy/versions.txt"]
+    accounting = re.findall(r"^(?:absl-py|dp-accounting)==\S+", versions, re.MULTILINE)  # without their markers
     return {
         "Dockerfile": package["configs/deploy/Dockerfile"],
         "dependencies/install": package["configs/deploy/install-dependencies"],
         "dependencies/full.txt": "".join(f"{requirement}\n" for requirement in project["dependencies"]),
         "dependencies/shard.txt": package["configs/deploy/peer-requirements.txt"],
-        "dependencies/versions.txt": package["configs/deploy/versions.txt"],
+        "dependencies/accounting.txt": "".join(f"{requirement}\n" for requirement in accounting),
+        "dependencies/versions.txt": versions,
         **{f"p2p_labeldp/{name}": text for name, text in package.items()},
     }
 

@@ -5,8 +5,8 @@ import sys
 from subprocess import run
 
 import pytest
-from dp_accounting.pld import privacy_loss_distribution as pld
 from support import depth
+from support.features import needs
 
 from p2p_labeldp.accounting import cluster, repeated_rounds
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
@@ -30,8 +30,11 @@ def test_every_count_is_within_an_interval_of_dp_accounting(size, flip_probabili
     assert exact - 1e-9 <= generic <= exact + interval
 
 
+@needs("dp-accounting")
 def test_a_symmetric_distribution_would_under_report():
     """By default the library checks only one direction, so ``symmetric=False`` is needed."""
+    from dp_accounting.pld import privacy_loss_distribution as pld
+
     laws = mixture_pair(Mixture(ones=0, zeros=19, uniform=0, reports=20, flip_probability=0.02))
     zero = {t: math.log(mass) for t, mass in enumerate(laws.left) if mass > 0}
     one = {t: math.log(mass) for t, mass in enumerate(laws.right) if mass > 0}

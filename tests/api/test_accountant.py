@@ -6,10 +6,10 @@ import math
 import os
 import pickle
 
-import dp_accounting
 import numpy as np
 import pytest
 from sklearn.base import clone
+from support.features import needs
 
 import p2p_labeldp
 from p2p_labeldp import Accountant
@@ -64,6 +64,7 @@ def test_releases_exported_to_dp_accounting_compose_there_as_here():
 
 
 @pytest.mark.slow
+@needs("dp-accounting")
 def test_events_of_dp_accounting_go_both_ways():
     import dp_accounting as dp
     from dp_accounting.pld import PLDAccountant
@@ -198,7 +199,10 @@ def _infinite():
 
 @pytest.mark.medium
 @pytest.mark.parametrize(("calls", "count"), [(1, 12), (12, 1), (3, 4)])
+@needs("dp-accounting")
 def test_repeated_pure_releases_have_the_same_epsilon_in_dp_accounting(calls, count):
+    import dp_accounting
+
     spent = Accountant()
     for _ in range(calls):
         spent.compose(dp_accounting.RandomizedResponseDpEvent(0.9, 2), count)

@@ -176,6 +176,7 @@ def test_every_public_function_that_takes_a_number_or_a_file_name_converts_it():
     needing = [
         one
         for one in functions
+        if callable(one)  # `isroutine` also accepts a cached property
         if getattr(one, "__module__", "").startswith("p2p_labeldp") and one.__qualname__ not in CONVERTS_ELSEWHERE
         if not one.__qualname__.startswith("Node.")  # these run for every message, and convert their numbers themselves
         if any(

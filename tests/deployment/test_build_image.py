@@ -4,14 +4,16 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 from support.features import needs
+from support.inputs.pinned_versions import pinned_versions
 
 SCRIPT = Path(__file__).parents[2] / "configs/deploy/build-image"
 WORKS, FAILS = "exit 0", "exit 1"
-WITHOUT_PIP, TOO_OLD = '[ "$2" != pip ]', '[ "$2" = pip ]'
+WITHOUT_PIP, TOO_OLD = '[ "$2" != pip ]', '[ "$2" != "import tomllib" ]'
 
 pytestmark = needs("a Unix shell")
 
@@ -57,3 +59,15 @@ def test_each_image_gets_its_released_name_the_version_and_the_tag_of_compose(tm
     assert re.findall(r"--tag (\S+)", done.stderr) == [
         name + tag for name in names for tag in ("", ":1.2.3", ":1.2.3-abcd")
     ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("base", ["3.11.9", "3.15.1"])
+def test_the_downloaded_versions_are_those_for_the_base_and_not_for_this_python(tmp_path, base):
+    shows_lists = 'for word; do case $word in *.txt) cat "$word" >&2 ;; esac; done'
+    python = f'if [ "$3" = download ]; then {shows_lists}; else exec "{sys.executable}" "$@"; fi'
+    done = build(tmp_path, {"env/bin/python": python, "docker": f'[ "$1" != run ] || echo --python-version {base}'})
+    assert done.returncode == 0, done.stderr
+    wanted = pinned_versions("tests/versions.txt", python_full_version=base)["numpy"]
+    assert set(re.findall(r"^numpy==(.*)", done.stderr, re.M)) == {wanted}
+    assert re.search(r"^dp-accounting==[\d.]+$", done.stderr, re.M)

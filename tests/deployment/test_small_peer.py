@@ -17,13 +17,14 @@ import pytest
 from support.commands import unhurried
 from support.commands.at_a_terminal import PRIVATE_PROMPT, answer_together, fill_in, seminar_in
 from support.features import needs
+from support.inputs.pinned_versions import PYTHONS, pinned_versions
 from support.network.free_ports import free_ports
 
 from p2p_labeldp.cli.app import main
 
 ROOT = Path(__file__).parents[2]
-LISTED = (ROOT / "configs/deploy/peer-requirements.txt").read_text()
-PINS = dict(re.findall(r"^([\w-]+)==([^;\s]+)", LISTED, re.M))
+LISTED = "configs/deploy/peer-requirements.txt"
+PINS = pinned_versions(LISTED)
 TAKE_PART = """
 import asyncio, json, sys
 import unhurried
@@ -64,9 +65,13 @@ def output(process):
     return out.strip()
 
 
-def test_the_listed_versions_are_the_tested_ones():
-    tested = (ROOT / "tests/versions.txt").read_text().splitlines()
-    assert {f"{name}=={version}" for name, version in PINS.items()} <= set(tested)
+@pytest.mark.parametrize("python", PYTHONS)
+@pytest.mark.parametrize("system", ["linux", "darwin", "win32"])
+def test_the_listed_versions_are_the_tested_ones(system, python):
+    computer = {"sys_platform": system, "python_full_version": f"{python}.0"}
+    listed = pinned_versions(LISTED, **computer)
+    assert "numpy" in listed
+    assert listed.items() <= pinned_versions("tests/versions.txt", **computer).items()
 
 
 @needs("uvloop")

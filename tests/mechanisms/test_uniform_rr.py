@@ -6,6 +6,7 @@ import random
 
 import numpy as np
 import pytest
+from support.features import needs
 
 from p2p_labeldp import randomness
 from p2p_labeldp.errors import ConfigurationError
@@ -42,6 +43,7 @@ def test_calibration_never_overshoots(num_classes, epsilon):
 
 @pytest.mark.parametrize("num_classes", [2, 3, 10, 100])
 @pytest.mark.parametrize("redraw_probability", [0.9, 0.5, 0.1])
+@needs("dp-accounting")
 def test_epsilon_equals_that_of_dp_accounting(num_classes, redraw_probability):
     from dp_accounting.pld import privacy_loss_distribution as pld
 

@@ -1,4 +1,4 @@
-"""What Windows or Wine lacks. A test is skipped there only by ``needs``, so that each skip names its reason."""
+"""What a system or an installation lacks. A test is skipped there by ``needs``, so that each skip names its reason."""
 
 import ctypes
 import os
@@ -7,6 +7,8 @@ import sys
 from pathlib import Path
 
 import pytest
+
+from p2p_labeldp.accounting import library
 
 WINDOWS = sys.platform == "win32"
 WINE = WINDOWS and hasattr(ctypes.cdll.ntdll, "wine_get_version")
@@ -34,6 +36,7 @@ _LACKING = {
     ),
     "this system": (not FORKS, {"/proc", "forked peers"}),
     "Wine": (WINE, {"symbolic links"}),  # it reports success, but creates none
+    "this installation": (not library.is_installed(), {"dp-accounting"}),
 }
 
 

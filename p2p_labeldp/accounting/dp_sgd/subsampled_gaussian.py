@@ -16,6 +16,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Literal
 
+from p2p_labeldp.accounting import library
 from p2p_labeldp.accounting.dp_sgd import renyi
 from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.errors import ConfigurationError, check_number
@@ -77,6 +78,7 @@ class SubsampledGaussian:
 
         It is infinite if the rounding error of composing all steps reaches ``delta``.
         """
+        library.require()
         from dp_accounting import NeighboringRelation
         from dp_accounting.pld import privacy_loss_distribution as pld
 

@@ -7,6 +7,7 @@ label, so an example is exchanged for another (``REPLACE_ONE`` there) and the su
 import math
 from typing import Any
 
+from p2p_labeldp.accounting import library
 from p2p_labeldp.accounting.ledger.releases import UNIFORM_RR, NoisySteps, PureRelease, Release
 from p2p_labeldp.accounting.ledger.sum_of_releases import Counts
 from p2p_labeldp.accounting.ranges import check_count
@@ -20,6 +21,7 @@ def releases_of(event: Any, count: int = 1) -> list[NoisySteps | PureRelease]:
     Raises:
         UnsupportedComposition: An event that has no equivalent here.
     """
+    library.require()
     import dp_accounting as dp
 
     times = check_count(count, "count")
@@ -55,6 +57,7 @@ def event_of(releases: Counts) -> Any:
     Raises:
         UnsupportedComposition: dp-accounting has no event for one of them.
     """
+    library.require()
     import dp_accounting as dp
 
     return dp.ComposedDpEvent([_to_dp_event(release, times) for release, times in releases.items()])

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.accounting import multiclass
+from p2p_labeldp.accounting import library, multiclass
 from p2p_labeldp.accounting.distributions import fair_bits
 from p2p_labeldp.accounting.distributions.binomial import Floats
 from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster, worst_count
@@ -185,6 +185,7 @@ def losses(profile: Floats) -> PrivacyLossDistribution:
     Its hockey-stick divergence equals the profile's lower convex envelope at ``EPSILONS``, and is at most its chords in
     between. The envelope is still an upper bound, because the true profile is convex in e^epsilon.
     """
+    library.require()
     from dp_accounting.pld import pld_pmf
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
 

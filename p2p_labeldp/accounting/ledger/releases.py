@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Self
 import msgspec
 import numpy as np
 
-from p2p_labeldp.accounting import gaussian_shares
+from p2p_labeldp.accounting import gaussian_shares, library
 from p2p_labeldp.accounting.distributions.binomial import likely_range, pmf
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
 from p2p_labeldp.accounting.distributions.lower_tail import TAIL
@@ -302,6 +302,7 @@ class UpdateRounds(SeenInPart, frozen=True, kw_only=True, tag="updates"):
 
 @lru_cache(maxsize=64)
 def _noisy_steps(steps: NoisySteps) -> PrivacyLossDistribution:
+    library.require()
     from dp_accounting import NeighboringRelation
     from dp_accounting.pld import privacy_loss_distribution as pld
 

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from p2p_labeldp.accounting import library
 from p2p_labeldp.accounting.distributions.binomial import Floats, likely_range, pmf, pmf_by_share
 from p2p_labeldp.accounting.distributions.exact_loss import checked_cluster
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool
@@ -168,6 +169,7 @@ def loss_distribution(
             f"ones={ones} given; the number of other members with label 1 must be 0 to {cluster.pool - 1}"
         )
     pair = mixture_pair(cluster.block(ones, ones, 0.0)[0])
+    library.require()
     from dp_accounting.pld import privacy_loss_distribution as pld
 
     return pld.from_two_probability_mass_functions(

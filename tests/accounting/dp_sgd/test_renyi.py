@@ -2,9 +2,8 @@
 
 import math
 
-import dp_accounting
 import pytest
-from dp_accounting import rdp
+from support.features import needs
 
 from p2p_labeldp.accounting.dp_sgd import gaussian, renyi
 
@@ -13,9 +12,12 @@ CASES = [(1.0, 0.01, 1000, 1e-5), (3.4, 0.1, 100, 1e-9), (5.0, 0.1, 5000, 1e-6)]
 
 @pytest.mark.medium
 @pytest.mark.parametrize(("noise", "rate", "steps", "delta"), CASES)
+@needs("dp-accounting")
 def test_epsilon_equals_that_of_dp_accounting_where_its_orders_suffice(noise, rate, steps, delta):
+    import dp_accounting
+
     event = dp_accounting.PoissonSampledDpEvent(rate, dp_accounting.GaussianDpEvent(noise))
-    theirs = rdp.RdpAccountant()
+    theirs = dp_accounting.rdp.RdpAccountant()
     theirs.compose(dp_accounting.SelfComposedDpEvent(event, steps))
     ours = renyi.epsilon(noise_multiplier=noise, sampling_probability=rate, steps=steps, delta=delta)
     assert ours == pytest.approx(theirs.get_epsilon(delta), rel=2e-5)

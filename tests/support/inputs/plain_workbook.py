@@ -7,8 +7,8 @@ PACKED = "http://schemas.openxmlformats.org/package/2006/relationships"
 LINKS = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
 
 
-def workbook(path, sheets):
-    """A workbook with the parts that a reader needs, and no more."""
+def workbook(path, sheets, *, merged=None):
+    """A workbook with the parts that a reader needs, and no more. ``merged`` is a range of cells, such as B2:B3."""
     listed = "".join(f'<sheet name="{name}" sheetId="{i}" r:id="r{i}"/>' for i, name in enumerate(sheets, 1))
     links = "".join(
         f'<Relationship Id="r{i}" Type="{LINKS}/worksheet" Target="worksheets/{i}.xml"/>' for i in range(1, 9)
@@ -28,11 +28,11 @@ def workbook(path, sheets):
             f'<Relationships xmlns="{PACKED}">{links}</Relationships>',
         )
         for number, (rows, reach) in enumerate(sheets.values(), 1):
-            archive.writestr(f"xl/worksheets/{number}.xml", sheet(rows, reach))
+            archive.writestr(f"xl/worksheets/{number}.xml", sheet(rows, reach, merged))
     return path
 
 
-def sheet(rows, reach):
+def sheet(rows, reach, merged):
     lines = []
     for line, row in enumerate(rows, 1):
         cells = (
@@ -42,6 +42,7 @@ def sheet(rows, reach):
             for i, cell in enumerate(row)
         )
         lines.append(f'<row r="{line}">{"".join(cells)}</row>')
-    return (
-        f'<worksheet xmlns="{CELLS}"><dimension ref="A1:{reach}"/><sheetData>{"".join(lines)}</sheetData></worksheet>'
-    )
+    content = f'<dimension ref="A1:{reach}"/><sheetData>{"".join(lines)}</sheetData>'
+    if merged:
+        content += f'<mergeCells><mergeCell ref="{merged}"/></mergeCells>'
+    return f'<worksheet xmlns="{CELLS}">{content}</worksheet>'

@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
+from functools import partial
 from itertools import compress, islice
 from typing import TYPE_CHECKING, Any
 
@@ -92,12 +93,14 @@ def _open_sheet(
 def _sheet(book: CalamineWorkbook, name: str | None, label: Known) -> tuple[CalamineSheet, list[str]]:
     from python_calamine import SheetVisibleEnum
 
+    # A merged range has its value in its first cell, whether or not the library loads the list of these ranges.
+    load_sheet = partial(book.get_sheet_by_name, load_merged_cells=False)
     names = book.sheet_names
     if name is not None:
         if name not in names:
             raise ConfigurationError(f"{name!r} given; the sheets are {', '.join(names[:12])}", field=SHEET)
-        return book.get_sheet_by_name(name), []
-    sheets = [book.get_sheet_by_name(sheet) for sheet in names]
+        return load_sheet(name), []
+    sheets = [load_sheet(sheet) for sheet in names]
     tables = [sheet for sheet in sheets if sheet.height > 1 and sheet.width > 1]
     if label is not None and len(tables) > 1:
         hits = [max(names_found(row, label) for row in islice(_rows(sheet), SAMPLE)) for sheet in tables]

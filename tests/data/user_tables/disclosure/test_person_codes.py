@@ -104,7 +104,7 @@ def nested(random):
 
 
 def weather(random):
-    days = np.datetime64("2020-01-01") + np.arange(200)
+    days = np.datetime64("2020-01-01") + np.arange(200).astype("timedelta64[D]")
     columns = codes_with(random, when=days, rain=random.integers(0, 30, 200), wind=random.integers(0, 30, 200))
     del columns["code"]
     return columns

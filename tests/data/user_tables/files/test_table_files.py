@@ -65,6 +65,13 @@ def test_numbers_of_a_workbook_are_no_question(tmp_path):
     assert found.table.features[1].tolist() == [2.005, 1.5]
 
 
+def test_merged_cells_have_their_value_only_in_the_first(tmp_path):
+    rows = [NAMES, ROWS[0], (37, "", "ill"), *ROWS[2:]]
+    book = workbook(tmp_path / "t.xlsx", {"Data": (rows, "C41")}, merged="B2:B3")
+    table = user_tables.look(book, label="state").table
+    assert table.features[:2, table.names.index("ward=A")].tolist() == [1, 0]
+
+
 def test_the_size_that_a_sheet_states_does_not_count(tmp_path):
     check(workbook(tmp_path / "t.xlsx", {"Data": ([NAMES, *ROWS], "XFD1048576")}))
 
