@@ -29,7 +29,8 @@ class SortedClasses:
 
     @property
     def classes_(self) -> npt.NDArray[Any]:
-        return np.sort(self.result._values_for_scorers())
+        values: npt.NDArray[Any] = self.result._values_for_scorers()
+        return np.sort(values)
 
     def predict(self, X: Any) -> npt.NDArray[Any]:  # scikit-learn's name
         return np.asarray(self.result._values_for_scorers()[self.result._predict_indices(X)])

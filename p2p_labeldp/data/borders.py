@@ -111,7 +111,7 @@ class Borders:
         left, right = np.divmod(pairs, len(centres))
 
         separation = np.sqrt(squared_lengths(centres[left] - centres[right])) + _TINY
-        spacing = np.full(len(centres), separation.max(initial=0))
+        spacing: Points = np.full(len(centres), separation.max(initial=0))
         np.minimum.at(spacing, left, separation)
         np.minimum.at(spacing, right, separation)
 
@@ -120,7 +120,7 @@ class Borders:
         width = border_width[border_of_point]
         density = (weights[chosen] * np.exp(-sides.margin[chosen] / width) / width).astype(np.float32)
         by_border = sparse.csr_array((density, (border_of_point, chosen)), shape=(len(pairs), len(points)))
-        border_density = by_border.sum(axis=1)[:, None]
+        border_density: Points = by_border.sum(axis=1)[:, None]
         weighted_points = by_border @ points
         pull_left = weighted_points - border_density * centres[left]
         pull_right = weighted_points - border_density * centres[right]

@@ -159,7 +159,8 @@ def minimise(loss: SoftLoss, *, tolerance: float = TOLERANCE, max_iterations: in
     # The line search fails if a step gains less than the rounding error of the loss. A step gains about the square of
     # the gradient, so a smaller gradient cannot be reached, and the fit has converged.
     rounding = np.finfo(loss.features.dtype).eps * max(1.0, abs(result.fun))
-    stopped_by_rounding = result.status == _LINE_SEARCH_FAILED and np.abs(result.jac).max() ** 2 <= rounding < np.inf
+    gradient = np.asarray(result.jac)
+    stopped_by_rounding = result.status == _LINE_SEARCH_FAILED and np.abs(gradient).max() ** 2 <= rounding < np.inf
     return Minimum(
         weights=result.x.reshape(loss.shape),
         value=float(result.fun),

@@ -240,7 +240,7 @@ def _by_time(name: str, low: _Counts, totals: _Counts) -> str:
     """Checks a follow-up time. It ends at the event, so short times are cases, and the longest ones are not."""
     if _FOLLOW_UP.search(name):
         short = _largest_share_set_apart(low, totals, _MOSTLY).max()
-        long = _largest_share_set_apart(totals - low, totals, _CERTAIN).max()
+        long = float(_largest_share_set_apart(totals - low, totals, _CERTAIN).max())
     elif _TIME.search(name) and not _AGE.search(name):
         # This time can also be a risk factor, such as years of smoking. Then its low values have the common class.
         short = (_largest_share_set_apart(low, totals, _MOSTLY) * (totals <= totals.sum() / 2)).max()
