@@ -17,6 +17,7 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.reports import shares
 from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.terminal import layout, result_table
 from p2p_labeldp.results import saved_model
@@ -210,7 +211,8 @@ class Simulated(Tabular, ResultWithModel):
         return layout.as_text(self._sections(), width=80)
 
     def _repr_html_(self) -> str:
-        return html_of(self._sections()) + self._html_table()
+        all_shares = layout.TextSection("Shares", shares.in_full(self.result))
+        return html_of([*self._sections(), all_shares]) + self._html_table()
 
     def _guarantee_against(self, name: str) -> ViewResult:
         for view in self.result.views:

@@ -48,6 +48,7 @@ class Plan:
         remark: Why the clusters are much larger than the user asked for, if they are.
         equal_size: A ``clusters.size`` that would save calls without a larger delta; None if there is none.
         mixing: The note on the columns that the clusters mix, if there are any.
+        about_margin: How closely the round will show the share of each class, unless a warning says so.
     """
 
     settings: tuple[str, ...]
@@ -68,6 +69,7 @@ class Plan:
     remark: str = ""
     equal_size: int | None = None
     mixing: str = ""
+    about_margin: str = ""
 
     @property
     def peers(self) -> int:

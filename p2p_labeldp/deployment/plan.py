@@ -39,9 +39,9 @@ from p2p_labeldp.experiment import (
     config_checks,
     fitted_clusters,
     mixed_columns,
+    planned_margin,
     prepare,
     release_check,
-    single_cluster,
     suggested_clusters,
 )
 from p2p_labeldp.experiment.real_round import public_round, tolerated_colluders
@@ -103,6 +103,7 @@ def make(
     # Another processor could find other clusters of a given size, so the learner gets these ones.
     in_image = chosen.data.name in SOURCES and chosen.topology.path is None and chosen.clusters.size is None
     warnings = _warnings(prepared, sizes, colluders)
+    margin = planned_margin.announcement(prepared)
     smallest = int(prepared.sizes.min())
     return Plan(
         settings=_last_of_each((*settings, f"data.peers={peers}", *fixed_settings)) if in_image else fixed_settings,
@@ -116,7 +117,8 @@ def make(
         masking=losses.masking,
         longest_seconds=longest,
         effort=effort,
-        warnings=warnings,
+        warnings=(*warnings, margin.warning) if margin.warning else warnings,
+        about_margin=margin.short_note,
         fixed_count=chosen.clusters.count if has_fixed_count and chosen.clusters.size is None else None,
         minimum_size=chosen.clusters.minimum_size if chosen.resamples else None,
         guarantee=peer_limits.guarantee_of(limits),
@@ -239,8 +241,6 @@ def _trust_settings(colluders: int, enrolment_key: bytes) -> list[str]:
 
 def _warnings(prepared: PreparedRun, sizes: Sequence[int], colluders: int) -> tuple[str, ...]:
     warnings = [*peer_limits.refusal_warnings(prepared, sizes, colluders), *release_check.check(prepared)]
-    if announcement := single_cluster.announcement(prepared):
-        warnings.append(announcement)
     return tuple(map(str, warnings))
 
 

@@ -35,7 +35,8 @@ The round and its result:
 - ``run_round``: runs it on one of the engines; ``central_release`` releases all labels at once, without peers
 - ``guarantees``: those of the result, for any mechanism; ``conditions``: counts what a bad network did
 - ``training``: chooses how the model is trained
-- ``single_cluster``: gives the class proportions where a model cannot use the features
+- ``single_cluster``: explains why one cluster gives no useful model
+- ``shares``: the share of each class, also by the ``unmixed_columns``; ``planned_margin``: its margin, in advance
 """
 
 from p2p_labeldp.experiment.config_checks import ENGINES, MAX_PROCESSES, check_engine, with_kind

@@ -12,15 +12,14 @@ import msgspec
 
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.events import Accepted, Pooled
-from p2p_labeldp.experiment import training
+from p2p_labeldp.data.user_tables import TableReading
+from p2p_labeldp.events import Accepted
+from p2p_labeldp.experiment import shares, training
 from p2p_labeldp.experiment.guarantees import Guarantees
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.run_round import RoundResult
-from p2p_labeldp.experiment.single_cluster import estimate_shares
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.results import adversaries, gossip_spread
-from p2p_labeldp.results.class_shares import ClassShare
 from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.results.result import Accuracy, NoisyReports, Result
 from p2p_labeldp.results.turnout import Turnout
@@ -38,6 +37,7 @@ class TrainingPlan(NamedTuple):
     label_space: LabelSpace
     prepared: PreparedRun | None
     is_deployed: bool
+    reading: TableReading | None
 
 
 class Origin(TypedDict):
@@ -58,7 +58,7 @@ def conclude(
     plan: TrainingPlan, played: RoundResult, guarantees: Guarantees, origin: Origin, seconds: _Stopwatch
 ) -> tuple[Result, Any]:
     """Returns the result of a round, and its model. It asks for the ``seconds`` as soon as the model is tested."""
-    config, label_space, prepared, is_deployed = plan
+    config, label_space, prepared, is_deployed, reading = plan
     noisy = played.noisy
     with convergence.watched() as fits:
         model = training.fit(prepared, noisy) if prepared else training.fit_study(config.learner, label_space, noisy)
@@ -68,9 +68,19 @@ def conclude(
     learner = training.describe_training(model, config.learner.model, noisy, mechanism, converged=fits.converged)
     if learner is not None and accuracy.non_private is not None:  # only a seeded run has used the true labels
         learner = msgspec.structs.replace(learner, baseline_converged=baseline_fits.converged)
+    class_shares = shares.of_round(
+        config,
+        played,
+        guarantees,
+        classes=label_space.classes,
+        reading=reading,
+        prepared=prepared,
+        is_deployed=is_deployed,
+    )
     result = Result(
         **origin,
         **guarantees,
+        **class_shares,
         seconds=seconds(),
         round_seconds=max((event.at for event in played.events if isinstance(event, Accepted)), default=None),
         outcomes=played.outcomes,
@@ -82,7 +92,6 @@ def conclude(
         accuracy=accuracy,
         learner=learner,
         verdict=_verdict(prepared, model, noisy, guarantees, is_deployed=is_deployed) if prepared else None,
-        shares=_shares(played, label_space) if config.resamples else [],
         gossip=_gossip(prepared, played, is_deployed=is_deployed) if prepared else None,
         unverified=prepared is not None and not prepared.split.verified,
         mechanism=adversaries.mechanism_code(config.mechanism.kind, config.exchange.kind),
@@ -90,11 +99,6 @@ def conclude(
         versions=versions(),
     )
     return result, model
-
-
-def _shares(played: RoundResult, label_space: LabelSpace) -> list[ClassShare]:
-    recorded = (int.from_bytes(event.pool).bit_count() for event in played.events if isinstance(event, Pooled))
-    return estimate_shares(played.rosters, played.noisy, played.pool_sizes or recorded, label_space.classes)
 
 
 def _verdict(

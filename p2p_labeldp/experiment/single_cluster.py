@@ -1,57 +1,12 @@
-"""What a round of resampling with a single cluster gives instead of a useful model: the class proportions."""
-
-from collections.abc import Iterable, Sequence
+"""Explains why a round of resampling with a single cluster gives no useful model, and how to get several."""
 
 import msgspec
 
 from p2p_labeldp.data import kmeans_clusters
-from p2p_labeldp.errors import PrivacyError
 from p2p_labeldp.experiment import suggested_clusters
 from p2p_labeldp.experiment.preparation import PreparedRun
-from p2p_labeldp.protocol.roster import plan_for
-from p2p_labeldp.protocol.round_outcome import CollectedRoster
-from p2p_labeldp.results.class_shares import ClassShare, Survey
-from p2p_labeldp.results.result import NoisyReports
 from p2p_labeldp.results.verdict import Usefulness, Verdict
 from p2p_labeldp.user_io.remedies import remedy
-
-_MAX_PLANNED_SIZE = 200  # a larger roster takes seconds to plan, and its few flips hardly change the interval
-
-
-def estimate_shares(
-    rosters: Sequence[CollectedRoster], noisy: NoisyReports, pool_sizes: Iterable[int], classes: Sequence[str]
-) -> list[ClassShare]:
-    """Returns the class proportions in the pool of a round's only roster; empty if it has other rosters or no reports.
-
-    If ``pool_sizes`` is empty, all members count.
-    """
-    if len(rosters) != 1 or not len(noisy.labels):
-        return []
-    [roster] = rosters
-    survey = Survey(
-        members=next(iter(pool_sizes), roster.size),
-        reports=len(noisy.labels),
-        flip_probability=roster.flip_probability,
-        num_classes=len(classes),
-    )
-    return survey.shares(noisy.labels, classes)
-
-
-def announcement(prepared: PreparedRun) -> str:
-    """Returns what a real round of one cluster will show, before any label is spent; empty for any other round."""
-    if len(prepared.sizes) != 1 or not prepared.config.resamples:
-        return ""
-    parameters = prepared.deployed_parameters
-    peers = parameters.quorum or int(prepared.sizes[0])
-    try:
-        flip = plan_for(min(peers, _MAX_PLANNED_SIZE), parameters).flip_probability
-    except PrivacyError:  # no roster of that size can be signed
-        return ""
-    survey = Survey(members=peers, reports=peers, flip_probability=flip, num_classes=len(parameters.classes))
-    return (
-        "with one cluster, the model cannot use the features. You will learn only the share of each class, within"
-        f" about {max(round(100 * survey.margin()), 1)} percentage points if {peers:,} peers report"
-    )
 
 
 def explain_verdict(verdict: Verdict, prepared: PreparedRun) -> Verdict:

@@ -13,6 +13,7 @@
 - ``sweep_table``, ``sweep_score_panel``: the rows and columns of those means, and the panel of one score
 - ``sweep_names``, ``sweep_scores``: what both call a setting, and which scores they show
 - ``adversary_view``: what a party, or a coalition, saw of a round
+- ``shares``: how common each class is, and among whom
 - ``summary``: whether the model is of use, and how the round went, in the words that all of them show
 - ``run_differences``: the settings and costs that tell several runs apart
 - ``privacy_answer``: "How private are the labels?" in words

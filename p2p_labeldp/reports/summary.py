@@ -3,12 +3,10 @@
 The terminal, the report page and the dashboard all show these texts. ``privacy_answer`` has those on the guarantee.
 """
 
-import math
-
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.results import gossip_spread
 from p2p_labeldp.results.leading_score import Score, flags_rare_cases, leading_score
-from p2p_labeldp.results.result import Result, infer_engine
+from p2p_labeldp.results.result import Result, has_one_resampled_roster, infer_engine
 from p2p_labeldp.results.turnout import count_stranded
 from p2p_labeldp.results.verdict import Verdict
 from p2p_labeldp.user_io.remedies import Reader, Wording
@@ -48,7 +46,7 @@ def usefulness(result: Result, reader: Reader = str) -> str:
     if result.accuracy.private is not None:
         return f"The model has an accuracy of {result.accuracy.private:.3f} on held-out rows."
     if not result.accuracy.held_out and result.outcomes.get("reported"):  # early versions saved no number
-        if result.turnout is not None and result.shares:
+        if result.turnout is not None and result.shares and has_one_resampled_roster(result):
             return "With a single roster, the model cannot use the features. The round shows the share of each class."
         if result.turnout is not None:  # a real learner
             tested = Wording("`predict` tests it", plain="it can be tested")
@@ -67,27 +65,6 @@ def has_misleading_accuracy(result: Result) -> bool:
     constant = None if result.verdict is None else result.verdict.constant_accuracy
     method = None if result.learner is None else result.learner.method
     return flags_rare_cases(leading(result), constant_accuracy=constant, method=method)
-
-
-def shares(result: Result) -> list[str]:
-    """States the share of each class, with its interval rounded outwards; empty unless there was a single roster."""
-    lines = []
-    for estimate in result.shares:
-        lower, upper = (round(100 * bound, 9) for bound in estimate.interval)
-        lines.append(
-            f"share of {estimate.label!r}: {100 * estimate.share:.0f} %"
-            f" ({math.floor(lower)} to {math.ceil(upper)} % with 95 % confidence), {_group_of_shares(result)}"
-        )
-    return lines
-
-
-def _group_of_shares(result: Result) -> str:
-    """Says among whom the shares hold. A cluster has similar people, so it does not stand for those outside it."""
-    size = sum(cluster.size for cluster in result.clusters)
-    peers = result.peers + count_stranded(result.turnout)
-    if size < peers:
-        return f"only in one cluster with {size:,} of the {peers:,} peers"
-    return f"in a cluster of {size:,}"
 
 
 def training(result: Result) -> list[str]:

@@ -8,7 +8,7 @@
 - ``privacy_curves``: delta by epsilon, and epsilon by cluster size
 - ``verdict``: whether the trained model is useful; ``risk_figures``: AUC and calibration for two classes
 - ``leading_score``: which score judges a model in every command, and when its accuracy would mislead
-- ``class_shares``: the share of each class, which is all that a single cluster shows
+- ``class_shares``: the share of each class in one cluster; ``share_intervals``: in several, and from masked counts
 - ``adversaries``: their names and order, also in a study among sites, and what each rule of resampling may claim
 - ``separation``: how well the clusters separate each column, and so how much of its effect a model can show
 - ``gossip_spread``: how many peers knew their whole cluster when the rosters were signed

@@ -34,7 +34,20 @@ class ClassShare(msgspec.Struct, frozen=True, kw_only=True):
     share: float
     """The estimate, limited to the range from 0 to 1."""
     interval: tuple[float, float]
-    """Covers the true share with a probability of at least 95 %."""
+    """The 95 % confidence interval. It allows for the privacy noise, and not for who took part."""
+
+
+class ValueShares(msgspec.Struct, frozen=True, kw_only=True):
+    """The shares among the members with one value of a public column, or in one of the given ``groups``."""
+
+    column: str | None
+    """Name of the column; null for ``groups``."""
+    value: str
+    """The category or number. No result keeps the name of a group, so it has its index among the sorted names."""
+    members: int
+    """Number of members in the pools of the clusters with this value."""
+    shares: list[ClassShare]
+    """The share of each class among them."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

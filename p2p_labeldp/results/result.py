@@ -28,9 +28,9 @@ import numpy.typing as npt
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Ended, Event, Name, Outcome
-from p2p_labeldp.mechanisms.kinds import MethodCode
+from p2p_labeldp.mechanisms.kinds import RESAMPLING, MethodCode
 from p2p_labeldp.results import json_text
-from p2p_labeldp.results.class_shares import ClassShare
+from p2p_labeldp.results.class_shares import ClassShare, ValueShares
 from p2p_labeldp.results.gossip_spread import GossipResult
 from p2p_labeldp.results.turnout import Turnout
 from p2p_labeldp.results.verdict import Verdict
@@ -258,7 +258,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     plain_notes: dict[str, str] | None = None
     """The words of the report page for each of the ``notes`` that names an option."""
     shares: list[ClassShare] = []
-    """The share of each class; only after resampling with a single roster."""
+    """The share of each class among the members of ``pools``; only after resampling, a shuffler, ``uniform_rr`` or
+    ``masked_counts``."""
     question: str = ""
     """The private question, which is the name of the label; only from a real learner that was given one."""
     peer_processes: int | None = None
@@ -267,6 +268,10 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     round_seconds: float | None = None
     """Time from the opening of the round to its last accepted report, on the round's own clock. That clock is simulated
     on the virtual engine, and where ``clock`` says so. Left out if no message was sent or no report came."""
+    pools: list[int] = []
+    """Number of members whose labels count in ``shares``, in the order of ``clusters``; 0 without a report."""
+    shares_by_value: list[ValueShares] = []
+    """The shares for each value of a column with up to 21 values that no cluster mixes, and for up to 100 groups."""
 
     @property
     def study(self) -> bool:
@@ -286,6 +291,11 @@ def infer_engine(result: Result) -> str:
     if result.bytes is None:
         return "virtual"
     return "processes"
+
+
+def has_one_resampled_roster(result: Result) -> bool:
+    """Returns whether all reports were resampled in one roster, so that they say nothing about the features."""
+    return len(result.clusters) == 1 and with_codes(result).mechanism == RESAMPLING
 
 
 def with_codes(result: Result) -> Result:

@@ -97,7 +97,7 @@ async def test_a_round_of_one_cluster_announces_its_margin_and_gives_the_shares(
         done = await learner.result()
     assert [share.label for share in done.result.shares] == ["0", "1"]
     assert "share of '1': " in words_of(repr(done))
-    assert "confidence), in a cluster of 8 " in words_of(repr(done))
+    assert "confidence), in a cluster of 8<" in done._repr_html_()
     assert "private question" not in words_of(repr(done))
 
 

@@ -131,6 +131,8 @@ FACTS_OF_RUN = {
     "number and sizes of clusters": ("short", "The 2 clusters have 20 to 40 peers."),
     "verdict with its baseline": ("short", "held-out rows are right; always predicting 'benign' gets 71."),
     "accuracy without privacy": ("short", "without privacy."),
+    "share of one class": ("short", "Peers' share of 'malignant': "),
+    "share of each class": ("verbose", "share of 'benign': "),
     "known seed": ("short", SEED),
     "epsilon against the learner": ("short", "learner alone, if it follows the protocol 1.000 2.50e-3 strong"),
     "local epsilon": ("short", "learner and one or more malicious members 3.154 0 weak"),
@@ -141,7 +143,7 @@ FACTS_OF_RUN = {
     "periods of gossip": ("verbose", "60 of 60 peers knew their whole cluster after"),
     "each cluster": ("verbose", "0 40 0.040972 1.000 6.25e-4 3.154 1 20 0.057754 1.000 2.50e-3 2.793"),
     "each class": ("verbose", "held-out rows correct always 'benign' malignant"),
-    "interval of the accuracy": ("verbose", "with 95 % confidence"),
+    "interval of the accuracy": ("verbose", "with 95 % confidence), and"),
     "training method": ("verbose", "method plain: logistic regression, fitted to each report as it is"),
     "one colluder": ("verbose", "learner and 1 member that follows the protocol 3.111 2.50e-3"),
     "one colluder at a larger delta": ("verbose", "epsilon 1.450 at the larger delta 4.97e-2"),
@@ -186,3 +188,4 @@ def test_notes_on_columns_and_the_figures_of_risks_are_behind_verbose(capsys):
 def test_a_deployment_states_both_epsilons_and_who_has_the_secrets(capsys, options, caveats):
     said = answer(capsys, f"deploy compose breast-cancer --peers 60 --shards 4 {options} --out round")
     assert [one for one in (*caveats, LOCAL, FEATURES, "all keys and true labels") if one not in said] == []
+    assert "Expect class shares within " in said

@@ -45,7 +45,7 @@ def test_real_peers_find_five_clusters_of_20_and_report_as_the_arrays_do(engine)
 
 def test_a_run_with_a_size_is_saved_and_verified(capsys):
     assert main([*RUN, "--cluster-size", "20", "--out", "saved"]) == 0
-    assert "The 5 clusters have 20 peers.\n\n" in capsys.readouterr().out
+    assert "The 5 clusters have 20 peers.\n         Peers' share" in capsys.readouterr().out
     assert json.loads(Path("saved/config.json").read_text())["clusters"] == {"minimum_size": 20, "size": 20}
     assert main(["verify", "saved"]) == 0
 

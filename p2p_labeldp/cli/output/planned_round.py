@@ -49,6 +49,8 @@ def show(
         " adds to epsilon."
     )
     privacy = layout.TextSection(privacy_section.TITLE, [*_guarantee(plan, chosen, verbose=verbose), custody])
+    if plan.about_margin:
+        written += f" {plan.about_margin}"
     layout.show([layout.TextSection("Written", [written]), privacy])
     print()
     for text in warnings:

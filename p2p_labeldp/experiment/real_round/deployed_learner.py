@@ -16,7 +16,7 @@ from p2p_labeldp._version import __version__
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import own_row
 from p2p_labeldp.events import Event, Rejected, Signed, SumEnded
-from p2p_labeldp.experiment import config_checks, preparation, single_cluster
+from p2p_labeldp.experiment import config_checks, planned_margin, preparation
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.real_round import deployed_result, needed_members, public_round, tolerated_colluders
 from p2p_labeldp.experiment.real_round.ignored_settings import about_ignored_settings
@@ -130,6 +130,7 @@ class _Opening:
     resumed: bool
     opened_at: float | None
     warnings: list[str]
+    about_margin: str
 
     def announce(self, address: Address, *, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Tells the operator where the learner listens, and with which parameters."""
@@ -138,6 +139,8 @@ class _Opening:
         what = "it resumes its interrupted round" if self.resumed else f"peers can join for {left:.0f} s"
         say(f"the learner is {address!s}; {what}; version {__version__}")
         say(f"classes: {','.join(parameters.classes)}")
+        if self.about_margin:
+            say(self.about_margin)
         for text in self.warnings:
             warn("warning: " + text)
         if parameters.mail:
@@ -172,9 +175,10 @@ def _check_opening(prepared: PreparedRun, setup: LearnerSetup) -> _Opening:
         collector_host.check_same_parameters(parameters, signed)
     stored = [] if setup.store is None else setup.store.facts()
     warnings = about_ignored_settings(parameters, signed, stored, setup.keys)
-    if not resumed and (announcement := single_cluster.announcement(prepared)):
-        warnings.append(announcement)
-    return _Opening(prepared, setup, resumed, opened_at, warnings)
+    margin = planned_margin.Announcement() if resumed else planned_margin.announcement(prepared)
+    if margin.warning:
+        warnings.append(margin.warning)
+    return _Opening(prepared, setup, resumed, opened_at, warnings, margin.note)
 
 
 @dataclass(slots=True)

@@ -56,7 +56,7 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
         open_to_all=open_to_all,
         question=_label_name(reading_of(prepared)),
     )
-    plan = TrainingPlan(config, prepared.split.label_space, prepared, is_deployed=True)
+    plan = TrainingPlan(config, prepared.split.label_space, prepared, is_deployed=True, reading=prepared.reading)
     result, model = conclude(plan, played, guarantees, origin, lambda: {"total": time.monotonic() - began})
     return Run(
         result=result,
@@ -121,7 +121,7 @@ def learn_from_sites(
         open_to_all=None,
         question=_label_name(reading),
     )
-    plan = TrainingPlan(settings, classes, prepared=None, is_deployed=True)
+    plan = TrainingPlan(settings, classes, prepared=None, is_deployed=True, reading=reading)
     result, model = conclude(plan, played, guarantees, origin, lambda: {"total": max(event.at for event in events)})
     basis = _statement_inputs(collected, keys, len(classes))
     return Run(result=result, facts=events, noisy=noisy, config=settings, basis=basis, model=model, reading=reading)

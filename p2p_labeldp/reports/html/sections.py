@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.config.origins import flat
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.reports import explanations, losses, privacy_answer, result_warnings, run_differences, summary
+from p2p_labeldp.reports import explanations, losses, privacy_answer, result_warnings, run_differences, shares, summary
 from p2p_labeldp.reports.html import figures, markup
 from p2p_labeldp.reports.html.svg_charts import Row
 from p2p_labeldp.reports.size_bands import Band
@@ -86,6 +86,7 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
         most_rows=MOST_ROWS,
         flips=flips,
         figures=figures,
+        shares=shares,
         summary=summary,
         explanations=explanations,
     )

@@ -6,7 +6,7 @@ The terminal, the dashboard and a notebook show these same sections. Epsilons an
 import math
 from collections.abc import Iterator, Sequence
 
-from p2p_labeldp.reports import losses, summary
+from p2p_labeldp.reports import losses, shares, summary
 from p2p_labeldp.reports.terminal import layout, privacy_section
 from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSection, TextTable, Tone
 from p2p_labeldp.results.adversaries import within_local_epsilon
@@ -47,6 +47,7 @@ def sections(
     about_round = _whole_round(result, title, reader) if verbose else _short_round(result, reader)
     if remark := reader(remark):
         about_round.append(f"{remark[0].upper()}{remark[1:]}.")
+    about_round += shares.in_full(result) if verbose else shares.in_brief(result)
     return [
         TextSection("Round", about_round),
         TextSection("Model", list(_model(result, reader, verbose=verbose))),
@@ -67,7 +68,11 @@ def rated(verdict: Verdict, more: str = "", *, ranking: str = "") -> Marked:
 
 
 def _short_round(result: Result, reader: Reader) -> list[Part]:
-    sentences = [_turnout(result), *losses.in_brief(result), *_gossip(result), *_sizes(result.clusters)]
+    sentences = [_turnout(result), *losses.in_brief(result)]
+    if not losses.of_bad_network(result):  # its effects need the room, and the verbose form has these facts too
+        sentences += [*_gossip(result), *_sizes(result.clusters)]
+    elif result.gossip is not None and result.gossip.knew_cluster < result.gossip.members:
+        sentences += _gossip(result)
     parts: list[Part] = [" ".join(sentences), *_doubts(result)]
     return [*parts, *(layout.warning(f"{text}.") for text in losses.of_lost_clusters(result, reader))]
 
@@ -177,8 +182,6 @@ def _model(result: Result, reader: Reader, *, verbose: bool) -> Iterator[Part]:
     else:
         yield Marked(Tone.BAD, "No model was trained:", "there were no reports.")
     yield from map(layout.warning, summary.unconverged(result))
-    if shares := summary.shares(result):
-        yield Bullets(shares)
     if verbose:
         if figures := summary.risk_lines(result):
             yield from (layout.listing(figures), "")

@@ -1,0 +1,164 @@
+"""The share of each class in a finished round: among all who count, and by each public value that allows it.
+
+The members that count are those whose labels could be reported: the pools of the clusters with a report, or the members
+of a masked sum. Nothing here reads more than the mechanism's output, public features and public sizes, so the shares
+cost no privacy. ``results.share_intervals`` has the statistics.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import TypedDict
+
+import numpy as np
+
+from p2p_labeldp.config import Config
+from p2p_labeldp.data.user_tables import TableReading
+from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
+from p2p_labeldp.events import Pooled, Settled
+from p2p_labeldp.experiment import unmixed_columns
+from p2p_labeldp.experiment.guarantees import Guarantees
+from p2p_labeldp.experiment.preparation import PreparedRun
+from p2p_labeldp.experiment.run_round import RoundResult
+from p2p_labeldp.experiment.unmixed_columns import ClustersByValue, unmixed_features
+from p2p_labeldp.mechanisms import kinds, masked_counts, uniform_rr
+from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
+from p2p_labeldp.results.class_shares import ClassShare, Survey, ValueShares
+from p2p_labeldp.results.masked_rounds import group_of
+from p2p_labeldp.results.result import ClusterResult, NoisyReports
+from p2p_labeldp.results.share_intervals import NoisyCounts, ReportCounts
+
+_KINDS = (kinds.RESAMPLING, uniform_rr.KIND.key, masked_counts.KIND.key)
+_MAX_GROUPS = 100  # that get shares of their own
+_LEAST_REPORTING = 1 / 3  # of each pool of a real round; fewer reports can agree on a value by chance
+
+
+class Shares(TypedDict, total=False):
+    """The fields of ``Result`` that hold the shares."""
+
+    shares: list[ClassShare]
+    shares_by_value: list[ValueShares]
+    pools: list[int]
+
+
+def of_round(
+    config: Config,
+    played: RoundResult,
+    guarantees: Guarantees,
+    *,
+    classes: Sequence[str],
+    reading: TableReading | None,
+    prepared: PreparedRun | None,
+    is_deployed: bool,
+) -> Shares:
+    """Returns the shares of a round; none without reports, or if the bias of its mechanism is not known."""
+    noisy = played.noisy
+    kind = prepared.kind.key if prepared else config.mechanism.kind
+    if kind not in _KINDS or not len(noisy.labels):
+        return Shares()
+    ids = np.flatnonzero(np.bincount(noisy.clusters)).tolist()
+    by_id = {cluster.id: cluster for cluster in guarantees["clusters"]}
+    clusters = [by_id[cluster] for cluster in ids]
+    counts: ReportCounts | NoisyCounts
+    if prepared and isinstance(prepared.mechanism, MaskedCounts):
+        counts = _noisy_counts(prepared.mechanism, noisy, clusters, guarantees["groups"])
+    else:
+        counts = _report_counts(played, clusters, len(classes), is_resampled=config.resamples)
+    pools = dict(zip(ids, counts.members.tolist(), strict=True))
+    by_value = []
+    for column, values in _unmixed_values(noisy, pools, reading, None if is_deployed else prepared):
+        for value, has_value in values:
+            part = counts.only(has_value)
+            members = int(part.members.sum())
+            by_value.append(ValueShares(column=column, value=value, members=members, shares=part.shares(classes)))
+    return Shares(
+        shares=_overall(counts, noisy, classes),
+        shares_by_value=by_value,
+        pools=[pools.get(cluster, 0) for cluster in by_id],
+    )
+
+
+def _overall(counts: ReportCounts | NoisyCounts, noisy: NoisyReports, classes: Sequence[str]) -> list[ClassShare]:
+    """Returns the shares among all members. A single cluster of resampling has an exact interval."""
+    if isinstance(counts, NoisyCounts) or not counts.is_resampled or len(counts.members) > 1:
+        return counts.shares(classes)
+    survey = Survey(
+        members=int(counts.members[0]),
+        reports=len(noisy.labels),
+        flip_probability=float(counts.flips[0]),
+        num_classes=len(classes),
+    )
+    return survey.shares(noisy.labels, classes)
+
+
+def _report_counts(
+    played: RoundResult, clusters: Sequence[ClusterResult], num_classes: int, *, is_resampled: bool
+) -> ReportCounts:
+    ids = [cluster.id for cluster in clusters]
+    cells = played.noisy.clusters * num_classes + played.noisy.labels
+    counts = np.bincount(cells, minlength=(ids[-1] + 1) * num_classes).reshape(-1, num_classes)[ids]
+    pools = _pool_sizes(played)
+    members = np.array([pools.get(cluster.id, cluster.size) for cluster in clusters])
+    return ReportCounts(
+        counts=counts,
+        members=members if is_resampled else counts.sum(axis=1),
+        flips=np.array([cluster.flip_probability for cluster in clusters]),
+        is_resampled=is_resampled,
+    )
+
+
+def _pool_sizes(played: RoundResult) -> dict[int, int]:
+    sizes = dict(enumerate(played.pool_sizes))
+    for event in played.events:
+        if isinstance(event, Pooled):
+            sizes[event.cluster] = int.from_bytes(event.pool).bit_count()
+        elif isinstance(event, Settled) and event.agreed:  # a study has one pool of sites, and so only this event
+            sizes[event.cluster] = event.best_pool
+    return {cluster: size for cluster, size in sizes.items() if size}
+
+
+def _noisy_counts(
+    mechanism: MaskedCounts, noisy: NoisyReports, clusters: Sequence[ClusterResult], groups: Sequence[ClusterResult]
+) -> NoisyCounts:
+    """Each summed member of a group has added a share of the noise to the counts of all clusters of that group."""
+    assert noisy.counts is not None
+    group_sizes = {group.id: group.size for group in groups or clusters}
+    if not groups and mechanism.is_one_group(len(noisy.labels)):  # the population engine has no rosters
+        group_sizes = {0: len(noisy.labels)}
+    summed: Counter[int] = Counter()
+    for cluster in clusters:
+        summed[group_of(cluster.id, group_sizes)] += cluster.size
+    shapes = {group: members / mechanism.group(group_sizes[group]).honest for group, members in summed.items()}
+    return NoisyCounts(
+        counts=noisy.counts[[cluster.id for cluster in clusters]],
+        members=np.array([cluster.size for cluster in clusters]),
+        shapes=np.array([shapes[group_of(cluster.id, group_sizes)] for cluster in clusters]),
+        scale=float(mechanism.noise_scale),
+    )
+
+
+def _unmixed_values(
+    noisy: NoisyReports, pools: dict[int, int], reading: TableReading | None, simulated: PreparedRun | None
+) -> Iterator[tuple[str | None, ClustersByValue]]:
+    """Yields the values of the given groups, and those of each column that no cluster mixes.
+
+    A member without a report can have another value than the rest of its pool. Only a simulation can rule that out.
+    """
+    ids = list(pools)
+    example_rows = np.zeros(ids[-1] + 1, dtype=np.intp)
+    example_rows[noisy.clusters] = np.arange(len(noisy.clusters))
+    example_rows = example_rows[ids]
+    unmixed = unmixed_features(noisy.features, noisy.clusters)
+    if simulated is None:
+        reporting = np.bincount(noisy.clusters)[ids] / list(pools.values())
+        unmixed &= reporting.min() >= _LEAST_REPORTING
+    elif len(noisy.labels) < sum(pools.values()):
+        unmixed &= unmixed_features(simulated.split.train_features, simulated.clusters)
+    if simulated is not None and simulated.split.train_groups is not None and len(ids) <= _MAX_GROUPS:
+        groups = simulated.split.train_groups[np.asarray(noisy.peers)]
+        if unmixed_features(groups[:, None], noisy.clusters).all():  # the learner can have merged rosters
+            groups = groups[example_rows]
+            yield None, [(str(group), groups == group) for group in np.unique(groups)]
+    if unmixed.any():
+        names = noisy.names or [f"x{place}" for place in range(len(unmixed))]
+        columns = reading.columns if reading else [NumberColumn(name=name) for name in names]
+        yield from unmixed_columns.values_of(columns, noisy.features[example_rows], unmixed)
