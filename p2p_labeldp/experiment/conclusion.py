@@ -14,12 +14,12 @@ from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.events import Accepted
-from p2p_labeldp.experiment import shares, training
+from p2p_labeldp.experiment import mixed_columns, shares, training
 from p2p_labeldp.experiment.guarantees import Guarantees
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.run_round import RoundResult
 from p2p_labeldp.learning import convergence
-from p2p_labeldp.results import adversaries, gossip_spread
+from p2p_labeldp.results import adversaries, gossip_spread, separation
 from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.results.result import Accuracy, NoisyReports, Result
 from p2p_labeldp.results.turnout import Turnout
@@ -92,6 +92,7 @@ def conclude(
         accuracy=accuracy,
         learner=learner,
         verdict=_verdict(prepared, model, noisy, guarantees, is_deployed=is_deployed) if prepared else None,
+        separation=_separation(plan, noisy),
         gossip=_gossip(prepared, played, is_deployed=is_deployed) if prepared else None,
         unverified=prepared is not None and not prepared.split.verified,
         mechanism=adversaries.mechanism_code(config.mechanism.kind, config.exchange.kind),
@@ -99,6 +100,13 @@ def conclude(
         versions=versions(),
     )
     return result, model
+
+
+def _separation(plan: TrainingPlan, noisy: NoisyReports) -> dict[str, float]:
+    """Measures the people who have reported, because a real learner's own rows can be invented."""
+    of_study = plan.reading.columns if plan.reading else ()
+    columns = mixed_columns.columns_of(plan.prepared) if plan.prepared else of_study
+    return separation.of_columns(noisy.features, noisy.clusters, columns)
 
 
 def _verdict(

@@ -272,6 +272,9 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Number of members whose labels count in ``shares``, in the order of ``clusters``; 0 without a report."""
     shares_by_value: list[ValueShares] = []
     """The shares for each value of a column with up to 21 values that no cluster mixes, and for up to 100 groups."""
+    separation: dict[str, float] = {}
+    """For each column of a user's table, the share of its variance that lies between the clusters of the reports. Below
+    0.4, the model understates the column's effect. Only after resampling or masked counts with several clusters."""
 
     @property
     def study(self) -> bool:

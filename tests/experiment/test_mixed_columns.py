@@ -97,6 +97,25 @@ def test_leaving_out_the_other_column_helps(capsys):
     assert "understate" not in "".join(capsys.readouterr())
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("options", [[], ["--verbose"], ["--mechanism", "masked_counts"]])
+def test_the_result_and_its_page_say_it_again(capsys, options):
+    X.rename(columns={"alone": "<b>alone"}).assign(lonely=Y).to_csv("survey.csv", index=False)
+    assert main([*RUN, *options, "--quiet", "--out", "saved"]) == 0
+    assert "effect of '<b>alone'" in capsys.readouterr().out
+    assert main(["verify", "saved"]) == 0
+    assert main(["report", "saved", "--out", "page.html"]) == 0
+    page = Path("page.html").read_text(encoding="utf-8")
+    assert "cannot rule out a large effect of &#39;&lt;b&gt;alone" in page
+    assert '<th scope="row">age</th><td>100%</td>' in page
+    assert "<b>alone" not in page
+
+
+def test_the_figures_depend_on_no_label():
+    for labels in (Y, Y[::-1]):
+        assert simulate(X, labels, clusters=2, test_size=0).result.separation == {"age": 1.0, "alone": 0.0}
+
+
 def test_groups_get_a_remedy_of_their_own(caplog):
     release_labels(X, Y, groups=X.age > 40)
     assert f"{NOTE}; choose groups" in caplog.text

@@ -6,7 +6,16 @@ from collections.abc import Sequence
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.config.origins import flat
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.reports import explanations, losses, privacy_answer, result_warnings, run_differences, shares, summary
+from p2p_labeldp.reports import (
+    explanations,
+    feature_effects,
+    losses,
+    privacy_answer,
+    result_warnings,
+    run_differences,
+    shares,
+    summary,
+)
 from p2p_labeldp.reports.html import figures, markup
 from p2p_labeldp.reports.html.svg_charts import Row
 from p2p_labeldp.reports.size_bands import Band
@@ -85,6 +94,7 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
         by_trust=mechanisms_by_trust(plainly),
         most_rows=MOST_ROWS,
         flips=flips,
+        feature_effects=feature_effects,
         figures=figures,
         shares=shares,
         summary=summary,

@@ -6,7 +6,7 @@ The terminal, the dashboard and a notebook show these same sections. Epsilons an
 import math
 from collections.abc import Iterator, Sequence
 
-from p2p_labeldp.reports import losses, shares, summary
+from p2p_labeldp.reports import feature_effects, losses, shares, summary
 from p2p_labeldp.reports.terminal import layout, privacy_section
 from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSection, TextTable, Tone
 from p2p_labeldp.results.adversaries import within_local_epsilon
@@ -188,6 +188,7 @@ def _model(result: Result, reader: Reader, *, verbose: bool) -> Iterator[Part]:
         if verdict is not None:
             yield _classes(verdict)
         yield from (f"It was trained with the {sentence}." for sentence in summary.training(result))
+    yield from feature_effects.in_full(result) if verbose else feature_effects.in_brief(result)
     if verdict is not None:
         # The advice on each other mechanism is long, and `compare` tries them all.
         advice = [text for text in verdict.advice if verbose or not text.startswith("--mechanism")]
