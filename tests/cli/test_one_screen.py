@@ -116,12 +116,19 @@ def test_a_run_without_privacy_says_so_and_rates_nothing(capsys):
 
 @pytest.mark.medium
 def test_a_figure_from_the_true_labels_is_marked_and_stays_out_of_stdout(capsys):
-    assert main(f"run {TABLE} --engine population".split()) == 0
+    assert main(f"run {TABLE} --engine population --verbose".split()) == 0
     out, err = capsys.readouterr()
     assert "not private or saved): AUC with the true labels" in err
     assert "true labels" not in out
     assert "seed" not in out
     assert HELD_OUT in out
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(("options", "is_poor"), [("--mechanism none", False), ("--clusters 1", True)])
+def test_the_short_answer_compares_only_a_poor_model_with_the_true_labels(capsys, options, is_poor):
+    assert main(f"run {TABLE} --engine population {options}".split()) == 0
+    assert (" with the true labels" in capsys.readouterr().err) == is_poor
 
 
 FACTS_OF_RUN = {
@@ -172,7 +179,7 @@ def test_notes_on_columns_and_the_figures_of_risks_are_behind_verbose(capsys):
         assert main(f"run {TABLE} --engine population {option}".split()) == 0
         said = "".join(capsys.readouterr())
         assert [detail in said for detail in details] == [bool(option)] * len(details)
-        assert ("medians fill the gaps of 6 columns" in said) != bool(option)
+        assert "medians fill" not in said
 
 
 @pytest.mark.medium

@@ -204,6 +204,8 @@ def _judged(result: Result, verdict: Verdict, *, verbose: bool) -> Marked:
     if summary.has_misleading_accuracy(result) and not verbose:
         found, false_alarms = summary.flagged(verdict, verdict.risk.case)
         return rated(verdict, ranking=f"{ranking} It finds {found}, and wrongly flags {false_alarms}.")
+    if result.accuracy.non_private is None and not verbose:  # the whole sentence would need a row of its own
+        return rated(verdict, f"Accuracy: {result.accuracy.private:.3f}.", ranking=ranking)
     return rated(verdict, _accuracy(result, verbose=verbose), ranking=ranking)
 
 
