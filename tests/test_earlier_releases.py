@@ -37,7 +37,9 @@ def lines_with_a_release(text, allowed_sections=()):
     """Returns the lines that name an earlier release, as in "0.2.0" or "version 0.2", outside these sections."""
     in_full = "|".join(re.escape(release) for release in EARLIER_RELEASES)
     shortened = "|".join(re.escape(release.rpartition(".")[0]) for release in EARLIER_RELEASES)
-    release = re.compile(rf"(?:(?<![\d.])(?:{in_full})|(?:[Vv]ersion|[Rr]elease)s? (?:{shortened}))(?!\.?\d)")
+    release = re.compile(
+        rf"(?:(?<![\d.])(?<!dp-accounting==)(?:{in_full})|(?:[Vv]ersion|[Rr]elease)s? (?:{shortened}))(?!\.?\d)"
+    )
     found = []
     section = ""
     for line in text.splitlines():

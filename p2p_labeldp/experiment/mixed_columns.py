@@ -25,8 +25,8 @@ MECHANISMS = (kinds.RESAMPLING, masked_counts.KIND.key)
 """Those whose output depends only on how many members of each cluster have each class."""
 _MIN_ROWS_PER_CLUSTER = 5  # fewer rows miss most of the mixed columns; see `benchmarks/mixed_features.py sample`
 _INVENTED_PEOPLE = 4000
-_NAMES_WIDTH = 50  # so that the note has at most three rows of 80 columns
-_MORE_PEOPLE = "leave out other columns, or use more people and clusters"
+_NAMES_WIDTH = 36  # so that the usual note has two rows of 80 columns
+_MORE_PEOPLE = "fewer columns or more people help"
 _MORE_ROWS = "give more rows like the peers' own, and leave out other columns"
 _OTHER_GROUPS = "choose groups in which these values are alike"
 
@@ -100,5 +100,5 @@ def _note(names: Sequence[str], remedy: str, *, is_known: bool) -> str:
     if not names:
         return ""
     mix, will = ("mix", "will") if is_known else ("may mix", "would")
-    problem = f"the clusters {mix} the values of {separation.listed(names, _NAMES_WIDTH)}"
+    problem = f"the clusters {mix} {separation.listed(names, _NAMES_WIDTH)}"
     return f"{problem}, so the model {will} understate {'their' if names[1:] else 'its'} effect; {remedy}"

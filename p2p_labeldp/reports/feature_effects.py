@@ -23,7 +23,7 @@ def in_brief(result: Result) -> list[str]:
     names = separation.mixed(result.separation)
     if not names:
         return []
-    return [f"The clusters hide much of any effect of {separation.listed(names, _NAMES_IN_BRIEF)} from the model."]
+    return [f"The model understates any effect of {separation.listed(names, _NAMES_IN_BRIEF)}."]
 
 
 def in_full(result: Result) -> list[Part]:

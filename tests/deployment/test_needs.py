@@ -167,7 +167,7 @@ def test_many_notes_on_columns_become_one_line_and_the_warning_comes_last(deploy
     assert "medians fill the gaps of 9 columns" in said[0]
     assert "'zip' may identify a person" in said[2]  # after the note that the classes become public
     assert said[-1].startswith("warning: one shard holds")
-    assert len(said) == 5  # the other one is on held-out rows
+    assert len(said) == 6  # the other two are on held-out rows, and on the columns that the clusters mix
 
 
 def test_in_our_images_no_hint_names_a_path_of_the_container(monkeypatch):

@@ -17,7 +17,7 @@ from p2p_labeldp.experiment.real_round import deployed_learner
 _RNG = np.random.default_rng(0)
 X = pd.DataFrame({"age": np.repeat([25, 65], 40) + _RNG.normal(size=80), "alone": np.arange(80) % 2})
 Y = _RNG.choice(["no", "yes"], 80)
-NOTE = "note: the clusters mix the values of 'alone', so the model will understate its effect"
+NOTE = "note: the clusters mix 'alone', so the model will understate its effect"
 TABLE = ["survey.csv", "--label", "lonely", "--clusters", "2"]
 RUN = ["run", *TABLE, "--engine", "population"]
 LEARNER = ["learner", "--listen", "127.0.0.1:7800"]  # it is stopped before it listens
@@ -88,7 +88,7 @@ def test_open_round_logs_it_before_anybody_joins(caplog):
 def test_only_mechanisms_that_read_clusters_get_it(caplog, function, mechanism):
     clusters = {"clusters": 2} if mechanism == "masked_counts" else {}
     function(X, Y, mechanism=mechanism, **clusters)
-    assert ("mix the values" in caplog.text) == (mechanism == "masked_counts")
+    assert ("the clusters mix" in caplog.text) == (mechanism == "masked_counts")
 
 
 @pytest.mark.medium
@@ -129,7 +129,7 @@ def test_a_few_invented_rows_are_judged_by_the_people_who_could_come(capsys, row
     Path("few.csv").write_text(f"age,alone\n{rows}")
     with pytest.raises(Spending):
         main([*LEARNER, "few.csv", "--classes", "no,yes", "--peers", "200"])
-    assert ("may mix the values of 'alone'" in capsys.readouterr().err) == is_mixed
+    assert ("may mix 'alone'" in capsys.readouterr().err) == is_mixed
 
 
 @pytest.mark.parametrize("name", ["q", "How often\x1b[2J do you\nmeet friends? " * 9])

@@ -39,7 +39,7 @@ def join(monkeypatch, capsys):
     ("text", "start", "names"),
     [
         ("patient_id,age,diagnosis\n7,61,yes\n8,47,no\n7,62,yes\n", "warning", {"patient_id", "2"}),
-        ("age,diagnosis\n61,yes\n47,no\n61,yes\n", "warning", {"1"}),
+        ("age,diagnosis\n" + "61.4,yes\n47.2,no\n47.3,yes\n" * 2, "warning", {"3"}),
         (
             "age,diagnosis\n" + "".join(f"{i},{'no' if i < 10 else 'yes'}\n" for i in range(20)),
             "warning",

@@ -24,7 +24,7 @@ _NOT_ABOUT_SETTINGS = re.compile(
     "SIGTERM|anyone can join this round|without --out|no registry has|to outlast a node|held-out.csv"
     "|to answer in a dialogue|a container of its own|expected peers come|public rows are not protected"
     "|taken from column|features of an earlier row|held-out rows are not protected|protected rows are not checked"
-    "|mix the values of"
+    "|the clusters (may )?mix"
 )
 """Messages that hundreds of cases would repeat."""
 _MOST_NAMES = 3
