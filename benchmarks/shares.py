@@ -8,8 +8,10 @@ The *margin* is half the width of the interval. The *needed* one is the error th
 """
 
 import argparse
+import itertools
 import warnings
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 
 import numpy as np
@@ -23,6 +25,11 @@ from p2p_labeldp.results.share_intervals import ReportCounts
 
 TABLES = {"heart": "disease", "bank": "subscribed", "thyroid": "hypothyroid", "flchain": "died"}
 MALICIOUS = 'exchange.adversary="malicious"'
+REAL_SETTINGS = {
+    "resampling": {"exchange.adversary": "malicious", "mechanism.tolerated_loss": 0.25},
+    "uniform_rr": {},
+    "masked_counts": {"mechanism.tolerated_loss": 0.25},
+}
 ROUNDS = {
     "leaving": ("population", ["conditions.leaving=0.2"]),
     "shuffler": ("population", ['exchange.kind="permute"']),
@@ -64,30 +71,17 @@ def tables(folder: Path, rounds: int) -> None:
 
 
 def mechanisms(rounds: int) -> None:
-    """Of 1,500 people with six public answers, a fifth live alone, which raises their share by 14 points."""
-    print("share  epsilon  mechanism      local epsilon  margin  modelled effect of living alone (deviation)")
-    random = np.random.default_rng(0)
-    alone = random.random(1500) < 0.2
-    features = np.column_stack([alone, random.normal(size=(1500, 5))])
-    for base in (0.02, 0.4):
-        labels = np.zeros(1500, dtype=np.int64)
-        for rows, share in ((np.flatnonzero(alone), base + 0.14), (np.flatnonzero(~alone), base)):
-            labels[rows[: round(share * len(rows))]] = 1
-        for epsilon in (0.5, 1, 2, 3):
-            for mechanism in ("resampling", "uniform_rr", "masked_counts"):
-                margins, effects = [], []
-                for seed in range(rounds):
-                    done = simulate(
-                        features, labels, mechanism=mechanism, epsilon=epsilon, test_size=0, method="risk", seed=seed
-                    )
-                    lower, upper = done.result.shares[1].interval
-                    risks = 100 * done.predict_proba(features)[:, 1]
-                    margins.append(50 * (upper - lower))
-                    effects.append(risks[alone].mean() - risks[~alone].mean())
-                print(
-                    f"{labels.mean():5.2f} {epsilon:8} {mechanism:14} {done.local_epsilon:14.1f}"
-                    f" {np.mean(margins):7.1f} {np.mean(effects):7.1f} ({np.std(effects):.1f})"
-                )
+    """Prints the margins in percentage points for 1,500 people, with the rule and tolerated loss of a real round."""
+    print("share  epsilon", *(f"{name:>14}" for name in REAL_SETTINGS))
+    features = np.random.default_rng(0).normal(size=(1500, 5))
+    for share, epsilon in itertools.product((0.05, 0.5), (0.5, 1, 2, 3)):
+        labels = (np.arange(1500) < share * 1500).astype(np.int64)
+        margins = []
+        for mechanism, settings in REAL_SETTINGS.items():
+            run = partial(simulate, mechanism=mechanism, epsilon=epsilon, settings=settings, test_size=0)
+            intervals = [run(features, labels, seed=seed).result.shares[1].interval for seed in range(rounds)]
+            margins.append(50 * np.diff(intervals).mean())
+        print(f"{share:5.2f} {epsilon:8}", *(f"{margin:14.1f}" for margin in margins), flush=True)
 
 
 def counted_peers(prepared: experiment.PreparedRun, done: experiment.Run) -> Sequence[int | str]:
@@ -134,7 +128,7 @@ def main() -> None:
     if given.part == "tables":
         tables(given.folder, given.rounds or 10_000)
     elif given.part == "mechanisms":
-        mechanisms(given.rounds or 20)
+        mechanisms(given.rounds or 10)
     else:
         engines(given.rounds or 200)
 
