@@ -11,7 +11,7 @@ from support.network.own_clock import on_own_clock
 
 from p2p_labeldp import ConfigurationError, open_round, take_part
 from p2p_labeldp.cli import main
-from p2p_labeldp.reports import losses
+from p2p_labeldp.reports import losses, shares
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:anyone can join"), pytest.mark.usefixtures("folder")]
 
@@ -53,6 +53,8 @@ async def test_a_round_starts_with_those_who_came_and_merges_their_clusters():
         done = await learner.result()
     assert [(cluster.size, cluster.id < 3) for cluster in done.result.clusters] == [(4, True), (4, False)]
     assert done.result.outcomes == {"reported": 8}
+    assert (done.result.pools, len(done.result.shares)) == ([4, 4], 2)
+    assert not done.result.shares_by_value  # the merged roster mixes two values
     assert main(["verify", "out", "--receipt", "0.key.state"]) == 0
     assert main(["report", "out"]) == 0
 
@@ -68,6 +70,7 @@ async def test_a_roster_that_nobody_can_accept_is_no_part_of_the_guarantee(caplo
     assert (result.views[0].delta, result.turnout.labels_at_risk) == (1 / 25, 5)
     assert [(lost.size, lost.cause) for lost in result.turnout.lost_clusters] == [(2, "too_small")]
     assert "5, one for each member of a roster that is large enough" in losses.of_real_round(result)[0]
+    assert "with 5 of the 7 peers; the others can differ" in shares.in_brief(result)[0]
     assert "2 peers cannot report" in caplog.text
     assert "In a new round, clusters=1 gives the share" in caplog.text
     assert len(json.loads(Path("out/evidence.json").read_bytes())["rosters"]) == 1  # noqa: ASYNC240  small file

@@ -125,7 +125,7 @@ def test_a_figure_from_the_true_labels_is_marked_and_stays_out_of_stdout(capsys)
 
 
 @pytest.mark.medium
-@pytest.mark.parametrize(("options", "is_poor"), [("--mechanism none", False), ("--clusters 1", True)])
+@pytest.mark.parametrize(("options", "is_poor"), [("--epsilon 3", False), ("--clusters 1", True)])
 def test_the_short_answer_compares_only_a_poor_model_with_the_true_labels(capsys, options, is_poor):
     assert main(f"run {TABLE} --engine population {options}".split()) == 0
     assert (" with the true labels" in capsys.readouterr().err) == is_poor

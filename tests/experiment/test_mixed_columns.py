@@ -133,8 +133,8 @@ def test_a_few_invented_rows_are_judged_by_the_people_who_could_come(capsys, row
 
 
 @pytest.mark.parametrize("name", ["q", "How often\x1b[2J do you\nmeet friends? " * 9])
-def test_the_note_of_a_wide_table_has_three_printable_rows(name):
+def test_the_note_of_a_wide_table_has_two_printable_rows(name):
     columns = mixed_columns.plain_columns([f"{place} {name}" for place in range(2000)], 2000)
     note = mixed_columns.of_rows(np.tile([[0.0], [1.0]], (2, 2000)), np.array([0, 0, 1, 1]), columns)
     assert note.isprintable()
-    assert len(textwrap.wrap(f"note: {note}", 80, subsequent_indent="  ")) == 3
+    assert len(textwrap.wrap(f"note: {note}", 80, subsequent_indent="  ")) == 2
