@@ -26,7 +26,7 @@ MECHANISMS = (kinds.RESAMPLING, masked_counts.KIND.key)
 _MIN_ROWS_PER_CLUSTER = 5  # fewer rows miss most of the mixed columns; see `benchmarks/mixed_features.py sample`
 _INVENTED_PEOPLE = 4000
 _NAMES_WIDTH = 36  # so that the usual note has two rows of 80 columns
-_MORE_PEOPLE = "fewer columns or more people help"
+_MORE_PEERS = "fewer columns or more peers help"
 _MORE_ROWS = "give more rows like the peers' own, and leave out other columns"
 _OTHER_GROUPS = "choose groups in which these values are alike"
 
@@ -58,7 +58,7 @@ def of_round(prepared: PreparedRun) -> str:
 def of_rows(rows: Floats, clusters: Ids, columns: Sequence[ColumnReading], *, has_groups: bool = False) -> str:
     """Returns the note for the peers' own rows. Groups are clusters that the caller has given."""
     names = separation.mixed(separation.of_columns(rows, clusters, columns))
-    return _note(names, _OTHER_GROUPS if has_groups else _MORE_PEOPLE, is_known=True)
+    return _note(names, _OTHER_GROUPS if has_groups else _MORE_PEERS, is_known=True)
 
 
 def of_public_table(rows: Floats, fitted: Clustering, columns: Sequence[ColumnReading]) -> str:

@@ -23,7 +23,8 @@ def in_brief(result: Result) -> list[str]:
     names = separation.mixed(result.separation)
     if not names:
         return []
-    return [f"The model understates any effect of {separation.listed(names, _NAMES_IN_BRIEF)}."]
+    matter = "matter" if names[1:] else "matters"
+    return [f"The model cannot show how much {separation.listed(names, _NAMES_IN_BRIEF)} {matter}."]
 
 
 def in_full(result: Result) -> list[Part]:
@@ -42,7 +43,7 @@ def answer(result: Result) -> list[str]:
     their = "their" if names[1:] else "its"
     return [
         f"This round cannot rule out a large effect of {separation.listed(names, _NAMES_ON_A_PAGE)}.",
-        f"The clusters mix {their} values, so the model understates {their} effect. {REMEDY}",
+        f"The clusters mix {their} values, so the model understates {their} effect, or even reverses it. {REMEDY}",
     ]
 
 

@@ -102,7 +102,8 @@ def test_leaving_out_the_other_column_helps(capsys):
 def test_the_result_and_its_page_say_it_again(capsys, options):
     X.rename(columns={"alone": "<b>alone"}).assign(lonely=Y).to_csv("survey.csv", index=False)
     assert main([*RUN, *options, "--quiet", "--out", "saved"]) == 0
-    assert "effect of '<b>alone'" in capsys.readouterr().out
+    caution = "cannot rule out a large effect of" if "--verbose" in options else "cannot show how much"
+    assert f"{caution} '<b>alone'" in capsys.readouterr().out
     assert main(["verify", "saved"]) == 0
     assert main(["report", "saved", "--out", "page.html"]) == 0
     page = Path("page.html").read_text(encoding="utf-8")
