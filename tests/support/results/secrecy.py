@@ -1,6 +1,7 @@
 """Searches the directory of a deployed learner for data that it must not have."""
 
 import json
+import re
 
 from p2p_labeldp import events
 from p2p_labeldp.events import (
@@ -21,7 +22,8 @@ from p2p_labeldp.results.statement.evidence_checks import from_file
 OF_THE_LEARNER = (Opened, Exchanged, Surveyed, Signed, Listed, Pooled, Settled, Accepted, Rejected, Traffic)
 NAMELESS = ("config.json", "guarantee.json", "noisy.csv", "origins.json", "report.html", "result.json")
 MODEL = ("columns.json", "model.npz")
-SHARES = {"result.json": '"label": "{}",\n      "share":', "report.html": "<p>share of &#39;{}&#39;:"}
+SHARES = {"result.json": '"label": "{}",\n      "share":', "report.html": "<li>share of &#39;{}&#39;:"}
+REPEATED_SHARE = re.compile(rb"<p>(?:Peers&#39; share|Share) of &#39;[^&]+&#39;:")  # in the summary of the page
 
 
 def told(directory, ids, classes):
@@ -37,7 +39,8 @@ def told(directory, ids, classes):
     assert {*files, "origins.json"} - set(MODEL) == {*NAMELESS, "evidence.json", "facts.jsonl"}  # a Config has none
     if "columns.json" in files:  # it lists all classes, which are public
         files["columns.json"] = json.dumps(json.loads(files["columns.json"]) | {"classes": []}).encode()
-    for file, entry in SHARES.items():  # the shares of a single cluster list all classes too, each of them once
+    files["report.html"] = REPEATED_SHARE.sub(b"", files["report.html"], count=1)
+    for file, entry in SHARES.items():  # the shares list all classes too, each of them once
         entries = [entry.format(name).encode() for name in classes]
         if all(files[file].count(text) == 1 for text in entries):
             for text in entries:
