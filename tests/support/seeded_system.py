@@ -34,7 +34,7 @@ def seeded_system(seed):
             caller = caller.f_back
         if caller.f_code.co_filename.startswith(_LIBRARIES) and _package_of(caller) != "p2p_labeldp":
             return _FROM_THE_SYSTEM(count)
-        name = f"{seed} {caller.f_globals.get('__name__')} {caller.f_code.co_qualname}"
+        name = f"{seed} {_lasting_module_name(caller)} {caller.f_code.co_qualname}"
         stream = streams.get(name) or streams.setdefault(name, random.Random(name))
         return stream.randbytes(count)
 
@@ -48,6 +48,12 @@ def seed_global_generators(seed):
     """Seeds the generators that a library uses if it gets none, as scikit-learn does without ``random_state``."""
     random.seed(seed)
     np.random.seed(random.getrandbits(32))
+
+
+def _lasting_module_name(frame):
+    """A user's mechanism is loaded into a package that is named after its path, which differs in every test run."""
+    name = str(frame.f_globals.get("__name__"))
+    return name.partition(".")[2] if name.startswith("_own_mechanism_") else name
 
 
 def _package_of(frame):
