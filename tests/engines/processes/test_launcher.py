@@ -1,6 +1,6 @@
 """Real processes on real sockets give the same round as the other engines, and none outlasts its launcher.
 
-The rounds are small, and their phases end when all members are done. Only a test of timeouts uses the real clock.
+The rounds are small, and run on the simulated clock.
 """
 
 import collections
@@ -12,7 +12,6 @@ import signal
 import struct
 import subprocess
 import sys
-import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -27,6 +26,7 @@ from support.rounds.launched_round import (
     MOMENTS,
     SIZES,
     assert_that_a_signal_leaves_no_process,
+    play_without_learner,
     processes_of,
     suspend_processes,
     wait_for,
@@ -197,31 +197,13 @@ def test_a_peer_process_holds_only_its_own_example(round_of):
 
 
 @pytest.mark.slow
-def test_directories_converge_with_the_learner_stopped(round_of):
+def test_directories_converge_with_the_learner_stopped(round_of, tmp_path):
     deadlines = Deadlines(join=12.0, exchange=14.0, closing=15.0, report=16.0)
     local = round_of(seed=2, sizes=SIZES, deadlines=deadlines, gossip_period=0.4)
-    stopped = []
-
-    def stop_learner(event):
-        if isinstance(event, Joined):
-            stop_learner.joined += 1
-        if stop_learner.joined == len(local) and not stopped:
-            (learner,) = (
-                pid
-                for pid in processes_of(os.getpid())
-                if b"engines.processes.learner" in Path(f"/proc/{pid}/cmdline").read_bytes()
-            )
-            os.kill(learner, signal.SIGSTOP)
-            stopped.append(learner)
-            threading.Timer(20.0, os.kill, (learner, signal.SIGCONT)).start()  # so that it can hand over and end
-
-    stop_learner.joined = 0
-    played = launcher.play(local, on_fact=stop_learner)
-    assert stopped
+    played = play_without_learner(local, start=0.01, directory=tmp_path)  # all peers get the manifest at the time 0
     gathered = [event for event in played.facts if isinstance(event, Gathered)]
-    sizes = collections.Counter(event.cluster for event in played.facts if isinstance(event, Joined))
     assert len(gathered) == len(local)
-    assert all(event.records == sizes[event.cluster] for event in gathered)
+    assert [event.records for event in gathered] == [SIZES[event.cluster] for event in gathered]
     ends = collections.Counter(event.outcome for event in played.facts if isinstance(event, Ended))
     assert ends == {Outcome.UNREACHABLE: len(local)}
 

@@ -9,8 +9,14 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from p2p_labeldp.engines.interface import LocalRound
+import pytest
+
+from p2p_labeldp import randomness
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.engines.interface import EngineResult, LocalRound
+from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.runtime.virtual.faults import Loss
 from support.commands.forked import Command
 
 SIZES = (5, 9, 12)  # unequal, the first at the minimum
@@ -102,3 +108,23 @@ def write_faults(directory: Path, faults: Mapping[int, str], *, event: str = "As
     ``faults`` has the statement of each such peer. They take effect if ``directory`` is on the launcher's ``sys.path``.
     """
     (directory / "sitecustomize.py").write_text(_SITECUSTOMIZE.format(faults=faults, event=event))
+
+
+_DISCONNECTING = """
+from p2p_labeldp.runtime.virtual.faults import Links
+Links.partitioned = lambda links, sender, to, now: now >= {start!r} and not {{sender, to}} <= {connected!r}
+"""
+
+
+def play_without_learner(local_round: LocalRound, *, start: float, directory: Path) -> EngineResult:
+    """Runs a round on the simulated clock, and loses all messages to and from the learner from the time ``start`` on.
+
+    To the peers, that looks like a suspended learner. But a process that is really suspended would hold the clock.
+    """
+    identities = [randomness.replay(local_round.seed, peer).identity() for peer in range(len(local_round))]
+    peer_ids = {Keys(identity).peer_id for identity in identities}
+    (directory / "sitecustomize.py").write_text(_DISCONNECTING.format(start=start, connected=peer_ids))
+    with pytest.MonkeyPatch.context() as patch:
+        patch.syspath_prepend(directory)
+        patch.setattr(launcher, "faults_of", lambda _: [Loss(probability=0.0)])  # without a fault, no link is simulated
+        return launcher.play(with_simulated_clock(local_round))
