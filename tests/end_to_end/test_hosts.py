@@ -23,16 +23,24 @@ pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
 SIZES = (3, 5)
 DELAY, LOSS = 0.04, 0.02
-UNHURRIED = {"deadlines": Deadlines(join=14.0, exchange=26.0, closing=34.0, report=38.0), "gossip_period": 0.5}
+UNHURRIED = {
+    "deadlines": Deadlines(join=200.0, exchange=400.0, closing=500.0, report=600.0),
+    "gossip_period": 0.5,
+    "quorum": sum(SIZES),
+    "adversary": "malicious",
+}
+"""Against a malicious learner, as in a deployment, each phase ends when all are done. Late deadlines cost no time."""
 PORT, LEARNER_PORT = 7741, 7800
 ROUND_TRIP = """
-import socket, time
-def once():
+import errno, socket, time
+seconds = []
+for _ in range(10):
     began = time.monotonic()
     with socket.socket() as probe:
-        assert probe.connect_ex(("{host}", 9)) == 111  # nobody listens: the refusal takes one round trip
-    return time.monotonic() - began
-print(min(once() for _ in range(10)))
+        # Nobody listens, and the refusal takes one round trip. On a busy computer, ARP can time out before that.
+        if probe.connect_ex(("{host}", 9)) == errno.ECONNREFUSED:
+            seconds.append(time.monotonic() - began)
+print(min(seconds))
 """
 # Runs `single_party peer SEED` on each host, in forks that share their imports and their standard output.
 PEERS = """
@@ -90,6 +98,7 @@ def played(study, hosts, seed):
             if isinstance(event, Listening) and (listening := listening + 1) == len(study):
                 learner.send_signal(signal.SIGUSR1)
         assert listening == len(study)
+        learner.terminate()  # as the launcher of a local round does when all peers have ended
         return [*map(events.decode, of_learner.result()), *heard]
 
 

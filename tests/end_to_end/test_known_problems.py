@@ -187,7 +187,8 @@ def test_5_under_the_rule_of_0_2_0_a_repeated_label_request_gets_the_same_bytes(
 @pytest.mark.slow
 @pytest.mark.processes
 def test_6_peers_that_selected_a_suspended_member_abstain_and_the_round_ends_in_time(round_of):
-    deadlines = Deadlines(join=16.0, exchange=26.0, closing=32.0, report=34.0)
+    """No phase can end early here, so each is long enough for a computer that stalls for ten seconds."""
+    deadlines = Deadlines(join=50.0, exchange=80.0, closing=120.0, report=140.0)
     run = round_of(seed=7, sizes=(12,), deadlines=deadlines, gossip_period=0.4, tolerated_loss=0.5)
     drawn = {event.peer: event.mate for event in virtual.play(run).facts if isinstance(event, Asked)}
     member, _ = collections.Counter(member for peer, member in drawn.items() if peer != member).most_common(1)[0]

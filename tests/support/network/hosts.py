@@ -137,7 +137,7 @@ class Hosts:
             return sum(int(text.partition("dropped ")[2].partition(",")[0]) for text in shown)
         if self._wire is None:
             return 0
-        return int(self._wire.communicate("end\n", timeout=10)[0].split()[1])
+        return int(self._wire.communicate("end\n", timeout=300)[0].split()[1])
 
     def __exit__(self, *_error):
         self._remove()

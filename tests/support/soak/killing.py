@@ -56,6 +56,8 @@ from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 PEERS, LEARNER = 7, 7  # the learner's index among the parties
 DEADLINES = Deadlines(join=6.0, exchange=12.0, closing=15.0, report=18.0)
 PATIENCE_SECONDS = 8.0  # after the last deadline
+POLL_SECONDS = 0.005
+LONGEST_POLL_SECONDS = 0.1  # a longer one counts as this long, because the parties have probably not run either
 KILLS_A_ROUND = 6
 EARLY_SHARE = 0.25  # of the deadlines, about as long as a round with early endings takes
 MAX_FACTS, MAX_AWAY_SECONDS = 10, 1.0
@@ -117,7 +119,7 @@ class Round:
         self._starts: list[tuple[float, int]] = []
         self._told_to_end: dict[int, float] = {}  # pid -> time of the next signal
         self._ended: set[int] = set()
-        self._began = 0.0
+        self._now = 0.0  # seconds since the start, without those in which the computer stalled
         self._lives: Counter[int] = Counter()  # of each party
         self._pending: dict[int, Kill] = {}  # party -> the kill at an event that is planned for its current process
         self.outcome = Outcome()
@@ -132,11 +134,16 @@ class Round:
     # -- the processes ----------------------------------------------------------------------------------------------
 
     def play(self) -> Outcome:
-        self._began = began = time.monotonic()
+        # The forks inherit this until their command has a handler. The signal repeats each second.
+        signal.signal(signal.SIGUSR1, signal.SIG_IGN)
+        previous_poll = time.monotonic()
         for party in (LEARNER, *range(PEERS)):
             self._start(party)
         while len(self._ended) <= PEERS:
-            now = time.monotonic() - began
+            poll = time.monotonic()
+            self._now += min(poll - previous_poll, LONGEST_POLL_SECONDS)
+            previous_poll = poll
+            now = self._now
             self._reap(now)
             while self._starts and self._starts[0][0] <= now:
                 self._start(self._starts.pop(0)[1])
@@ -151,7 +158,7 @@ class Round:
                     elif now > self._told_to_end.get(pid, 0.0) and (party == LEARNER or now > self._give_up):
                         self._told_to_end[pid] = now + 1.0
                         os.kill(pid, signal.SIGUSR1)
-            time.sleep(0.005)
+            time.sleep(POLL_SECONDS)
         for one in self._reserved:
             one.close()
         self._check()
@@ -195,7 +202,7 @@ class Round:
             self.outcome.kills += 1
             self.outcome.at_facts += at_fact
             self._complete_journal(party)
-            self._starts.append((time.monotonic() - self._began + away, party))
+            self._starts.append((self._now + away, party))
             return
         self._ended.add(party)
         if status:
@@ -204,7 +211,6 @@ class Round:
     # -- in a child -------------------------------------------------------------------------------------------------
 
     def _live(self, party: int) -> int:
-        signal.signal(signal.SIGUSR1, signal.SIG_IGN)  # until the command has a handler; the signal repeats each second
         for number, name in ((1, "out"), (2, "err")):
             os.dup2(os.open(self._directory / f"{party}.{name}", os.O_CREAT | os.O_APPEND | os.O_WRONLY), number)
         journal = os.open(self._directory / f"{party}.facts", os.O_CREAT | os.O_APPEND | os.O_WRONLY)
