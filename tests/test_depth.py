@@ -66,7 +66,8 @@ def run_pytest(tmp_path):
     def run(source, *options, test_depth=""):
         (tmp_path / "tests/test_one.py").write_text(source)
         environment = os.environ | {"TEST_DEPTH": test_depth, "PYTHONPATH": str(TESTS), "COLUMNS": "80"}
-        command = [sys.executable, "-m", "pytest", "-q", *options]
+        # In its usual temporary folder, pytest would delete the files of earlier runs, which can take minutes.
+        command = [sys.executable, "-m", "pytest", "-q", f"--basetemp={tmp_path / 'temporary'}", *options]
         ended = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True)
         return ended.returncode, ended.stdout + ended.stderr
 
