@@ -10,7 +10,7 @@ import sys
 from p2p_labeldp.cli import main
 from p2p_labeldp.protocol import timetable
 
-EXCHANGE_SECONDS = 10.0
+EXCHANGE_SECONDS = 40.0  # only a round with a timetable waits for it, such as one against a curious learner
 COMMAND = (sys.executable, "-P", __file__)
 DEADLINES = ("--set=exchange.deadlines.join=300", "--set=exchange.deadlines.closing=60")
 SETTINGS = ("--set=exchange.quorum=3", *DEADLINES)
