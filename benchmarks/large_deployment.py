@@ -12,7 +12,8 @@ With --loopback it needs only Linux, because the commands of the containers then
 --against names the Python of another version. That version first runs its default round of the table, which gets none
 of the options of ``deploy``, and the last line compares the CPU times.
 
-The exit status is 1 unless 99 % of the peers report, and 99 % knew their cluster by gossip.
+The exit status is 1 unless 99 % of the peers report, and 99 % knew their cluster by gossip. If even one report is
+missing, the logs of all parties and ``result.json`` are kept in a temporary folder, whose name is printed.
 
 --small instead times 60 peers in four shards on loopback, from the start of the processes until the result is saved.
 The CPU time counts until all have exited. With --against the versions take turns, and the exit status is 1 if the
@@ -23,6 +24,7 @@ import argparse
 import json
 import re
 import resource
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -46,11 +48,11 @@ MOST_CPU_RATIO = 1.05
 
 
 class Round(NamedTuple):
-    """The duration of a round, the CPU time of all its parties, and their logs."""
+    """The duration of a round, the CPU time of all its parties, and the log of each by its name."""
 
     seconds: float
     cpu_seconds: float
-    logs: list[str]
+    logs: dict[str, str]
 
 
 def program(python: str) -> list[str]:
@@ -67,16 +69,29 @@ def request_milliseconds(*, loopback: bool) -> float:
     return int(microseconds) / 1000
 
 
+def keep_logs(logs: dict[str, str], result: Path) -> None:
+    """Saves what can explain a missing report, because such a round is long and may not fail again."""
+    kept = Path(tempfile.mkdtemp(prefix="p2p-missing-reports-"))
+    for name, log in logs.items():
+        (kept / f"{name}.log").write_text(log, encoding="utf-8")
+    if (result / "result.json").exists():
+        shutil.copy(result / "result.json", kept)
+    print(f"reports are missing; the logs are in {kept}", flush=True)
+
+
 def run_in_containers(deployment: Deployment, result: Path) -> Round:
     """Runs the round, and fetches its ``result``."""
     compose = *compose_program(), "--progress", "quiet", "--file", str(deployment.file)
     try:
         began = time.monotonic()
-        subprocess.run([*compose, "up"], check=True)
+        up = subprocess.run([*compose, "up"], check=False)
         seconds = time.monotonic() - began
-        output_of(*compose, "cp", "learner:/state/result", str(result))
-        logs = [output_of("docker", "logs", name) for name in deployment.containers.values()]
-        return Round(seconds, sum(map(cpu_seconds, logs)), logs)
+        logs = {name: output_of("docker", "logs", container) for name, container in deployment.containers.items()}
+        copy = subprocess.run([*compose, "cp", "learner:/state/result", result], check=False)
+        if up.returncode or copy.returncode:
+            keep_logs(logs, result)
+            sys.exit(logs[LEARNER][-1000:])
+        return Round(seconds, sum(map(cpu_seconds, logs.values())), logs)
     finally:
         output_of(*compose, "down", "--volumes", "--timeout", "0")
 
@@ -123,14 +138,18 @@ def run_on_loopback(python: str, folder: Path, result: Path) -> Round:
             party = subprocess.Popen([*program(python), *words], cwd=folder, stdout=subprocess.DEVNULL, stderr=log)
             parties[name] = stack.enter_context(party)
             stack.callback(party.kill)
-        if parties[LEARNER].wait():
-            sys.exit((folder / f"{LEARNER}.log").read_text(encoding="utf-8")[-1000:])
-        for party in parties.values():
-            party.wait()
+        has_failed = parties[LEARNER].wait()
+        if not has_failed:
+            for party in parties.values():
+                party.wait()
     seconds = time.monotonic() - began
     cpu = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - cpu_before
+    logs = {name: (folder / f"{name}.log").read_text(encoding="utf-8") for name in commands}
+    if has_failed:
+        keep_logs(logs, folder / LEARNER / "result")
+        sys.exit(logs[LEARNER][-1000:])
     (folder / LEARNER / "result").rename(result)
-    return Round(seconds, cpu, [(folder / f"{name}.log").read_text(encoding="utf-8") for name in commands])
+    return Round(seconds, cpu, logs)
 
 
 def measure(python: str, for_deploy: Sequence[str], *, loopback: bool) -> tuple[float, bool]:
@@ -143,15 +162,17 @@ def measure(python: str, for_deploy: Sequence[str], *, loopback: bool) -> tuple[
         seconds, cpu, logs = (
             run_on_loopback(python, folder, saved) if loopback else run_in_containers(deployment, saved)
         )
+        result = json.loads((saved / "result.json").read_bytes())
+        peers = sum(deployment.peers.values())
+        reported = result["outcomes"].get("reported", 0)
+        if reported < peers:
+            keep_logs(logs, saved)
         floor_after = request_milliseconds(loopback=loopback)
         subprocess.run([*program(python), "verify", saved], check=True)
         output_of(*program(python), "predict", str(saved), str(folder / "held-out.csv"))
-        result = json.loads((saved / "result.json").read_bytes())
 
-    peers = sum(deployment.peers.values())
-    reported = result["outcomes"].get("reported", 0)
     knew_cluster = result["gossip"]["knew_cluster"]
-    warnings = sum(event["level"] == "warning" for log in logs for event in events_of(log))
+    warnings = sum(event["level"] == "warning" for log in logs.values() for event in events_of(log))
     print(f"{reported:,} of {peers:,} peers reported in {seconds:.0f} s; {knew_cluster:,} knew their cluster by gossip")
     print(f"the shards logged {warnings:,} warnings")
 
@@ -175,8 +196,9 @@ def time_small_round(python: str) -> Round:
         whole = run_on_loopback(python, folder, result.parent)
         seconds = result.stat().st_mtime - began
         outcomes = json.loads(result.read_bytes())["outcomes"]
-    if outcomes.get("reported") != SMALL_PEERS:
-        sys.exit(f"{python}: not all peers reported: {outcomes}")
+        if outcomes.get("reported") != SMALL_PEERS:
+            keep_logs(whole.logs, result.parent)
+            sys.exit(f"{python}: not all peers reported: {outcomes}")
     times = f"saved after {seconds:.1f} s, ended after {whole.seconds:.1f} s, {whole.cpu_seconds:.1f} s of CPU time"
     print(f"{python}: {times}", flush=True)
     return whole._replace(seconds=seconds)
