@@ -20,7 +20,8 @@ only one request more.
 
 These times count from the moment when an attempt leaves the send queue of its process (``outgoing``). Until then it is
 never retried. And while the sender has used up its quota of that queue, it makes no further attempt, and its timer is
-paused.
+paused. A request whose attempt has ended still goes before those that are added later, because a stream of new requests
+could keep the timer paused for ever.
 
 Earlier attempts stay in flight, and the first final reply counts. The policy never looks at the content of a request,
 so the pattern of retries cannot distinguish a real request from a dummy one.
@@ -134,7 +135,9 @@ class Retries:
         self._due: deque[_Request] = deque()
         self._in_flight: set[_Request] = set()  # requests whose last attempt can still be answered in time
         self._queued: set[_Request] = set()  # requests whose last attempt is still in the send queue
-        self._timer_is_paused = False  # whether the timer is off until there is room in that queue
+        self._failed: dict[_Request, None] = {}  # requests whose last attempt has ended, and that wait for a tick
+        self._timer_is_paused = False  # whether the timer is off until there is room in the send queue
+        self._has_skipped_tick = False  # whether the latest tick found no room there
         self._answered_attempt_at = -math.inf  # when the latest answered attempt was sent
         self._reply_seconds = 0.0  # smoothed round-trip time
         self._progress_at = 0.0
@@ -146,6 +149,9 @@ class Retries:
         """
         if not self._open:
             self._machine.set_alarm(self._alarm, now + self._retry_interval, self.on_beat)
+        if self._has_skipped_tick:
+            for failed in [one for one in self._failed if now >= one.not_before]:
+                self._make_due(failed)
         request = _Request(make)
         self._open[request] = True
         self._due.append(request)
@@ -177,6 +183,7 @@ class Retries:
 
     def _make_due(self, request: _Request) -> None:
         self._in_flight.discard(request)
+        self._failed.pop(request, None)
         self._open[request] = True
         self._due.append(request)
 
@@ -186,6 +193,7 @@ class Retries:
         self._due.clear()
         self._in_flight.clear()
         self._queued.clear()
+        self._failed.clear()
         self._clear_alarms()
 
     def _clear_alarms(self) -> None:
@@ -197,7 +205,7 @@ class Retries:
         """Retries the requests that are due. A timer that fires late makes one tick, not all that it missed."""
         if now > self._last_attempt_at or not self._open:
             return
-        self._timer_is_paused = not self._has_room_in_queue
+        self._timer_is_paused = self._has_skipped_tick = not self._has_room_in_queue
         if self._timer_is_paused:
             return
         self._machine.set_alarm(self._alarm, now + max(self._retry_interval, self._idle_backoff(now)))
@@ -313,6 +321,9 @@ class Retries:
             self._forget_unsent_attempt(request, now)
         if sent_at == request.last_at:
             self._in_flight.discard(request)
+            is_due = self._open[request]
+            if not is_due and request.transit is Transit.SENT:
+                self._failed[request] = None
             if reason != "timeout":
                 request.backoff = min(self._max_backoff, 2 * request.backoff or self._retry_interval)
                 request.not_before = now + request.backoff
@@ -329,6 +340,7 @@ class Retries:
 
     def _close_request(self, request: _Request) -> None:
         self._open.pop(request, None)
+        self._failed.pop(request, None)
         self._queued.discard(request)
         self._in_flight.discard(request)
         if not self._open:

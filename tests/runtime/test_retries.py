@@ -15,6 +15,7 @@ from p2p_labeldp.protocol.messages import Done, ManifestReply, Refusal
 from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.runtime import retries
 from p2p_labeldp.runtime.machine import StateMachine
+from p2p_labeldp.runtime.outgoing import Transit
 from p2p_labeldp.runtime.retries import Retries
 
 
@@ -69,6 +70,20 @@ def test_nothing_is_repeated_while_a_queue_is_worked_off():
         driver.answer(driver.tries(number)[0], Done(), 0.1 * (number + 1))
     assert len(driver.sent(Done)) == 120
     assert driver.machine.wake_at() is None
+
+
+def test_a_failed_request_goes_before_later_ones_although_the_send_queue_is_always_full():
+    driver = Requests(1)
+    driver.machine.queue_quota = 1
+    driver.machine.failed(driver.tries(0)[0].send_id, "unreachable", 0.0)
+    for now in range(6):
+        made = address(now + 1), Done(), lambda *_: None
+        driver.retries.add(lambda made=made: made, now)
+        if now:
+            driver.machine.moved(driver.sent(Done)[-1].send_id, Transit.SENT, now)
+        driver.settle()
+        driver.run(now + 1)
+    assert [send.to for send in driver.sent(Done)] == [address(number) for number in (0, 1, 0, 2, 3, 4, 5)]
 
 
 def test_a_member_that_is_gone_gets_few_tries_and_holds_few_connections():

@@ -109,6 +109,7 @@ class ClusterPool(ABC):
         # Signs of progress
         self._news_at = 0.0
         self._returns: Counter[bytes] = Counter()
+        self._told_pauses: dict[bytes, float] = {}  # the usual poll interval at the last poll of each unfinished member
         self.calling_pauses = CallingPauses(self._size)
 
     # -- what the threat model decides -----------------------------------------------------------------------------
@@ -181,6 +182,17 @@ class ClusterPool(ABC):
         if self.waiting.patience and self._returns[member] <= _MAX_RETURNS:
             self._news_at = now
 
+    def note_pause(self, member: bytes, usual: float) -> None:
+        """Notes the usual poll interval at a member's poll. ``calling_pauses`` allows for what it adds to that."""
+        self._told_pauses[member] = usual
+
+    def longest_pause(self, usual: float) -> float:
+        """Returns the poll interval for which the timeouts must allow.
+
+        The ``usual`` one shrinks as other clusters finish, but a member learns that only with its next poll.
+        """
+        return max([usual, *self._told_pauses.values()])
+
     def note_leaver(self, member: bytes, *, is_gone: bool) -> None:
         """Notes that a member has left or come back. Only a round with a grace period tracks that (``leavers``)."""
         bit = 1 << self._places[member]
@@ -206,6 +218,7 @@ class ClusterPool(ABC):
         """Notes that a member has reported, or has said that it abstains. Returns whether that is new."""
         bit = 1 << self._places[member]
         is_new = not self._finished & bit
+        self._told_pauses.pop(member, None)
         self._finished |= bit
         self._present |= bit
         if is_new:
@@ -281,8 +294,8 @@ class ClusterPool(ABC):
     def tick(self, now: float, *, started: float, pause: float) -> None:
         """Stops waiting for missing members when their time is over.
 
-        ``started`` is the time of the learner's last start, at which it knew no reachable set. ``pause`` is the poll
-        interval that it asks of the peers, by which their updates are delayed.
+        ``started`` is the time of the learner's last start, at which it knew no reachable set. ``pause`` is the
+        ``longest_pause``, by which the members' updates are delayed.
         """
         times = self.waiting
         if times.patience:

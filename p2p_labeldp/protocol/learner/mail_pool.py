@@ -160,7 +160,7 @@ class MailPool(CertifiedPool):
             seconds_away = now - max(last_poll, self._recalled_at)
             if ends_outage or seconds_away > waiting.late_timeout(self._visit_interval) + pause:
                 self._note_late_return(place, now)
-            self._note_poll_without_news(now, last_poll=last_poll, pause=pause)
+            self._note_poll_without_news(now, last_poll=last_poll, pause=self.longest_pause(pause))
             reply = replace(reply, pool=self._pool)
 
         if not isinstance(poll, Post):

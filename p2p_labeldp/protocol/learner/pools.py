@@ -103,6 +103,7 @@ class Pools:
             return Refusal("too_late")
         agreement = self.by_cluster[roster.cluster]
         pause = self.pause
+        agreement.note_pause(sender, pause)
         has_time = now + waiting.GONE_SECONDS < self._manifest.limit
         if self._manifest.patience and has_time and not self._manifest.mail and not agreement.has_pool:
             pause = agreement.calling_pauses.choose_pause(sender, poll.reach, now, usual=pause)
@@ -129,7 +130,7 @@ class Pools:
         if not self._manifest.is_local:  # the peers of a local run wait for a core anyway, and its clock waits for them
             self.pause = self._pause_between_polls(unfinished, now)
         for agreement in unfinished:
-            agreement.tick(now, started=self._listens_since, pause=self.pause)
+            agreement.tick(now, started=self._listens_since, pause=agreement.longest_pause(self.pause))
         if unfinished:
             self._next_tick = self._time_of_next_tick(unfinished, now)
             self._out.set_alarm(ALARM, self._next_tick, self._on_tick)
@@ -167,8 +168,10 @@ class Pools:
         """Returns the members for which each cluster waits, if that cluster has made no progress for a while."""
         blocking = {}
         for cluster in self.open_clusters:
-            missing = self.by_cluster[cluster].find_missing(
-                now, started=self._listens_since, pause=self.pause, without_roster=without_roster
+            agreement = self.by_cluster[cluster]
+            pause = agreement.longest_pause(self.pause)
+            missing = agreement.find_missing(
+                now, started=self._listens_since, pause=pause, without_roster=without_roster
             )
             if missing:
                 blocking[cluster] = missing
@@ -177,7 +180,8 @@ class Pools:
     def foresee(self, cluster: int, now: float, *, without_roster: Collection[bytes]) -> Outlook:
         """Returns what a cluster will do if the members for which it waits stay away."""
         agreement = self.by_cluster[cluster]
-        return agreement.foresee(now, started=self._listens_since, pause=self.pause, without_roster=without_roster)
+        pause = agreement.longest_pause(self.pause)
+        return agreement.foresee(now, started=self._listens_since, pause=pause, without_roster=without_roster)
 
     @property
     def open_clusters(self) -> list[int]:

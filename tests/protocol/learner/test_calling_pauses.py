@@ -94,3 +94,16 @@ def test_a_cluster_does_not_count_as_waiting_during_the_pause_that_the_learner_a
     assert pause > 5 * USUAL
     assert not learner.find_blocking_members(200.0 + pause + 29)
     assert learner.find_blocking_members(200.0 + pause + 31)
+
+
+def test_a_member_is_awaited_for_the_pause_that_it_was_told_although_the_usual_one_has_shrunk(monkeypatch):
+    cluster = Cluster(crash=crash_after_roster(0), quorum=SIZE, patience=86_400).play(20)
+    learner = cluster.learner
+    with monkeypatch.context() as while_other_clusters_poll:
+        while_other_clusters_poll.setattr(learner._pools, "pause", 100.0)
+        poll = GetPool(cluster.roster_digest, reach_bitmap(1, SIZE), b"")
+        assert learner.receive(poll, IDS[0], 20.0).pause == 100.0
+
+    assert not cluster.play(140).reports
+    assert not learner.find_blocking_members(140.0)
+    assert cluster.play(300).reports

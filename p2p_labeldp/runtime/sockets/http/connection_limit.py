@@ -46,7 +46,7 @@ _OVERDUE_FACTOR = 4.0  # multiple of the time of a typical response, if that is 
 _MAX_PER_SILENT_HOST = 2  # requests that are not overdue yet
 _MAX_REMEMBERED_SILENT = 1 << 16  # hosts and addresses; other parties choose them
 
-_Rank = tuple[bool, int]  # whether a request is a retry, and its order of arrival
+_Rank = tuple[bool, int]  # whether a request lets new ones go first, and its order of arrival
 
 
 @dataclass(slots=True, eq=False)
@@ -77,6 +77,7 @@ class _Queue:
     limit: _Limit
     requests: dict[_Request, None] = field(default_factory=dict)
     parties: Counter[bytes] = field(default_factory=Counter)
+    early_retries: dict[bytes, list[_Request]] = field(default_factory=dict)  # by their parties
     responses: int = 0
 
 
@@ -95,6 +96,12 @@ class _Request:
         if self.news is not None and not self.news.done():  # it can be cancelled already
             self.news.set_result(None)
 
+    def rank_by_arrival(self) -> None:
+        _, arrival = self.rank
+        self.rank = False, arrival
+        if self.waits_for is not None:
+            heapq.heappush(self.waits_for.waiting, (self.rank, self))
+
     def set_aside(self) -> None:
         if self.waits_for is not None and not self.is_set_aside:
             self.is_set_aside = True
@@ -110,7 +117,10 @@ class _Request:
 
 
 class ConnectionLimit:
-    """Grants connections in order of arrival, except that new requests go before retries.
+    """Grants connections in order of arrival, except that new requests go before early retries.
+
+    A retry is *early* while the attempt before it can still be answered. When that attempt ends, the retry gets its
+    place in the order of arrival. Otherwise it would starve, because a busy process always has new requests.
 
     A request needs room under several limits, and takes all of them at once. So a request that waits for its address
     takes no connection from requests to other addresses, and a popular address does not fall behind while many others
@@ -172,12 +182,14 @@ class ConnectionLimit:
         """Waits until a connection to ``place`` is allowed, and counts it as open inside the block.
 
         The block counts as answered if it ends normally, or with an error that is not an ``OSError``, such as a
-        refusal. ``parties`` names sender and recipient. A request counts as a retry if an earlier one of the same
+        refusal. ``parties`` names sender and recipient. A request counts as an early retry if another one of the same
         parties is still waiting or open. ``sender`` counts for ``queue_quota``.
         """
         queue = self._queues.get(place) or self._new_queue(place)
-        rank = bool(parties and queue.parties[parties]), next(self._arrivals)
-        request = _Request(queue, rank)
+        is_early_retry = bool(parties and queue.parties[parties])
+        request = _Request(queue, rank=(is_early_retry, next(self._arrivals)))
+        if is_early_retry:
+            queue.early_retries.setdefault(parties, []).append(request)
         queue.requests[request] = None
         queue.parties[parties] += 1
         self._senders[sender] += 1
@@ -306,6 +318,8 @@ class ConnectionLimit:
         queue.parties[parties] -= 1
         if not queue.parties[parties]:
             del queue.parties[parties]
+        for retry in queue.early_retries.pop(parties, ()):
+            retry.rank_by_arrival()
         if not queue.requests:
             del self._queues[queue.place]
             queue.host.addresses -= 1

@@ -3,6 +3,7 @@
 import asyncio
 
 import pytest
+from support.network.own_clock import on_own_clock
 from support.network.raw_http import ADA, client, listening
 
 from p2p_labeldp.errors import DeadlineExceeded
@@ -95,6 +96,27 @@ async def test_connections_are_granted_in_order_of_arrival():
     await connections.open(HERE, *others[2:], HERE, HERE)
     await connections.close()
     assert connections.opened == [*others[:2], HERE, *others[2:], HERE, HERE]
+
+
+@pytest.mark.parametrize("ending", [TimeoutError, ConnectionResetError, asyncio.CancelledError, None])
+@pytest.mark.parametrize("limits", [{"in_all": 2, "to_one": 9}, {"in_all": 9, "to_one": 2}], ids=["total", "address"])
+@on_own_clock
+async def test_a_retry_lets_new_requests_go_first_only_until_its_first_attempt_has_ended(limits, ending):
+    limit = ConnectionLimit(**limits)
+    sent = []
+
+    async def request(parties, seconds=1.0, error=None):
+        async with limit.taken(HERE, parties=parties):
+            sent.append(parties)
+            await asyncio.sleep(seconds)
+            if error is not None:
+                raise error
+
+    first_attempt = request(b"A", 2.5, ending)
+    later = [request(bytes([letter])) for letter in b"bAcdefg"]
+    await asyncio.gather(first_attempt, *later, return_exceptions=True)
+    assert b"".join(sent) == b"AbcdAefg"
+    assert not limit._queues
 
 
 async def test_the_timeout_for_a_response_starts_when_the_request_has_a_connection(monkeypatch):

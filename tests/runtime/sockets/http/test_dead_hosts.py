@@ -145,12 +145,12 @@ async def test_a_frozen_process_whose_kernel_accepts_connections_does_not_stall_
             await asyncio.gather(*calls, return_exceptions=True)
 
 
-async def test_first_tries_go_before_repeats():
+async def test_a_repeat_has_its_place_of_arrival_once_the_first_try_is_answered():
     seen = []
     async with listening(lambda _, body: seen.append(body) or b"") as (_, ben), client(max_connections=1) as c:
         requests = (ADA, b"Ada"), (ADA, b"Ada again"), (EVE, b"Eve"), (EVE, b"Eve again"), (BEN, b"Ben")
         await asyncio.gather(*(c.post(key, ben, body, timeout=3600) for key, body in requests))
-    assert seen == [b"Ada", b"Eve", b"Ben", b"Ada again", b"Eve again"]
+    assert seen == [b"Ada", b"Ada again", b"Eve", b"Eve again", b"Ben"]
 
 
 def test_a_negative_number_of_spare_connections_is_refused():
