@@ -12,6 +12,9 @@ ARG PIP_TRUSTED_HOST
 RUN sh /dependencies/install "$KIND"
 
 # It is installed without pip, which would need a build tool from an index.
+# The first process of a container loses a signal for which it has no handler yet. So for the learner of Compose, the
+# program blocks SIGTERM until cli/compose_stop.py handles it. After a Ctrl-C during the container's start, the signal
+# comes sooner than Python's first line, so `env` blocks it even before, if the base has coreutils 8.31 or later.
 FROM ${BASE} AS package
 COPY p2p_labeldp /source/p2p_labeldp
 RUN site=/opt/p2p/lib/python$(python3 -c 'import sysconfig; print(sysconfig.get_python_version())')/site-packages \
@@ -19,7 +22,11 @@ RUN site=/opt/p2p/lib/python$(python3 -c 'import sysconfig; print(sysconfig.get_
     && version=$(python3 -c 'import p2p_labeldp; print(p2p_labeldp.__version__)') \
     && mkdir "p2p_labeldp-$version.dist-info" \
     && printf 'Metadata-Version: 2.1\nName: p2p-labeldp\nVersion: %s\n' "$version" > "p2p_labeldp-$version.dist-info/METADATA" \
-    && printf '#!/opt/p2p/bin/python\nfrom p2p_labeldp.cli import main\nraise SystemExit(main())\n' > /opt/p2p/bin/p2p-labeldp \
+    && blocking=$(/usr/bin/env --block-signal=TERM echo '/usr/bin/env -S --block-signal=TERM ' || true) \
+    && printf '%s\n' "#!$blocking/opt/p2p/bin/python" 'import _signal, os, sys' \
+        'in_compose = sys.argv[1:2] == ["learner"] and "P2P_LABELDP_CONTINUE" in os.environ' \
+        '_signal.pthread_sigmask(_signal.SIG_BLOCK if in_compose else _signal.SIG_UNBLOCK, [_signal.SIGTERM])' \
+        'from p2p_labeldp.cli import main' 'raise SystemExit(main())' > /opt/p2p/bin/p2p-labeldp \
     && python3 -m compileall -q -j 0 "$site" \
     && chmod -R a+rX /opt/p2p && chmod a+x /opt/p2p/bin/p2p-labeldp
 

@@ -15,7 +15,7 @@ one function, which imports slow modules in its body.
 - ``keygen``, ``enrol``, ``examples``: the keys, the enrolments and the trial files for a real round
 - ``manifest_create``, ``manifest_show``, ``manifest_check``: the subcommands of ``manifest``
 - ``learner``: leads a real round; ``joining_console`` shows who has joined, and ``finished_learner`` runs after the
-  result is saved
+  result is saved; ``compose_stop`` decides how it ends when Compose stops it
 - ``peer``, ``shard``: one peer, or several; both use ``running_peers``, and ``dialogue/`` asks a person for answers
 - ``deploy_compose``, ``deploy_k8s``: the subcommands of ``deploy``, whose common steps are in ``deploy_planning``
 - ``help_layout``, ``short_help``: lay out the help of ``--help`` and of ``-h``

@@ -7,6 +7,7 @@ import re
 import reprlib
 import sys
 from collections.abc import Container, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
@@ -22,6 +23,7 @@ from p2p_labeldp.cli.help_layout import Group, Layout
 from p2p_labeldp.cli.options import one_letter, paths, repeated
 from p2p_labeldp.cli.output import streams
 from p2p_labeldp.common_settings import SETTINGS
+from p2p_labeldp.deployment.operator_commands import CONTINUE_VARIABLE
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, printing_warnings
 from p2p_labeldp.runtime.sockets import open_files
 from p2p_labeldp.user_io.plain_values import plain
@@ -237,7 +239,8 @@ def _run(arguments: Sequence[str] | None) -> int:
         _say(_NOT_A_ROUND)
     try:
         _check_installed(words)
-        with printing_warnings(cache(_print_warning)):  # each once, although a command can read a file twice
+        warn_once = cache(_print_warning)  # a command can read a file twice
+        with _stoppable_by_compose(words), printing_warnings(warn_once):
             status = _application(usable=words)(args=words, prog_name=NAME, standalone_mode=False, obj=words)
         if sys.stdout is not None:
             sys.stdout.flush()  # a failure at exit could no longer be explained
@@ -258,6 +261,15 @@ def _run(arguments: Sequence[str] | None) -> int:
     if status == INTERRUPTED:  # typer returns this after an interrupt that it catches itself
         return _print_error("interrupted", INTERRUPTED)
     return status if isinstance(status, int) else 0
+
+
+def _stoppable_by_compose(words: Sequence[str]) -> AbstractContextManager[None]:
+    """Lets the learner of ``deploy compose`` handle SIGTERM before its slow imports."""
+    if words[:1] != ["learner"] or CONTINUE_VARIABLE not in os.environ:
+        return nullcontext()
+    from p2p_labeldp.cli import compose_stop
+
+    return compose_stop.from_the_start(words)
 
 
 def _check_installed(words: Sequence[str]) -> None:

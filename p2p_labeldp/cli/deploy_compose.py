@@ -91,7 +91,7 @@ def _write_files(options: ComposeOptions, planned: Planned, used: Images) -> dic
         subnet=options.subnet,
         commands=commands,
     )
-    check = _add_check(document, options, commands, shards=len(plan.shards))
+    check = _add_check(document, plan, commands)
     with progress.long_step("writing the files"):
         text = files.as_yaml([document], heading=f"{_containers(plan)}. Written by `p2p-labeldp deploy compose`.")
         held_out = held_out_file(options, planned)
@@ -103,11 +103,12 @@ def _write_files(options: ComposeOptions, planned: Planned, used: Images) -> dic
     return held_out
 
 
-def _add_check(document: dict[str, Any], options: ComposeOptions, commands: Mapping[str, str], *, shards: int) -> str:
+def _add_check(document: dict[str, Any], plan: Plan, commands: Mapping[str, str]) -> str:
     """Adds the check to the Compose file, and returns the text of the file with the containers that are no parties."""
-    included = volume_check.add_to(document, commands, up=deployment_steps.compose_up(options.out))
+    public_file = volume_check.FILE if plan.updates else compose.learner_path(plan)
+    included = volume_check.add_to(document, commands, public_file=public_file)
     heading = f"The containers that are no parties.\n{volume_check.DESCRIPTION}"
-    if start_progress.is_wanted(shards):
+    if start_progress.is_wanted(len(plan.shards)):
         included["services"][start_progress.SERVICE] = start_progress.service(document)
         heading += f"\n{start_progress.DESCRIPTION}"
     return files.as_yaml([included], heading=heading)

@@ -116,6 +116,7 @@ def _show_answer(options: KubernetesOptions, planned: Planned, table: str | None
         ),
         ending=deployment_steps.ending(out, kubernetes=True),
         verbose=options.verbose,
+        remedies=[deployment_steps.after_failed_start(plan.tag)],
     )
 
 

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 
 import typer
 
-from p2p_labeldp.cli import finished_learner
+from p2p_labeldp.cli import compose_stop, finished_learner
 from p2p_labeldp.cli.joining_console import JoiningConsole
 from p2p_labeldp.cli.optional import update_learner
 from p2p_labeldp.cli.options import dashboard as dashboards
@@ -107,6 +107,7 @@ def _open_state(options: LearnerOptions, plan: _Plan, until_exit: ExitStack) -> 
     # When the block ends, ``files`` is closed while signals are still caught, so that none can interrupt that.
     with statuses.locks_are_faults(options.exit_status), Stopping() as stopping, ExitStack() as files:
         store = None if options.key is None else files.enter_context(closing(_open_store(options, options.key)))
+        files.enter_context(compose_stop.while_open(store, options.out))
         setup = LearnerSetup(
             keys=keys,
             host=host,
@@ -182,6 +183,7 @@ def _lead_round(
     setup = replace(learner.setup, announce=announce, on_missing=farewells.append)
     done = _collect_and_train(options, replace(learner, setup=setup), prepared)
     if done is None:  # a signal has interrupted the round, and the same command continues it
+        compose_stop.end_if_in_compose(setup.store)
         statuses.end_stopped(options.serving.say)
     if learner.dashboard is not None:
         learner.dashboard.finished(done.result)
@@ -221,7 +223,7 @@ def _collect_and_train(options: LearnerOptions, learner: _Learner[_LabelPlan], p
 
         lead_with_console = partial(console.beside, lead)
         until_signal = learner.stopping.around(lead_with_console, cancel=options.is_interruptible)
-        event_loop.run(until_signal)
+        event_loop.run(compose_stop.with_reminder(until_signal, setup.store, options.out))
     return shown[0] if shown else None
 
 

@@ -11,9 +11,9 @@
 - ``example_file``: reads the file with one peer's example
 - ``image_names``: checks the name of an image
 - ``build_context``: the folder from which Docker builds the images
-- ``compose``: the Docker Compose file, for one computer; ``volume_check`` adds the guard against lost volumes,
-  and ``start_progress`` shows that many shards are starting
+- ``compose``: the Docker Compose file, for one computer; ``volume_check`` adds the guard against lost volumes
+  and file modes, and ``start_progress`` shows that many shards are starting
 - ``kubernetes``: the Kubernetes files
-- ``operator_commands``: the commands that the containers print, to fetch the result or to run a new round
+- ``operator_commands``: the commands that the containers print, for example to fetch the result
 - ``files``: writes all files, among them the rows that get no peer, with secrets readable by their owner only
 """

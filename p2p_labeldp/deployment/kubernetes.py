@@ -16,8 +16,8 @@ Two pods must never run with one key, because each would release the label. Thre
 
 For the same reason, ``CLEAN_UP`` leaves the claims. If the files are created again, their pods find the record there.
 Nothing can stop the files once the claims or their namespace are deleted: a pod cannot mark a file on the operator's
-computer, and a mark outside the namespace would need rights that a deployment does not have. So the last printed step
-deletes the file of the peers' keys.
+computer, and a mark outside the namespace would need rights that a deployment does not have. So the printed line that
+creates the peers also deletes their file.
 
 Jobs and the result's pod have fixed names, for scripts. ``kubectl create`` skips a name that exists, so these can still
 be those of an earlier deployment. The printed commands therefore use the label ``round`` and ``result_path``.
@@ -37,7 +37,7 @@ from p2p_labeldp.errors import ConfigurationError
 
 KEYS_FILE = "peers.yaml"
 ABOUT_KEYS_FILE = """\
-Contains their keys and examples. Delete this file when you have the result.
+Contains their keys and examples. Delete this file as soon as `kubectl create` has accepted it.
 Only the volume claims remember that the labels were released. If you create this file after deleting them or their
 namespace, or in another namespace, every label is released a second time, without any warning."""
 PEERS = "p2p-peers"

@@ -12,6 +12,9 @@ from dataclasses import dataclass
 
 FETCH_VARIABLE = "P2P_LABELDP_FETCH"
 NEW_ROUND_VARIABLE = "P2P_LABELDP_NEW_ROUND"
+# Only Compose has these two, for a stopped round. The image's program, in the Dockerfile, names the first too.
+CONTINUE_VARIABLE = "P2P_LABELDP_CONTINUE"
+COMPOSE_VARIABLE = "P2P_LABELDP_COMPOSE"  # the start of a command for the existing containers
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -4,27 +4,36 @@ Each party mounts a marker from the folder of the keys, and refuses a lost volum
 would restart that party, and the others would wait for it. So they all depend on one more container, which compares
 every marker with its volume. If that fails, ``up`` starts no party and ends. The check has its own Compose file,
 because scripts take each service of the main file for a party.
+
+The same container finds the file modes that a copy has lost. It must not get the keys, so one public file stands for
+all that the parties read: ``deploy`` gives them the same mode, and a copy changes them alike.
 """
 
 from collections.abc import Mapping
 from typing import Any
 
 from p2p_labeldp.deployment.compose import LEARNER, shard_host
-from p2p_labeldp.deployment.operator_commands import FETCH_VARIABLE, NEW_ROUND_VARIABLE, escaped
+from p2p_labeldp.deployment.operator_commands import CONTINUE_VARIABLE, FETCH_VARIABLE, NEW_ROUND_VARIABLE, escaped
 from p2p_labeldp.network.key_state import MARKER_NEEDED_VARIABLE, MARKER_VARIABLE, SECOND_ROUND, STAMP
 
 FILE = "check.yaml"
 MARKER = "secrets/{}.used"  # with the name of a service
 DESCRIPTION = """\
-`check` ends `up` before any party starts if a volume is gone whose keys were or may have been used.
+`check` ends `up` before any party starts if a volume is gone whose keys were or may have been used,
+or if a copy of this folder has lost the file modes that the parties need.
 `pause` waits between the check and the parties. With --exit-code-from, Compose stops all running containers when the
 check ends, and no party may be among them yet."""
 
 _SUCCEEDED = {"condition": "service_completed_successfully"}
 _SCRIPT = f"""\
 say() {{ echo "$1" | fold -s -w 66; }}
+denies() {{  # whether the file $1 denies the parties the permissions $2
+  [ -n "$(find "$1" -type f ! -perm -00$2 ! \\( -user ${{PARTY_USER%:*}} -perm -${{2}}00 \\) \\
+    ! \\( -group ${{PARTY_USER#*:}} -perm -0${{2}}0 \\))" ]
+}}
 exec >&2
-others=
+others= wrong_modes=
+denies {LEARNER}/public 4 && wrong_modes=1
 why="gone, and the keys were used before"
 for party in *; do
   if [ -e $party/state/{STAMP} ]; then
@@ -36,16 +45,23 @@ for party in *; do
     set -- "$@" $party
   else
     others="$others $party"
+    denies $party/used 6 && wrong_modes=1
   fi
 done
-[ $# = 0 ] && exit 0
+if [ $# = 0 ]; then
+  [ -z "$wrong_modes" ] && exit 0
+  say "error: the files have lost their modes, as in a copy, so no party starts."
+  say "Run this in the folder of compose.yaml, and then 'up' again:"
+  printf '  %s\\n' "chmod 700 secrets" "chmod 644 secrets/* $PUBLIC_FILE" "chmod 666 {MARKER.format("*")}"
+  exit 2
+fi
 [ $# = 1 ] && lost="the volume of $1 is" || lost="$# volumes are"
 say "error: $lost $why. So no party starts."
 if [ -e {LEARNER}/state/{STAMP} ]; then
   say "If the round is over, fetch its result:"
   printf '%s\\n' "${FETCH_VARIABLE}" | sed 's/^/  /'
   say "Otherwise, continue it with the other containers:"
-  printf '  %s\\n' "$UP --no-deps$others"
+  printf '  %s\\n' "${CONTINUE_VARIABLE} --no-deps$others"
 fi
 say "{SECOND_ROUND} If you accept that, deploy again:"
 printf '%s\\n' "${NEW_ROUND_VARIABLE}" | sed 's/^/  /'
@@ -53,14 +69,14 @@ exit 2
 """
 
 
-def add_to(document: dict[str, Any], commands: Mapping[str, str], *, up: str) -> dict[str, Any]:
+def add_to(document: dict[str, Any], commands: Mapping[str, str], *, public_file: str) -> dict[str, Any]:
     """Adds the markers and the check to the content of a Compose file, and returns the content of ``FILE``.
 
-    ``up`` is the command that runs the Compose file. A failed check prints it, and the ``commands``, which are the
-    variables of ``operator_commands``.
+    A failed check prints some of the ``commands``, which are the variables of ``operator_commands``. It tests the mode
+    of ``public_file``, a file of the deployment that has no secret.
     """
     document["include"] = [FILE]
-    mounts = []
+    mounts = [f"./{public_file}:/parties/{LEARNER}/public:ro"]
     for name, service in document["services"].items():
         marker = MARKER.format(name)
         service["volumes"].append(f"./{marker}:/used")
@@ -73,7 +89,7 @@ def add_to(document: dict[str, Any], commands: Mapping[str, str], *, up: str) ->
     check = _isolated(document) | {
         "volumes": mounts,
         "working_dir": "/parties",
-        "environment": {"UP": escaped(up), **commands},
+        "environment": {"PARTY_USER": document["services"][LEARNER]["user"], "PUBLIC_FILE": public_file, **commands},
         "entrypoint": ["sh", "-c", escaped(_SCRIPT)],
     }
     pause = after_check(document) | {"attach": False, "entrypoint": ["sleep", "2"]}

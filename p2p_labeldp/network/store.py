@@ -232,6 +232,10 @@ class Store:
         except (msgspec.DecodeError, sqlite3.Error) as exc:
             raise _unusable_file_error(self.path, f"can't be read: {exc}") from exc
 
+    def kinds(self) -> set[str]:
+        """The class names of the events in the log. This is much cheaper than ``facts``."""
+        return {row[0] for row in self._db.execute("SELECT DISTINCT kind FROM log")}
+
     def __call__(self, fact: Event) -> None:
         """Writes an event to disk before it returns, if a restart needs the event.
 

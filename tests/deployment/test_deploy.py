@@ -263,7 +263,16 @@ def learner_of(out):
         learner = compose["services"]["learner"]
         assert learner["secrets"] == ["learner-key"]
         variables = [name.removeprefix("P2P_LABELDP_") for name in learner["environment"]]
-        assert variables == ["COLUMNS", "SHARD_LOGS", "FETCH", "NEW_ROUND", "MARKER", "MARKER_NEEDED"]
+        assert variables == [
+            "COLUMNS",
+            "SHARD_LOGS",
+            "FETCH",
+            "NEW_ROUND",
+            "CONTINUE",
+            "COMPOSE",
+            "MARKER",
+            "MARKER_NEEDED",
+        ]
         assert learner["volumes"][-1] == "./secrets/learner.used:/used"
         mounted = [volume.split(":") for volume in learner["volumes"][1:-1]]
         return learner["command"], {inside: (out / outside).read_text() for outside, inside, _ in mounted}
@@ -394,8 +403,6 @@ def test_the_printed_commands_name_the_written_files_and_a_new_place_for_the_res
     assert main(["deploy", platform, *table, "--shards", "2", "--verbose", "--out", "my round"]) == 0
     out, err = capsys.readouterr()
     steps = numbered_commands(out)
-    if platform == "k8s":
-        assert steps.pop()[1:] == [str(Path("my round/peers.yaml"))]
     *run, fetch, verify, predict, clean = steps
     if platform == "k8s":
         *build, folder = run.pop(0)

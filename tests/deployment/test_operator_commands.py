@@ -1,5 +1,6 @@
 """The commands that the containers of a deployment print work as they stand, without Docker as far as that goes."""
 
+import os
 import re
 import shlex
 from pathlib import Path
@@ -11,6 +12,7 @@ from support.commands.printed_output import next_commands, numbered_commands
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.output import after_round, last_screen
+from p2p_labeldp.deployment.operator_commands import COMPOSE_VARIABLE, CONTINUE_VARIABLE
 from p2p_labeldp.reports.terminal.layout import TextSection
 from p2p_labeldp.results.peer_guarantee import CLOSED
 
@@ -85,9 +87,19 @@ def test_a_second_start_in_kubernetes_repeats_the_steps_of_deploy(as_learner, ca
     assert next_commands(text) == [["deploy", "k8s", *SETTINGS, "--out", "round-2"]]
 
 
-def test_the_steps_for_kubernetes_end_with_deleting_every_key_of_a_peer(as_learner):
-    *_, (program, file) = as_learner("k8s", "--out", "round", folder="round")
-    assert program in ("rm", "del")
+def test_the_learner_of_compose_gets_the_commands_for_a_stopped_round(as_learner):
+    up, *_ = as_learner("compose", "--out", "my r", folder="my r")
+    assert shlex.split(os.environ[CONTINUE_VARIABLE]) == up
+    assert os.environ[COMPOSE_VARIABLE] == "docker compose -p project"
+
+
+def test_kubernetes_gets_its_learner_only_after_every_key_of_a_peer_is_deleted(as_learner):
+    steps = as_learner("k8s", "--out", "round", folder="round")
+    assert CONTINUE_VARIABLE not in os.environ  # after the status 0, a Job would not replace a drained learner
+    (start,) = (line for line in map(" ".join, steps) if "peers.yaml" in line)
+    order = r"kubectl create -f (\S+peers.yaml) && (?:rm|del) \1 && kubectl create -f \S+learner.yaml"
+    assert re.fullmatch(order, start)
+    file = "round/peers.yaml"
     text = Path(file).read_text()
     assert "every label is released a second time" in text.partition("apiVersion")[0]
     keys = re.findall(r'"key":"(\w+)"', text)

@@ -41,7 +41,8 @@ def start(deployment, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for party in PARTIES:
         Path(party, "state").mkdir(parents=True)
-        Path(party, "used").touch()
+        shutil.copy(deployment / f"secrets/{party}.used", Path(party, "used"))
+    shutil.copy(deployment / "round.toml", "learner/public")
 
     services = yaml.safe_load((deployment / "compose.yaml").read_text())["services"]
 
@@ -136,6 +137,40 @@ def test_without_its_marker_a_party_starts_only_with_its_old_volume(start, check
     refusal = run(check)
     assert refusal.returncode == 2
     assert "without secrets/peers-0.used" in words_of(refusal.stderr)
+
+
+@needs_shell
+@pytest.mark.parametrize("umask", [0o022, 0o077])
+def test_a_copy_without_its_modes_is_refused_until_the_printed_commands_are_run(deployment, start, check, umask):
+    copy = shutil.copytree(deployment, Path(".copy"))
+    needed = [copy / "round.toml", *copy.glob("secrets/*")]
+    modes = [file.stat().st_mode for file in needed]
+    for file in needed:
+        file.chmod(file.stat().st_mode & ~umask)
+    for source, target in re.findall(r"\./(\S+):/parties/(\S+):ro", " ".join(check["volumes"])):
+        Path(target).unlink()
+        Path(target).hardlink_to(copy / source)
+
+    check["environment"]["PARTY_USER"] = f"{os.getuid()}:54321"
+    assert run(check).returncode == 0  # their owner needs no wider modes
+    check["environment"]["PARTY_USER"] = "54321:54321"
+    refusal = run(check)
+    assert refusal.returncode == 2
+    for command in re.findall(r"^ +(chmod .*)$", refusal.stderr, re.MULTILINE):
+        subprocess.run(["sh", "-c", command], cwd=copy, check=True)
+    assert [file.stat().st_mode for file in needed] == modes
+    assert run(check).returncode == 0
+
+
+@needs_shell
+def test_after_the_first_start_the_parties_need_only_read_their_files(start, check):
+    check["environment"]["PARTY_USER"] = "54321:54321"
+    for party in PARTIES:
+        start(party)
+        Path(party, "used").chmod(0o644)
+    assert run(check).returncode == 0
+    Path("learner/public").chmod(0o600)
+    assert "chmod 644" in run(check).stderr
 
 
 def test_a_marker_that_fails_after_the_stamp_is_refused_at_every_start(start, monkeypatch):

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import typer
 
+from p2p_labeldp.cli import compose_stop
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.output import after_round, last_screen, owner_instructions, owner_limits
 from p2p_labeldp.cli.usage.learner import LearnerOptions
@@ -48,8 +49,10 @@ def lead(
 
     has_owners = options.source.has_owners(run)
     work = partial(deployed_learner.lead, run, setup, say=say, out=out, invite=invite if has_owners else None)
-    ended = event_loop.run(stopping.around(work, cancel=options.is_interruptible))
+    until_signal = stopping.around(work, cancel=options.is_interruptible)
+    ended = event_loop.run(compose_stop.with_reminder(until_signal, setup.store, options.out))
     if ended is None:
+        compose_stop.end_if_in_compose(setup.store)
         statuses.end_stopped(say)
     done, _, peers = ended
     if options.as_json:

@@ -23,7 +23,13 @@ from p2p_labeldp.deployment.kubernetes import (
     READER,
     result_path,
 )
-from p2p_labeldp.deployment.operator_commands import FETCH_VARIABLE, NEW_ROUND_VARIABLE, escaped
+from p2p_labeldp.deployment.operator_commands import (
+    COMPOSE_VARIABLE,
+    CONTINUE_VARIABLE,
+    FETCH_VARIABLE,
+    NEW_ROUND_VARIABLE,
+    escaped,
+)
 
 _START_MINUTES = 30  # for Kubernetes to pull the image and start all pods
 
@@ -40,7 +46,11 @@ def with_compose(directory: str, *, table: str | None, builds: bool = False) -> 
         # Without the dot, a second copy would go into a subdirectory of the first.
         NextCommand("fetch the result", [*program, "cp", f"{compose.LEARNER}:{compose.RESULT}/.", result]),
         *_with_result(result, table),
-        NextCommand("remove all but the volumes, which keep the labels from being released again", [*program, "down"]),
+        NextCommand(
+            "only then remove the containers, which `cp` needs (the volumes stay, and keep the labels from being"
+            " released again)",
+            [*program, "down"],
+        ),
     ]
 
 
@@ -55,10 +65,11 @@ def with_kubernetes(
     """Returns the commands that run the Kubernetes files in a directory, use their result, and clean up.
 
     The command that waits allows for a round of ``longest_seconds``. ``images`` maps each image that the files name
-    to the one of ours that it stands for. With it, the commands begin with building and pushing them. None of the
-    commands deletes a claim, because creating the files again would then release every label again. The last
-    deletes the peers' keys, so that this cannot happen later. With the deployment's ``tag``, none can show another
-    one's result, which is in the learner's log too.
+    to the one of ours that it stands for. With it, the commands begin with building and pushing them. With the
+    deployment's ``tag``, none can show another one's result, which is in the learner's log too.
+
+    The peers' file is deleted before the learner is created. So no label is spent while that file exists, even if
+    ``kubectl`` creates only some of its objects.
     """
     keys = _file(directory, KEYS_FILE)
     result = _result_of(directory)
@@ -66,22 +77,28 @@ def with_kubernetes(
     selector = ["-l", f"app={LEARNER},round=p2p-{tag}"]
     job = [f"job/{LEARNER}"] if tag is None else ["job", *selector]
     log = job if tag is None else [*selector, "--tail=-1"]  # with a selector, the default is ten lines
-    running = partial(NextCommand, "run the round")
+    running = partial(NextCommand, "start the round without keeping the peers' keys (they could release labels twice)")
+    delete_keys = ["del" if sys.platform == "win32" else "rm", keys]
+    create_learner = ["kubectl", "create", "-f", _file(directory, "learner.yaml")]
     following = partial(NextCommand, "follow its log (again if the learner had not started)")
     waiting = partial(NextCommand, "wait for its end")
     return [
         *_publishing(directory, images or {}),
-        running(["kubectl", "create", "-f", keys, "-f", _file(directory, "learner.yaml")]),
+        running(["kubectl", "create", "-f", keys], then=[delete_keys, create_learner]),
         following(["kubectl", "logs", "-f", *log, "--ignore-errors"]),
         waiting(["kubectl", "wait", timeout, f"--for={JOB_HAS_ENDED}", *job]),
         *_fetching_from_kubernetes(directory, tag),
         *_with_result(result, table),
         NextCommand("remove all but the claims", ["kubectl", *CLEAN_UP]),
-        NextCommand(
-            "delete the keys, which would release the labels again without those claims",
-            ["del" if sys.platform == "win32" else "rm", keys],
-        ),
     ]
+
+
+def after_failed_start(tag: str) -> NextCommand:
+    """Returns the command that deletes what a failed start has created in Kubernetes, and nothing of other rounds."""
+    return NextCommand(
+        f"if the start fails and leaves {KEYS_FILE}, it has spent no label. Mend the cause, and repeat it after",
+        ["kubectl", "delete", "job,service,secret,pvc", "-l", f"round=p2p-{tag}"],
+    )
 
 
 def _fetching_from_kubernetes(directory: str, tag: str | None) -> list[NextCommand]:
@@ -97,10 +114,12 @@ def for_compose_containers(directory: str, typed: Sequence[str]) -> dict[str, st
     """Returns the variables of ``operator_commands`` for a Compose file. ``typed`` are the words that write it."""
     result = escaped(quoted([_result_of(directory)]))
     next_directory = _next_directory(directory)
-    new_round = [_deploying_again(typed, "compose", next_directory), compose_up(next_directory)]
+    new_round = [_deploying_again(typed, "compose", next_directory), _compose_up(next_directory)]
     return {
         FETCH_VARIABLE: f"{compose.PROGRAM} cp {compose.LEARNER}:{compose.RESULT}/. {result}",
         NEW_ROUND_VARIABLE: escaped("\n".join(new_round)),
+        CONTINUE_VARIABLE: escaped(_compose_up(directory)),
+        COMPOSE_VARIABLE: compose.PROGRAM,
     }
 
 
@@ -111,7 +130,7 @@ def for_kubernetes_learner(directory: str, typed: Sequence[str], *, tag: str) ->
     return {FETCH_VARIABLE: escaped("\n".join(fetch)), NEW_ROUND_VARIABLE: escaped("\n".join(new_round))}
 
 
-def compose_up(directory: str) -> str:
+def _compose_up(directory: str) -> str:
     """Returns the line that runs the Compose file in a directory."""
     return command_line([*_compose_program(directory), "up"])
 

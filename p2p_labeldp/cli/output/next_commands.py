@@ -22,15 +22,19 @@ _MOST_PEERS = 2000  # of a suggested deployment, which runs on one computer
 
 
 class NextCommand(NamedTuple):
-    """A command and its purpose, such as "run the round". It is ours, unless its words begin with another program."""
+    """A command and its purpose, such as "run the round". It is ours, unless its words begin with another program.
+
+    The commands in ``then`` follow in the same line, and each runs only if the one before it has succeeded.
+    """
 
     purpose: str
     words: Sequence[str]
+    then: Sequence[Sequence[str]] = ()
 
     @property
     def line(self) -> str:
         """The command as a shell takes it."""
-        return command_line(self.words)
+        return " && ".join(map(command_line, [self.words, *self.then]))
 
 
 def section(commands: Sequence[NextCommand], *more: layout.Part, in_order: bool = False) -> layout.TextSection:

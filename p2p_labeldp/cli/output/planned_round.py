@@ -31,6 +31,7 @@ def show(
     steps: Sequence[NextCommand],
     ending: NextCommand,
     verbose: bool,
+    remedies: Sequence[NextCommand] = (),
 ) -> None:
     """Prints the answer. The ``warnings`` go to stderr just before the commands, so that both stay in view.
 
@@ -43,6 +44,7 @@ def show(
         steps: The commands that run the round.
         ending: The command that ends it early, which only the verbose form has.
         verbose: Whether to add the whole rule, and the commands for special cases.
+        remedies: What to run if a step fails.
     """
     custody = (
         f"{secrets} all keys and true labels, so this suits only a trial or a single owner. Each further deployment"
@@ -56,7 +58,7 @@ def show(
     for text in warnings:
         layout.say(f"warning: {text}")
     special = next_commands.explained([ending, *_planning(plan, chosen)]) if verbose else []
-    layout.show([next_commands.section(steps, *special, in_order=True)])
+    layout.show([next_commands.section(steps, *next_commands.explained(remedies), *special, in_order=True)])
 
 
 def _guarantee(plan: Plan, chosen: Config, *, verbose: bool) -> list[layout.Part]:

@@ -97,9 +97,7 @@ def with_second_deployment(round_: Round) -> str:
         with suppress(AssertionError):
             round_.follow(purpose)
     assert not round_.result.exists(), "it fetched the first deployment's result"
-    round_.follow("clean up")
-    with suppress(AssertionError):  # its claims exist already
-        round_.follow("start the round")
+    round_.follow("clean up", "undo a failed start", "start the round")
     second = (round_.fetch_result() / "guarantee.json").read_text()
     assert second != first, "it fetched the first deployment's result"
     return "each deployment fetched its own result"
@@ -107,18 +105,48 @@ def with_second_deployment(round_: Round) -> str:
 
 def created_again(round_: Round) -> str:
     """Creates the files again beside their claims. The learner's commands must fetch the result of the first round."""
+    shutil.copy(round_.folder / "round/peers.yaml", round_.folder / "copy.yaml")
     without_fault(round_)
     first = (round_.result / "guarantee.json").read_text()
     shutil.rmtree(round_.result)
     round_.follow("clean up")
     with suppress(AssertionError):  # its claims exist already
-        round_.follow("start the round")
+        round_.kubectl("create", "-f", "copy.yaml", "-f", "round/learner.yaml")
     round_.wait_for_end([LEARNER, *round_.shards])
     *fetch, _clean_up = re.findall(r"^ *kubectl (.*)$", round_.learner_said(), re.MULTILINE)
     for command in fetch:
         round_.kubectl(*shlex.split(command))
     assert (round_.result / "guarantee.json").read_text() == first, "the round ran again"
     return "the round was over, and the learner's commands fetched its result"
+
+
+def without_claims(round_: Round) -> str:
+    """Repeats the start after the claims were deleted, and after the namespace was. It must create nothing."""
+
+    def start_in_vain() -> None:
+        with suppress(AssertionError):
+            round_.follow("start the round")
+        assert not round_.get("jobs,secrets")["items"], "the round started again"
+
+    without_fault(round_)
+    round_.clean_up()
+    start_in_vain()
+    round_.kubectl("delete", "namespace", round_.name)
+    round_.kubectl("create", "namespace", round_.name)
+    start_in_vain()
+    return "the round did not start again"
+
+
+def after_a_failed_start(round_: Round) -> str:
+    """Lets only one shard start, because the other's name is taken. The printed remedy must lead to a whole round."""
+    round_.kubectl("create", "job", round_.shards[1], "--image", IMAGE)  # Pod Security refuses its pod
+    with suppress(AssertionError):
+        round_.follow("start the round")
+    wait_until(lambda: round_.logged("listening", round_.shards), "the first shard listened")
+    assert not round_.get("jobs", "-l", f"app={LEARNER}")["items"], "the learner started although the keys were kept"
+    round_.kubectl("delete", "job", round_.shards[1])
+    round_.follow("undo a failed start")
+    return without_fault(round_)
 
 
 def without_peers(round_: Round) -> str:
@@ -217,6 +245,8 @@ CASES = {
     "slow-pods": Case(TABLE, with_a_tenth_of_a_core),
     "second-deployment": Case(SMALL, with_second_deployment),
     "created-again": Case(SMALL, created_again),
+    "deleted-claims": Case(SMALL, without_claims),
+    "failed-start": Case(SMALL, after_a_failed_start),
     "masked-counts": Case(f"{SMALL} --set mechanism.kind=masked_counts", without_fault),
     "late-learner": Case(SMALL, with_late_learner),
     "no-peers": Case(f"{SMALL} --set exchange.deadlines.join=10 --set exchange.deadlines.exchange=10", without_peers),

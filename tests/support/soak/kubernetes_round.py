@@ -14,6 +14,7 @@ import threading
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
+from itertools import groupby
 from pathlib import Path
 from typing import Any
 
@@ -29,7 +30,7 @@ from support.soak.local_cluster import NODES, Cluster, Pod, run
 WATCH_SECONDS = 0.25  # between two looks at the nodes; a container needs longer than that to start
 STEPS = (
     *("start the round", "follow its log", "wait for its end", "mount the result", "wait for that pod"),
-    *("fetch the result", "check it", "use it", "clean up", "delete the keys"),
+    *("fetch the result", "check it", "use it", "clean up"),
 )
 """The commands that ``deploy k8s`` prints after those for the images."""
 
@@ -74,6 +75,7 @@ class Round:
         shutil.rmtree(self.folder / "round", ignore_errors=True)
         answer = self._ours("deploy", "k8s", *arguments.split(), "--out", "round")
         self._printed = dict(zip(STEPS, numbered_commands(answer)[-len(STEPS) :], strict=True))
+        self._printed["undo a failed start"] = answer.splitlines()[-1].split()
         for file in ("peers.yaml", "learner.yaml"):
             for one in yaml.safe_load_all((self.folder / "round" / file).read_text()):
                 if one["kind"] == "Secret":
@@ -83,13 +85,17 @@ class Round:
     def follow(self, *purposes: str) -> None:
         """Runs the commands that ``deploy`` printed for these purposes."""
         for purpose in purposes:
-            words = self._printed[purpose]
-            if words[0] == "kubectl":
-                self.kubectl(*words[1:])
-            elif words[0] == "rm":
-                run(*words, cwd=self.folder)
-            else:
-                self._ours(*words[-3 if "predict" in words else -2 :])
+            for is_operator, words in groupby(self._printed[purpose], key=lambda word: word == "&&"):
+                if not is_operator:
+                    self._run_printed(list(words))
+
+    def _run_printed(self, words: list[str]) -> None:
+        if words[0] == "kubectl":
+            self.kubectl(*words[1:])
+        elif words[0] == "rm":
+            run(*words, cwd=self.folder)
+        else:
+            self._ours(*words[-3 if "predict" in words else -2 :])
 
     def clean_up(self) -> None:
         """Runs the printed commands that must delete all but the claims, and then deletes those too."""
@@ -100,7 +106,6 @@ class Round:
         self.follow("clean up")
         assert not self.get("jobs,secrets,services,configmaps", "-l", "part-of")["items"], "the clean-up left objects"
         assert len(self.get("persistentvolumeclaims")["items"]) == claims, "the clean-up deleted a claim"
-        self.follow("delete the keys")
         self.kubectl("delete", "pvc", "-l", "part-of=p2p-round")
         assert not self.get("jobs,persistentvolumeclaims,secrets,services")["items"], "objects are left"
 

@@ -1,0 +1,167 @@
+"""How the learner of ``deploy compose`` ends after SIGTERM, which Compose sends for Ctrl-C, ``stop`` and ``down``.
+
+A starting Docker daemon restarts every container whose last status was not 0, even one that was stopped by hand. So the
+status is 0 while no label is spent, and only ``up`` continues such a round. Peers release nothing without their
+learner. Once labels may be spent, the status is the usual 143, so that a reboot does not waste them.
+
+Docker kills a container after ten seconds or a second Ctrl-C, and that is a failure too. So the status 0 comes straight
+from the signal handler, even during the slow imports. For the state file this is a crash, which it survives at any
+moment. Nothing here may import a slow module.
+
+In a pipe, and in some versions of Compose, ``up`` shows no output of a container after Ctrl-C. So the learner also says
+beforehand what Ctrl-C would mean.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import sqlite3
+import sys
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import closing, contextmanager, suppress
+from pathlib import Path
+from types import FrameType
+from typing import TYPE_CHECKING, TypeVar
+
+import typer
+
+from p2p_labeldp.deployment.operator_commands import COMPOSE_VARIABLE, CONTINUE_VARIABLE
+from p2p_labeldp.network.exits import Exit
+
+if TYPE_CHECKING:
+    from p2p_labeldp.network.store import Store
+
+_SPENDING_EVENTS = frozenset({"Rostered", "Admitted"})
+"""The learner stores one of them before any peer gets its roster, or the first model of private updates."""
+
+_LOOK_SECONDS = 0.5  # between two looks at the state file
+
+# With the name that `up` puts before each line, these fit into 80 columns.
+_RUNNING_UNSPENT = """\
+No label is spent yet. After Ctrl-C, see whether that still holds,
+and then continue the round or give it up:
+  {compose} logs --tail 4 learner
+"""
+_RUNNING_SPENT = """\
+The labels count as spent. After Ctrl-C, the round continues when
+Docker restarts. To continue it sooner, or to give it up:
+"""
+_STOPPED_UNSPENT = """\
+Stopped. No label is spent, and the round stays stopped when
+Docker restarts. To continue it, or to give it up:
+"""
+_STOPPED_SPENT = """\
+Stopped. The labels count as spent, so the round continues when
+Docker restarts. To continue it sooner, or to give it up:
+"""
+_COMMANDS = "  {up}\n  {compose} down\n"
+
+T = TypeVar("T")
+
+
+@contextmanager
+def from_the_start(words: Sequence[str]) -> Iterator[None]:
+    """Handles SIGTERM while the state file is not open. ``words`` are the learner's command in the Compose file."""
+    state = Path(words[words.index("--state") + 1])
+    out = words[words.index("--out") + 1]
+    if not _has_result(out):
+        _say(_RUNNING_SPENT if _is_spent_in_file(state) else _RUNNING_UNSPENT)
+
+    def on_signal() -> None:
+        if not _has_result(out):
+            os._exit(_say_stopped(is_spent=_is_spent_in_file(state)))
+
+    with _before_other_handler(on_signal):
+        if sys.platform != "win32":
+            signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGTERM])  # the image's program has blocked it
+        yield
+
+
+@contextmanager
+def while_open(store: Store | None, out: str | None) -> Iterator[None]:
+    """Exits at SIGTERM if no label is spent. Otherwise, and outside Compose, the learner stops in its usual way."""
+    if store is None or CONTINUE_VARIABLE not in os.environ:
+        yield
+        return
+
+    def on_signal() -> None:
+        if not _has_result(out) and not _is_spent(store):
+            os._exit(_say_stopped(is_spent=False))
+
+    with _before_other_handler(on_signal):
+        yield
+
+
+async def with_reminder(work: Awaitable[T], store: Store | None, out: str | None) -> T | None:
+    """Awaits ``work``. In Compose, it says what Ctrl-C would mean as soon as the labels count as spent."""
+    import asyncio
+
+    from p2p_labeldp.runtime.sockets.stop_signals import first_of
+
+    if store is None or CONTINUE_VARIABLE not in os.environ or _is_spent(store):
+        return await work
+
+    async def remind_when_spent() -> None:
+        while not _is_spent(store):  # noqa: ASYNC110  the state file sets no events
+            await asyncio.sleep(_LOOK_SECONDS)
+        if not _has_result(out):
+            _say(_RUNNING_SPENT)
+        await asyncio.Future()  # the work ends by itself
+
+    return await first_of(work, remind_when_spent())
+
+
+def end_if_in_compose(store: Store | None) -> None:
+    """Ends a learner that has stopped in its usual way, with the lines and the status for Compose."""
+    if store is not None and CONTINUE_VARIABLE in os.environ:
+        raise typer.Exit(_say_stopped(is_spent=_is_spent(store)))
+
+
+@contextmanager
+def _before_other_handler(on_signal: Callable[[], None]) -> Iterator[None]:
+    other = signal.getsignal(signal.SIGTERM)
+
+    def handle(number: int, frame: FrameType | None) -> None:
+        on_signal()
+        if callable(other):
+            other(number, frame)
+
+    signal.signal(signal.SIGTERM, handle)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGTERM, other)
+
+
+def _has_result(out: str | None) -> bool:
+    """Whether the round is over. Its events are then erased, so the state file looks like a new one."""
+    return out is not None and Path(out, "result.json").exists()
+
+
+def _is_spent(store: Store) -> bool:
+    return bool(_SPENDING_EVENTS & store.kinds())
+
+
+def _is_spent_in_file(state: Path) -> bool:
+    """Like ``_is_spent``, without the slow imports of ``Store``. A file that cannot be read may have rosters."""
+    if not state.exists():
+        return False
+    try:
+        with closing(sqlite3.connect(state, timeout=0.0)) as database:
+            database.execute("PRAGMA locking_mode=EXCLUSIVE")  # as in ``Store``, which needs no shared memory
+            return any(kind in _SPENDING_EVENTS for (kind,) in database.execute("SELECT kind FROM log"))
+    except sqlite3.Error:
+        return True
+
+
+def _say_stopped(*, is_spent: bool) -> int:
+    """Prints the last lines, and returns the exit status."""
+    _say(_STOPPED_SPENT if is_spent else _STOPPED_UNSPENT)
+    return Exit.STOPPED.value if is_spent else 0
+
+
+def _say(template: str) -> None:
+    text = (template + _COMMANDS).format(up=os.environ[CONTINUE_VARIABLE], compose=os.environ[COMPOSE_VARIABLE])
+    with suppress(OSError):
+        os.write(2, os.fsencode(text))  # the signal can have interrupted a write to ``sys.stderr``
