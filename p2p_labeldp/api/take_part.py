@@ -25,7 +25,7 @@ from p2p_labeldp.data.user_tables.own_row import OwnRow, real_names
 from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
 from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.events import Ended, Event, Outcome, Reason
-from p2p_labeldp.network import deployed_peers, options
+from p2p_labeldp.network import deployed_peers, earlier_flips, options
 from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.polling_peer import PollingPeer
@@ -128,7 +128,8 @@ async def take_part(
         state: State file with the released labels and the round. Default: ``KEY.state``.
         new_state: Replace a lost state file. The label can then be released a second time.
         label_id: Name of the example; must not reveal its label. Each key releases the label of one name once.
-        another_roster: Release the same flipped label again. Then only the local epsilon holds.
+        another_roster: Release the same flipped label again, whatever ``label`` is now. Then only the local epsilon
+            holds. The peer logs a warning whenever it reuses a flipped label.
         operator: ``HOST:PORT`` at which to serve health checks and metrics.
         bind: Address to listen on, if it differs from the host in ``listen``.
         tls_certificate: Use TLS with this certificate file, together with the next two files.
@@ -248,6 +249,8 @@ async def _release_label(start: PeerStart, run: Callable[[PeerSetup], Awaitable[
             # Every round would refuse it, and this learner may never answer. One visit too many is harmless.
             refused = Ended(peer=peer.name, outcome=Outcome.REFUSED, reason=Reason.LABEL_SPENT)
             return Course(ended=refused).outcome(spent=True)
+        for warning in earlier_flips.describe_reuse([peer]):
+            _log.warning("%s", warning)  # the module `warnings` would show it only for the first call
         course = await run(peer)
         spent = peer.spent
     return await course.of_labels(start.policy, spent=spent)

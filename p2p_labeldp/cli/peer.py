@@ -24,6 +24,7 @@ from p2p_labeldp.cli.output.peer_guarantee import Announcer
 from p2p_labeldp.cli.running_peers import take_part
 from p2p_labeldp.cli.usage.peer import PeerOptions
 from p2p_labeldp.errors import check_number, renaming_field
+from p2p_labeldp.network import earlier_flips
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.options import keys_of, parse_learner_address
 from p2p_labeldp.network.own_features import GivenRow
@@ -96,6 +97,8 @@ def _release_label(options: PeerOptions, start: PeerStart, run: _TakePart) -> Ex
             typer.echo(f"this peer is {party.name}{where}", err=True)
         if not start.leave:
             warn_without_limit(start.policy, budget=start.label_budget, log_json=serving.log_json)
+        for warning in earlier_flips.describe_reuse([party]):
+            serving.say(f"warning: {warning}")
         run([party], tell=returns, ended=outcome, stopping=stopping)
         spent = party.spent
 

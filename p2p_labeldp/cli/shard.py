@@ -31,7 +31,7 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.deployment.shard import Member, Shard, ShardLimits
 from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 from p2p_labeldp.events import Ended, Event, Outcome
-from p2p_labeldp.network import deployed_peers, key_state
+from p2p_labeldp.network import deployed_peers, earlier_flips, key_state
 from p2p_labeldp.network.options import address_of, bind_of, bytes_of, parse_learner_address
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.randomness import Secret
@@ -185,6 +185,8 @@ def _skip_finished_peers(options: ShardOptions, outcomes: _Outcomes) -> None:
 def _run_unfinished_peers(options: ShardOptions, outcomes: _Outcomes, stopping: Stopping) -> None:
     """Lets the peers take part in their round, until each has an outcome or a signal stops them."""
     if peers := list(outcomes.unfinished.values()):
+        for warning in earlier_flips.describe_reuse(peer for peer in peers if isinstance(peer, PeerSetup)):
+            options.serving.say(f"warning: {warning}")
         run = partial(take_part, operator=options.serving.operator_place(), tls=options.tls, stopping=stopping)
         run(peers, tell=outcomes.visits, ended=outcomes.add, resumable=options.exit_status)
 

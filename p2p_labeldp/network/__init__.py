@@ -15,6 +15,7 @@ secret_or_id.py          notices an id that is given as a key, and a key that is
 enrolment_files.py       finds a peer's enrolment in a file, or in the text of a mail
 own_features.py          converts or checks the row of a peer's owner with that description
 peer_causes.py           says why a peer did not report; visits.py says when it must come back
+earlier_flips.py         warns that a peer will send a label that it has flipped before
 exits.py                 the exit statuses of a party
 changed_settings.py      names the settings in which a learner's plan differs from its signed manifest
 doubtful_date.py         keeps the round of a restarted learner whose clock may be wrong

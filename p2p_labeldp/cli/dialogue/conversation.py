@@ -143,7 +143,9 @@ class _Interview:
         )
         signed_enrolment = enrolment.obtain(self.terminal, self.folder, opened.manifest.enrolment_key)
         label = participation.UNUSED_LABEL
-        if not self.folder.is_released(label_id):
+        if self.folder.is_released(label_id):
+            self.terminal.say("Your earlier answer in this round is used again, so a changed answer has no effect.")
+        else:
             self.terminal.say(f"Ctrl-C stops here. {participation.TO_WITHDRAW}")
             self.terminal.say("Your private answer is never stored and has not been used yet, so give it again:")
             label = private_answer.ask_label(self.terminal, opened.manifest.classes)

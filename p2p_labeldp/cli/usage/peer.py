@@ -130,7 +130,7 @@ class PeerOptions(Options):
         bool,
         typer.Option(
             "--another-roster",
-            help="Release the same flipped label again, in another cluster. Then only the local epsilon holds.",
+            help="Release the same flipped label again, even if the answer has changed. Only the local epsilon holds.",
         ),
     ] = False
     as_json: Annotated[bool, typer.Option("--json", help="Print the outcome as one JSON object.")] = False

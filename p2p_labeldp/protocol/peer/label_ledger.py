@@ -64,6 +64,16 @@ class Ledger:
         for release in releases:
             self._releases.setdefault(release.label_id, []).append(release)
 
+    @property
+    def allows_another_roster(self) -> bool:
+        """Whether a flipped value may be released again."""
+        return self._another_roster
+
+    @property
+    def has_budget(self) -> bool:
+        """Whether a label can be both flipped and in a masked sum."""
+        return self._budget is not None
+
     def before(self, round_id: bytes) -> "Ledger":
         """Returns the ledger as it was when the peer joined its last round, which has this id."""
         all_releases = chain.from_iterable(self._releases.values())
@@ -152,6 +162,10 @@ class Ledger:
     def rounds(self, label_id: str) -> set[str]:
         """Returns the ids (hex) of the rounds in which the label was released."""
         return {release.round_id for release in self._releases.get(label_id, [])}
+
+    def rounds_with_flip(self, label_id: str) -> set[str]:
+        """Like ``rounds``, without masked sums. A state file does not record which of them came first."""
+        return {release.round_id for release in self._flip_releases(label_id)}
 
     def flipped(self, label_id: str) -> int | None:
         """Returns the released value of the label, which is used again instead of a new flip; None if there is none."""

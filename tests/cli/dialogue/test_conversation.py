@@ -119,6 +119,7 @@ def test_a_restart_after_the_release_asks_for_nothing(account):
     join_and_be_killed(account, is_released=True)
     status, terminal = account.talk()
     assert (status, terminal.prompts[1:]) == (0, [])
+    assert terminal.screen.index("a changed answer has no effect") < terminal.screen.index("Continuing as")
     assert released_ids() == ["answer-1"]
 
 
