@@ -7,6 +7,7 @@ import msgspec
 from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.events import Adversary, Counted, Name
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.roster_replies import RosterReplies
 from p2p_labeldp.protocol.report import AcceptedReport
 
 
@@ -50,6 +51,8 @@ class Collected(msgspec.Struct, frozen=True, kw_only=True):
     launcher can sign the run's guarantee. Empty if the learner has a key file."""
     counted: tuple[Counted, ...] = ()
     """Noisy counts of a round of masked counts, ordered by cluster."""
+    replies: RosterReplies | None = None
+    """What the members without a report have answered to their rosters. A local run asks its peers instead."""
 
 
 def _sorted_reports(collector: Collector) -> tuple[AcceptedReport, ...]:
@@ -73,5 +76,9 @@ def collected(collector: Collector) -> Collected:
     ]
     counted = tuple(counts for _, counts in sorted(collector.counted.items()))
     return Collected(
-        rosters=tuple(rosters), reports=_sorted_reports(collector), complete=collector.whole, counted=counted
+        rosters=tuple(rosters),
+        reports=_sorted_reports(collector),
+        complete=collector.whole,
+        counted=counted,
+        replies=None if collector.opened.manifest.is_local else collector.summarize_replies(),
     )

@@ -8,9 +8,10 @@ from collections.abc import Sequence
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.config.tolerated_loss import MOST_IF_MALICIOUS
 from p2p_labeldp.events import SHORT_ID, Outcome, Reason
+from p2p_labeldp.results.missing_reports import Missing
 from p2p_labeldp.results.result import ConditionsResult, Result
-from p2p_labeldp.results.turnout import UNKNOWN, Cause, LostCluster, Turnout, count_stranded, tolerated_loss_for_all
-from p2p_labeldp.user_io.remedies import Reader, Wording, joined
+from p2p_labeldp.results.turnout import Cause, LostCluster, Turnout, count_stranded, tolerated_loss_for_all
+from p2p_labeldp.user_io.remedies import Reader, Wording, joined, with_options
 
 _MOST_LISTED = 15  # clusters in a line
 _NAMED_MEMBERS = 3
@@ -22,7 +23,7 @@ _THEIR_IDS = (
 )
 _CAUSES = {
     Cause.TOO_SMALL: ("too few members joined, so they refuse the roster", _FEWER_CLUSTERS),
-    Cause.TOO_FEW_PRESENT: ("too many members fell silent", ""),
+    Cause.TOO_FEW_PRESENT: ("too few members took part", ""),
     Cause.NOT_REACHED: (
         "the members were there, but did not reach each other in time",
         "check that they can call each other's addresses, or " + _WAIT_LONGER,
@@ -53,6 +54,33 @@ WHY_MISSING: dict[str, str] = {
     Reason.NOT_CONFIRMED: "too few members stayed to unmask the sum",
 }
 """Why the learner has no report of a simulated peer that stayed, by that peer's reason or outcome."""
+_WHAT_HAPPENED: dict[str, str] = {
+    Missing.CLUSTER_TOO_SMALL: "abstained in too small a cluster",
+    Missing.NO_POOL: "abstained for lack of a pool",
+    Missing.NOT_IN_POOL: "abstained after dropouts",
+    Missing.UNANSWERED: "abstained after an unanswered call",
+    Missing.REFUSED: "refused the roster or withdrew",
+    Missing.TURNED_AWAY: "could no longer be given the roster",
+    Missing.LEFT: "left after accepting the roster",
+    Missing.NOT_DELIVERED: "fell silent at the last step",
+    Missing.SILENT: "fell silent",
+    Missing.UNKNOWN: "sent no report for an unknown reason",
+}
+"""The words that follow the number of peers with a cause."""
+_LIMITS = with_options(
+    "{}, {}, {}, {} or {}",
+    "--max-epsilon",
+    "--max-local-epsilon",
+    "--max-delta",
+    "--max-colluder-epsilon",
+    "--label-budget",
+)
+_WHY_REFUSED = (
+    "a peer refuses a roster that exceeds its "
+    + Wording(_LIMITS, python=_LIMITS.python, plain="limits on epsilon or delta")
+    + ", or that does not fit its earlier release or the members that it knows; its output says which"
+)
+_REFUSALS_ARE_FREE = "a peer that refuses its roster or gets none spends nothing"
 
 
 def of_bad_network(result: Result, reader: Reader = str) -> list[str]:
@@ -67,15 +95,20 @@ def of_real_round(result: Result, reader: Reader = str) -> list[str]:
 
 def in_brief(result: Result) -> list[str]:
     """Says in few sentences under which conditions a round ran, and what became of the peers that did not report."""
-    others = [f"{count:,} {name}" for name, count in outcomes(result).items() if name != Outcome.REPORTED]
+    others = describe_others(result)
     sentences = [f"The others: {', '.join(others)}."] if others else []
     if (conditions := _bad_network(result)) is not None:
         if spent := sum(conditions.spent_without_report.values()):
             sentences.append(f"Labels spent without a report: {spent:,}.")
         sentences.append(f"Conditions: {_describe_conditions(conditions.settings)}.")
     elif result.turnout is not None and others:
-        sentences.append(f"Labels that may be spent: {result.turnout.labels_at_risk:,}.")
+        sentences.append(f"Labels that may be spent: {result.turnout.labels_at_risk:,}{_exception(result.turnout)}.")
     return sentences
+
+
+def of_refusals(result: Result, reader: Reader = str) -> list[str]:
+    """Says what makes a peer refuse its roster, if any may have done so. The learner is not told the reason."""
+    return [] if result.turnout is None else list(map(reader, _refusal_lines(result.turnout)))
 
 
 def of_lost_clusters(result: Result, reader: Reader = str) -> list[str]:
@@ -118,6 +151,31 @@ def _bad_network(result: Result) -> ConditionsResult | None:
     if conditions is None or (conditions.settings == Conditions() and not conditions.spent_without_report):
         return None
     return conditions
+
+
+def describe_others(result: Result) -> list[str]:
+    """Counts the peers without a report, in words by which they can be found among the result's ``outcomes``."""
+    if result.turnout is not None and result.turnout.missing is not None:
+        return [f"{count:,} {_WHAT_HAPPENED[cause]}" for cause, count in result.turnout.missing.items()]
+    counts = outcomes(result)
+    others = {name: f"{count:,} {name}" for name, count in counts.items() if name != Outcome.REPORTED}
+    if "missing" in counts and (abstained := result.outcomes.get(Outcome.ABSTAINED)):
+        others["missing"] += " (abstained)" if abstained >= counts["missing"] else f" ({abstained:,} abstained)"
+    return list(others.values())
+
+
+def _exception(turnout: Turnout) -> str:
+    """Qualifies the number of labels at risk, without lowering it.
+
+    A peer that is stopped just after it has spent its label sends the same notice as one that refuses. And a peer that
+    is turned away can still get an earlier copy of its roster. So the learner knows of neither that its label is free.
+    """
+    causes = turnout.missing or {}
+    return f", but {_REFUSALS_ARE_FREE}" if Missing.REFUSED in causes or Missing.TURNED_AWAY in causes else ""
+
+
+def _refusal_lines(turnout: Turnout) -> list[str]:
+    return [_WHY_REFUSED] if Missing.REFUSED in (turnout.missing or {}) else []
 
 
 def _missing_line(reason: str, count: int) -> str:
@@ -190,12 +248,12 @@ def _real_loss_lines(turnout: Turnout) -> list[str]:
     if not turnout.outcomes:
         return []
     roster = "a roster that is large enough" if count_stranded(turnout) else "a roster"
-    lines = [f"labels that may be spent: {turnout.labels_at_risk:,}, one for each member of {roster}, reported or not"]
+    at_risk = f"labels that may be spent: {turnout.labels_at_risk:,}, one for each member of {roster}, reported or not"
+    lines = [at_risk + _exception(turnout)]
+    lines += [f"{count:,} {_WHAT_HAPPENED[cause]} ({cause})" for cause, count in (turnout.missing or {}).items()]
+    lines += _refusal_lines(turnout)
     if turnout.silent:
-        lines.append(
-            f"members that fell silent: {len(turnout.silent):,}; they left, were cut off or refused their roster; "
-            + _THEIR_IDS
-        )
+        lines.append(f"members that neither reported nor abstained: {len(turnout.silent):,}; " + _THEIR_IDS)
     if unreached := turnout.unreached:
         short_ids = ", ".join(str(member)[:SHORT_ID] for member in unreached[:_NAMED_MEMBERS])
         if len(unreached) > _NAMED_MEMBERS:
@@ -205,8 +263,6 @@ def _real_loss_lines(turnout: Turnout) -> list[str]:
             f" ({short_ids}); they reached the learner, so check their"
             " firewalls and logs; " + _THEIR_IDS
         )
-    if unknown := turnout.outcomes.get(UNKNOWN):
-        lines.append(f"members with an unknown outcome: {unknown:,}; the learner only knows that no report arrived")
     return [*lines, *_really_lost_lines(turnout)]
 
 

@@ -12,7 +12,8 @@
 - ``adversaries``: their names and order, also in a study among sites, and what each rule of resampling may claim
 - ``separation``: how well the clusters separate each column, and so how much of its effect a model can show
 - ``gossip_spread``: how many peers knew their whole cluster when the rosters were signed
-- ``turnout``: who reported or fell silent and why clusters were lost, from the learner's events alone
+- ``missing_reports``: why a real learner has no report of a member, and why that shows no selection
+- ``turnout``: who reported or fell silent and why clusters were lost, as far as the learner knows
 - ``run_directory``, ``saved_run``: write the files of a run, and read their totals
 - ``pipelines``: tells the files of private updates from those of a round of labels
 - ``versions``: the software that made a result

@@ -244,7 +244,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Sentences that name the weakest rule of the clusters, and say when epsilon holds and whether that is proved. Left
     out for mechanisms other than resampling."""
     turnout: Turnout | None = None
-    """Who fell silent, which clusters were lost and how many labels may be spent; only from a real learner."""
+    """Why reports are missing, which clusters were lost and how many labels may be spent; only from a real learner."""
     gossip: GossipResult | None = None
     """How many peers knew their whole cluster when the rosters were signed. Left out if no peers gossiped, and by a
     real learner that was restarted after it had signed the rosters, because it does not store this figure."""

@@ -1,4 +1,4 @@
-"""What became of the members of a round, as far as the learner's own events show it.
+"""What became of the members of a round, as far as the learner knows.
 
 A real learner does not see the events of its peers. It knows whom it listed, who asked for the pool, who reported and
 who said that it abstains. That is enough to tell which members fell silent and why a cluster was lost, but not whether
@@ -17,6 +17,8 @@ import msgspec
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.config.tolerated_loss import wastes_noise
 from p2p_labeldp.events import Accepted, Event, Listed, Name, Outcome, Pooled, Settled, Signed, members_in
+from p2p_labeldp.protocol.learner.roster_replies import RosterReplies
+from p2p_labeldp.results.missing_reports import Missing, causes_in_cluster
 
 SILENT = "silent"
 """Outcome of a member that stopped contacting the learner: it left, was cut off, or refused its roster."""
@@ -65,12 +67,15 @@ class Turnout(msgspec.Struct, frozen=True, kw_only=True):
     """Number of members that ``reported``, ``abstained``, fell ``silent``, or whose outcome is ``unknown``. Members
     that waited in vain for a pool, or were too few to form one, count as abstaining."""
     silent: list[Name]
-    """The members that fell silent."""
+    """The members that neither reported nor abstained, including those that refused their roster."""
     lost_clusters: list[LostCluster]
     """The rosters without any report, ordered by id."""
     unreached: list[Name] = []
     """The members that asked for the pool, but answered no call of any other member. Against a curious learner the
     list is empty, because nobody may learn which calls failed."""
+    missing: dict[Missing, int] | None = None
+    """Number of members without a report, by cause; null if not recorded. The first four causes divide the outcome
+    ``abstained``, and the others ``silent``. A member whose outcome is ``unknown`` can have a cause too."""
 
 
 def count_stranded(turnout: Turnout | None) -> int:
@@ -78,19 +83,24 @@ def count_stranded(turnout: Turnout | None) -> int:
     return 0 if turnout is None else sum(turnout.outcomes.values()) - turnout.labels_at_risk
 
 
-def of_events(events: Iterable[Event], *, complete: bool = True, minimum_size: int = 0) -> Turnout:
+def of_events(
+    events: Iterable[Event], *, complete: bool = True, minimum_size: int = 0, replies: RosterReplies | None = None
+) -> Turnout:
     """Returns what the learner's events say about a round. Events of peers are ignored, and events may repeat.
 
     Args:
         events: Events of the round.
         complete: False if the learner was stopped early. Members that had not finished then do not count as silent.
         minimum_size: Smallest roster that the round allows.
+        replies: What the members have answered to their rosters. Without it, a refusal looks like silence.
     """
     events = list(events)
+    replies = replies or RosterReplies()
     refused = refused_rosters(events, minimum_size)
     signed: dict[int, Signed] = {}
     listed: dict[int, dict[Name, None]] = defaultdict(dict)
     settled: dict[int, Settled] = {}
+    pools: dict[int, bytes] = {}
     reported: set[Name] = set()
     for event in events:
         match event:
@@ -100,17 +110,26 @@ def of_events(events: Iterable[Event], *, complete: bool = True, minimum_size: i
                 listed[event.cluster][event.peer] = None
             case Settled():
                 settled[event.cluster] = event
+            case Pooled():
+                pools[event.cluster] = event.pool
             case Accepted():
                 reported.add(event.peer)
     outcomes: dict[Name, str] = {}
+    missing: Counter[Missing] = Counter()
     lost = []
     unreached: list[Name] = []
     for cluster, roster in sorted(signed.items()):
         members = list(listed[cluster])
         if complete and cluster in refused and cluster in settled:
-            outcomes.update(dict.fromkeys(members, Outcome.ABSTAINED.value))
+            of_members = dict.fromkeys(members, Outcome.ABSTAINED.value)
         else:
-            outcomes.update(_outcomes(members, settled.get(cluster), reported, complete=complete))
+            of_members = dict(_outcomes(members, settled.get(cluster), reported, complete=complete))
+        outcomes.update(of_members)
+        if cluster in refused:
+            missing[Missing.CLUSTER_TOO_SMALL] += len(members)
+        else:
+            pool = pools.get(cluster, b"")
+            missing.update(causes_in_cluster(of_members, settled=settled.get(cluster), pool=pool, replies=replies))
         if complete and cluster in settled:
             unreached += members_in(settled[cluster].unreached, members)
         if reported.isdisjoint(members):
@@ -123,6 +142,7 @@ def of_events(events: Iterable[Event], *, complete: bool = True, minimum_size: i
         silent=[member for member, outcome in outcomes.items() if outcome == SILENT],
         lost_clusters=lost,
         unreached=unreached,
+        missing={cause: missing[cause] for cause in Missing if missing[cause]},
     )
 
 

@@ -269,3 +269,13 @@ def test_a_learner_does_not_stay_for_visitors_that_know_their_outcome(minimum):
             assert (await visit(opened, 7)).outcome == "unreachable"
 
     own_clock.run(play(), step=0.1, limit=300.0)
+
+
+@own_clock.on_own_clock
+async def test_the_result_tells_refusals_from_silence():
+    async with learner() as opened:
+        for number in [0, 1, 2] * 2:
+            await visit(opened, number, max_epsilon=0.5)
+        done = await opened.result()
+    assert done.result.turnout.missing == {"refused": 1, "turned_away": 2}
+    assert "1 refused the roster or withdrew" in " ".join(repr(done).split())

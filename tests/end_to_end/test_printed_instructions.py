@@ -22,6 +22,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.processes]
 VALUES = ("27", "law", "yes")
 INFORMATION = re.compile(
     r"'\w+' is |The label, |Then run |Create your key|Each peer on this|This round offers |The limits in the command "
+    r"|If your key has answered "  # ``test_second_round.py`` carries that out
 )
 
 

@@ -38,9 +38,11 @@ def test_terminal_python_and_dashboard_have_the_same_lines(with_leaving):
     assert lines[1].endswith("had dropped out (not_in_pool).")
     assert all(line in terminal.getvalue() for line in lines[1:])
     assert "19 of 24 peers reported" in terminal.getvalue()
-    assert "The others: 4 left, 1 missing. Labels spent without a report: 1." in words_of(repr(with_leaving))
+    brief = "The others: 4 left, 1 missing (abstained). Labels spent without a report: 1."
+    assert result.outcomes["abstained"] == 1
+    assert brief in words_of(repr(with_leaving))
     assert all(line in str(closing_of(result)["details"]) for line in lines[1:])
-    assert "The others: 4 left, 1 missing. Labels spent without a report: 1." in str(closing_of(result)["summary"])
+    assert brief in str(closing_of(result)["summary"])
     assert list(closing_of(result)["outcomes"]) == ["reported", "left", "missing"]
     assert "failed" not in terminal.getvalue()
 

@@ -89,16 +89,17 @@ def test_result_page_and_dashboard_say_the_same_and_only_the_result_names_member
     said = losses.of_real_round(done)
     assert said == [
         "labels that may be spent: 80, one for each member of a roster, reported or not",
-        "members that fell silent: 28; they left, were cut off or refused their roster; result.json and --json have"
-        " their ids",
-        "2 clusters are lost (ids 1, 2): too many members fell silent;"
+        "32 abstained for lack of a pool (no_pool)",
+        "28 fell silent (silent)",
+        "members that neither reported nor abstained: 28; result.json and --json have their ids",
+        "2 clusters are lost (ids 1, 2): too few members took part;"
         " mechanism.tolerated_loss=0.35 would have saved them",
-        "1 cluster is lost (id 3): too many members fell silent; no tolerated loss would have been enough",
+        "1 cluster is lost (id 3): too few members took part; no tolerated loss would have been enough",
     ]
     assert result.from_json(result.to_json(done)) == done
     assert "1-19" in msgspec.to_builtins(done)["turnout"]["silent"]
     html = page.render([kept(done)], [[]])
     assert all(line in html for line in losses.of_real_round(done, plainly))
     assert all(line in closing_of(done)["remarks"] for line in said)
-    assert all(line in str(closing_of(done)["summary"]) for line in said[2:])
+    assert all(line in str(closing_of(done)["summary"]) for line in said[-2:])
     assert "1-19" not in html

@@ -109,7 +109,10 @@ def end_with(*, reports: int, members: int, say: Callable[[str], None]) -> NoRet
     """Ends a learner whose round had that many reports, and that many members in its rosters."""
     if reports:
         raise typer.Exit(Exit.REPORTED.value)
-    say(f"no report: up to {members} labels are spent" if members else "no report: too few peers. No label is spent")
+    if members:
+        say(f"no report: of {members} peers, only those that accepted their roster have spent a label")
+    else:
+        say("no report: too few peers. No label is spent")
     raise typer.Exit((Exit.SPENT if members else Exit.FREE).value)
 
 

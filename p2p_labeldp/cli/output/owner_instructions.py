@@ -27,6 +27,10 @@ from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.reports.terminal.layout import TO_COPY
 from p2p_labeldp.runtime.address import Address, format_place, is_loopback
 
+_SECOND_ROUND = (
+    "If your key has answered a different question before, add --label-id with a new name of your own. Never do that"
+    " for the same question, because a second answer reveals more."
+)
 _USUAL_PORT = 7801
 _MAX_DESCRIBED_NUMBERS = 4  # more columns of plain numbers share one line, so that the text fits on a screen
 _SPECIAL_IN_DOUBLE_QUOTES = re.compile(r'[$`!"“”„]|%\w|%.*%|\\(?!,)')
@@ -111,6 +115,8 @@ def _for_a_table(joining: Joining) -> Iterator[str]:
     if joining.is_local:
         own = "files and its own port" if joining.needs_port else "files"
         yield f"  Each peer on this computer needs its own {own}."
+    if not joining.is_updates:
+        yield f"  {_SECOND_ROUND}"
     yield "  Create your key, unless you have one. Keep it and the files beside it, which record what you released:"
     yield from _key_and_command(joining, example="my.json", name="my")
 

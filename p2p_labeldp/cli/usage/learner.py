@@ -30,7 +30,7 @@ In a terminal the learner lists who has joined. With exchange.mail you can type 
 
 The learner prints a line when the round has moved on. If too many members of a cluster are missing, it says for whom it
 waits, saves the model of the other clusters in OUT/so-far, and waits for a day (exchange.patience). The result says
-which members fell silent, which clusters were lost and what would have saved them, and how many labels may be spent.
+why reports are missing, which clusters were lost and what would have saved them, and how many labels may be spent.
 
 With --key the learner saves its round in a state file. After a crash, start the same command again: the round goes on,
 and no report that has a receipt is lost. SIGTERM ends the round early; its result is marked as not complete. A system

@@ -37,7 +37,9 @@ if TYPE_CHECKING:
 def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event], keys: Keys, began: float) -> Run:
     """Returns the run of a round that began at the monotonic time ``began``, with its model and guarantees."""
     config = prepared.config
-    all_members = turnout.of_events(events, complete=collected.complete, minimum_size=minimum_size(config))
+    all_members = turnout.of_events(
+        events, complete=collected.complete, minimum_size=minimum_size(config), replies=collected.replies
+    )
     collected, events = _without_refused_rosters(collected, events, minimum_size(config))
     open_to_all = admission.is_open_to_all(prepared.parameters.enrolment_key, learner=keys.peer_id)
     traffic = [event for event in events if isinstance(event, Traffic)]

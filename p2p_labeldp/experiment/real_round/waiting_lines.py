@@ -71,7 +71,7 @@ class Forecast:
         if clusters := self._clusters(Prospect.GIVES_UP):
             yield (
                 f"{_named(clusters)} will end without reports {in_about(self._latest(clusters) - now)}, because too"
-                " many members have left or were not ready"
+                " many members have refused their roster, have left or were not ready"
             )
         if clusters := self._clusters(Prospect.UNCLEAR):
             yield (

@@ -29,6 +29,7 @@ The other modules help those above. Until the rosters are signed:
 Afterwards:
 
     early_endings.py    ends phases early, by sending the rosters and then a timetable
+    roster_replies.py   what the members have answered to their rosters, for the result
     pool_choice.py      decides who is in a pool
     calling_pauses.py   slows down the polls of members that are still calling each other
     silence.py          measures for how long a cluster has been inactive

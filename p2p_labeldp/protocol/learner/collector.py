@@ -29,6 +29,7 @@ from p2p_labeldp.protocol.learner.merging import Grouping
 from p2p_labeldp.protocol.learner.outlook import Outlook
 from p2p_labeldp.protocol.learner.pools import Pools
 from p2p_labeldp.protocol.learner.report_intake import ReportIntake
+from p2p_labeldp.protocol.learner.roster_replies import RosterReplies
 from p2p_labeldp.protocol.learner.roster_signer import RosterSigner
 from p2p_labeldp.protocol.learner.state import TRANSITIONS, CollectorState, PhaseProgress
 from p2p_labeldp.protocol.learner.stragglers import Stragglers
@@ -446,6 +447,17 @@ class Collector(StateMachine):
     def summarize_clusters(self, now: float) -> Iterator[Settled]:
         """Yields what the learner would say about each cluster if the round ended now."""
         return self._pools.summarize_clusters(now)
+
+    def summarize_replies(self) -> RosterReplies:
+        """Returns what the members without a report have answered to their rosters."""
+        unreported = self._cluster_of.keys() - self.reports.keys()
+        early = self._signer.early
+        withdrawn = self._gone if self._patience else early.refused  # without a grace period, nobody sends a notice
+        return RosterReplies(
+            accepted=frozenset(map(self.name_of, unreported & early.accepted)),
+            withdrawn=frozenset(map(self.name_of, unreported & withdrawn)),
+            turned_away=frozenset(map(self.name_of, unreported & self._signer.turned_away)),
+        )
 
     def _on_timetable(self, envelope: bytes, timetable: Deadlines, now: float) -> None:
         """Stores the timetable, a set of earlier deadlines. Reports are accepted once its exchange phase ends, because

@@ -99,6 +99,8 @@ class EarlyEndings:
         self._delivery_seconds = 0.0  # until the last member replied to its first message; lost ones don't count
         self._acceptance_seconds: dict[Address, float] = {}  # until each member accepted its roster, ascending
         self.informed: set[bytes] = set()  # ids of the members that have accepted or refused their roster
+        self.accepted: set[bytes] = set()
+        self.refused: set[bytes] = set()
 
         # The timetable, and the end of the round
         self._timetable_due = 0.0
@@ -199,9 +201,12 @@ class EarlyEndings:
 
     def _note_final_reply(self, member: Address, message: Message, now: float, *, is_accepted: bool) -> None:
         if isinstance(message, RosterReply):
-            if not is_accepted:
+            if is_accepted:
+                self.accepted.add(member.peer_id)
+            else:
+                self.refused.add(member.peer_id)
                 self._on_refused(member.peer_id, now)
-            elif member not in self._without_timetable:
+            if is_accepted and member not in self._without_timetable:
                 self._acceptance_seconds[member] = now - self._started_at
         self._news_at = now
         self.informed.add(member.peer_id)

@@ -43,9 +43,9 @@ OUTCOMES = {
     "invalid": "sent an invalid label, or were in an invalid sum",
     "failed": "failed",
     "left": "left the simulated round for good",
-    "missing": "stayed, but the learner has no report of them",
-    "silent": "stopped contacting the learner: they left, were cut off or refused their roster",
-    "unknown": "sent no report, for a reason that the learner does not know",
+    "missing": "stayed, but abstained or could not report",
+    "silent": "neither reported nor abstained: they left, were cut off or refused their roster",
+    "unknown": "sent no report, and did not say that they abstain",
 }
 NOT_PROTECTED = (
     "Features (all data except the label) are public.",

@@ -69,12 +69,14 @@ def rated(verdict: Verdict, more: str = "", *, ranking: str = "") -> Marked:
 
 def _short_round(result: Result, reader: Reader) -> list[Part]:
     sentences = [_turnout(result), *losses.in_brief(result)]
-    if not losses.of_bad_network(result):  # its effects need the room, and the verbose form has these facts too
+    has_losses = losses.of_bad_network(result) or (result.turnout is not None and result.turnout.missing)
+    if not has_losses:  # they need the room, and the verbose form has these facts too
         sentences += [*_gossip(result), *_sizes(result.clusters)]
     elif result.gossip is not None and result.gossip.knew_cluster < result.gossip.members:
         sentences += _gossip(result)
     parts: list[Part] = [" ".join(sentences), *_doubts(result)]
-    return [*parts, *(layout.warning(f"{text}.") for text in losses.of_lost_clusters(result, reader))]
+    warnings = [*losses.of_refusals(result, reader), *losses.of_lost_clusters(result, reader)]
+    return [*parts, *(layout.warning(f"{text}.") for text in warnings)]
 
 
 def _whole_round(result: Result, title: str, reader: Reader) -> list[Part]:
@@ -136,7 +138,9 @@ def _doubts(result: Result) -> Iterator[Part]:
 
 
 def _costs(result: Result, title: str) -> str:
-    outcomes = [f"{count:,} {name}" for name, count in losses.outcomes(result).items()]
+    reported = losses.outcomes(result).get("reported")
+    outcomes = [f"{reported:,} reported"] if reported else []
+    outcomes += losses.describe_others(result)
     text = ", ".join([f"{_all_peers(result):,} peers", *outcomes])
     if result.messages is not None:
         text += f"; {result.messages:,} messages"

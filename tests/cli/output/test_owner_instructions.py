@@ -144,7 +144,8 @@ def test_every_file_and_placeholder_of_the_command_is_explained_before(needs_por
     names = [word.partition(":")[0] for word in command.split() if word.startswith(("my", "MY", "authority"))]
     assert len(names) == (7 if needs_port else 4)
     assert all(name in " ".join(steps) for name in names)
-    assert "--label-id" not in " ".join([*steps, command])
+    assert "--label-id" not in command
+    assert ["Never do that for the same question" in step for step in steps if "--label-id" in step] == [True]
 
 
 def test_many_columns_of_numbers_share_a_line():

@@ -22,6 +22,7 @@ from p2p_labeldp.optional.updates.protocol import manifest as federation
 from p2p_labeldp.protocol import admission, letters, manifest, pool, report, roster, timetable, wire
 from p2p_labeldp.protocol import messages as m
 from p2p_labeldp.protocol.gossip import directory
+from p2p_labeldp.protocol.learner.roster_replies import RosterReplies
 from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.summing import counts, lists
@@ -306,7 +307,9 @@ POOL_FACTS = (
     events.Settled(peer="learner", at=1.5, cluster=0, present=POOL, finished=POOL, agreed=True, best_pool=5),
 )
 COLLECTED = interface.Collected(
-    rosters=(interface.CollectedRoster(0, 5, 0.1, 0.04, 5),), reports=(interface.CollectedReport(1, 1, 0, (0.5,), 1),)
+    rosters=(interface.CollectedRoster(0, 5, 0.1, 0.04, 5),),
+    reports=(interface.CollectedReport(1, 1, 0, (0.5,), 1),),
+    replies=RosterReplies(withdrawn=frozenset({2})),
 )
 EVIDENCE = interface.Evidence(
     manifest=b"manifest", rosters=((0, b"roster"),), receipts=((3, b"one"), ("ab", b"another"))
@@ -418,7 +421,7 @@ DECODERS = {
         partial(supervisor.handed_over, kind=interface.Collected),
         msgspec.msgpack.encode(COLLECTED),
         TransportError,
-        covers=(interface.Collected, interface.CollectedRoster),
+        covers=(interface.Collected, interface.CollectedRoster, RosterReplies),
     ),
     "what a learner of updates hands over": Case(
         partial(supervisor.handed_over, kind=TrainedModel), msgspec.msgpack.encode(TRAINED), TransportError
