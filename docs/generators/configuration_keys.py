@@ -68,6 +68,7 @@ and these cases get only a warning:
 
 - `--epsilon`, `--clusters`, `--mechanism`, `--public-table` and the `--peers` of `deploy` replace `--set`. That
   replaces the options of a table, and an earlier `--set`.
+- An option that is typed twice replaces its earlier value, as a second `--set` does.
 - In Python, `settings` gives way to `epsilon`, `flip_probability` and `mechanism` in `measure`, and to `classes` in
   `compare` and `federate`.
 - It replaces `epsilon`, `peers`, `clusters` and `adversary` in `open_round`, and `data` and `label` in `federate`.
@@ -82,8 +83,12 @@ applies, and a warning says so. These are the directions:
 - **Hidden columns add up.** A column stays hidden if any route leaves it out, or names it as a label that another one
   replaces. `--keep` brings it back. In Python, name it in `data.keep`; if the file leaves it out, also set
   `data.leave_out` to `[]`, which returns no other column.
-- **A flip probability protects more than an ε** if it reaches that ε in every cluster. For a real round, that is a
-  cluster of the minimum size. To replace one by the other anyway, also set the first to `none`.
+- **A repeat hides what its saved run had and did not publish**, even with a seed, and even if the program had left it
+  out. A learner may not know its peers' other columns. So if your table has all public columns of a real round, the
+  repeat leaves out all others. Otherwise, a column that the saved run never had is used.
+- **A flip probability protects more than an ε** if it reaches that ε in every cluster of the prepared round. Nobody
+  knows who will join a real round, so that is checked for the expected sizes and the 40 smallest allowed ones. To
+  replace one by the other anyway, also set the first to `none`.
 - **A smaller `--cluster-size` is raised** to the minimum size of a file. Groups are never merged, so those below a
   given minimum are refused.
 - **Private updates keep to what you gave for labels.** Without an ε of their own, they take a smaller
@@ -91,11 +96,11 @@ applies, and a warning says so. These are the directions:
   a report and the budget, except in `deploy`, whose peers enforce these limits. An `updates.sigma` that is too small
   for a given ε is raised.
 - **A round of labels publishes the features**, so it refuses keys of `[updates]`, unless they stand in a file that also
-  has `mechanism.target_epsilon` or a flip probability.
+  has a key of `[mechanism]`, `[clusters]` or `[learner]`. It then warns. A single cluster does not count as such a key.
 
 `load` cannot know whether a seed will follow, so it protects every table in this way. But it takes the later of two
 overrides, and lets a flip probability and an ε replace each other, with a warning. All other runs keep the order
-above, and warn of a column that is no longer hidden.
+above, and warn of a column that is no longer hidden. A seeded run saves its name, so that a private repeat hides it.
 """
 
 

@@ -107,7 +107,15 @@ class DataArguments:
 
 
 def without_left_out(features: Any, resolved: Resolved, *, label: str | None = None) -> Any:
-    """Returns a caller's rows without the columns of ``data.leave_out``.
+    """Returns a caller's rows without the columns of ``left_out_of``."""
+    left_out = set(left_out_of(features, resolved, label=label))
+    if not left_out:
+        return features
+    return features[[name for name in dict.fromkeys(features.columns) if str(name) not in left_out]]
+
+
+def left_out_of(features: Any, resolved: Resolved, *, label: str | None = None) -> tuple[str, ...]:
+    """Returns the columns of a caller's rows that ``data.leave_out`` names.
 
     A name that no column has can be a misspelt one, so it is an error if the rows are released.
     """
@@ -126,7 +134,7 @@ def without_left_out(features: Any, resolved: Resolved, *, label: str | None = N
             warn_caller([f"data.leave_out has no effect: {exc.message}"], UserWarning)
     if left_out and left_out.issuperset(map(str, names)):
         raise ConfigurationError("every column is left out; keep at least one", field="data.leave_out")
-    return features[[name for name in dict.fromkeys(names) if str(name) not in left_out]] if left_out else features
+    return tuple(name for name in map(str, names) if name in left_out)
 
 
 def data_arguments(X: Any, y: Any, data: Any, label: Any, *, usual: str | None = None) -> DataArguments:

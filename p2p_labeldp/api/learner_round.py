@@ -19,13 +19,13 @@ import numpy as np
 
 from p2p_labeldp.api import array_warnings, public_table
 from p2p_labeldp.api.arguments import check_keys, knows_keys
-from p2p_labeldp.api.chosen_data import without_left_out
+from p2p_labeldp.api.chosen_data import left_out_of, without_left_out
 from p2p_labeldp.api.common_arguments import changes_of
 from p2p_labeldp.api.optional.federated_model import FederatedModel
 from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, place_of, running, secret_in
 from p2p_labeldp.api.public_table import PublicTable
 from p2p_labeldp.api.simulation import Simulated, account_of
-from p2p_labeldp.config import sources
+from p2p_labeldp.config import protection, sources
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
@@ -34,7 +34,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Event
-from p2p_labeldp.experiment import default_count, mixed_columns, release_check, stronger_noise, training
+from p2p_labeldp.experiment import default_count, mixed_columns, release_check, training
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.real_round import deployed_learner, learner_start, public_round
 from p2p_labeldp.experiment.real_round.organiser import Organiser
@@ -198,7 +198,6 @@ async def open_round(
     changes = changes_of(settings, None, **noise, **sizes, adversary=adversary, model=model)
     with naming_arguments():
         resolved = resolve(_DATA, changes, ENTRY_POINTS["open_round()"])
-        resolved = await asyncio.to_thread(stronger_noise.applied, resolved, classes=len(label_space_of(classes)))
         check_keys(resolved, Use("learner", resolved.entry.pipeline or "labels", source="features"))
         source = _ArraySource(without_left_out(features, resolved), classes, resolved)
     if resumable and key is None:
@@ -239,6 +238,7 @@ async def open_round(
             if isinstance(prepared, PublicRun):
                 lead: _Lead = _lead_updates(prepared, setup, stopped, out=directory, classes=classes)
             else:
+                array_warnings.warn(map(for_python, protection.noise_warnings(resolved, prepared.config)), UserWarning)
                 if envelope is None:  # the settings of a round that has begun can no longer change
                     due = await asyncio.to_thread(release_check.check, prepared)
                     array_warnings.warn(map(for_python, due))
@@ -248,6 +248,7 @@ async def open_round(
                 if warning := deployed_learner.open_round_warning(prepared, keys):
                     array_warnings.warn([warning], UserWarning)
                 setup = replace(setup, watcher=organiser)
+                prepared = replace(prepared, removed_columns=left_out_of(features, resolved))
                 lead = _lead_labels(prepared, setup, stopped, out=directory, classes=classes)
         async with running(lead, stopped, resumable=resumable) as task:
             either: list[asyncio.Future[Any]] = [address, task]

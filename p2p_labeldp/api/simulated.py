@@ -13,6 +13,7 @@ from p2p_labeldp.api import array_warnings, class_values
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.fitted_classifier import ResultWithModel
 from p2p_labeldp.api.frames import Tabular, feature_matrix
+from p2p_labeldp.data import column_roles
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
@@ -205,7 +206,11 @@ class Simulated(Tabular, ResultWithModel):
         """Returns the answer of the command ``run``. It has no computer time, so that a seed always gives one text."""
         seconds = {step: time for step, time in self.result.seconds.items() if step != "total"}
         untimed = msgspec.structs.replace(self.result, seconds=seconds)
-        return result_table.sections(untimed, reader=for_python, remark=self._remark)
+        sections = result_table.sections(untimed, reader=for_python, remark=self._remark)
+        if self.result.columns is None:
+            return sections
+        line = column_roles.line(self.result.columns, "result.columns has all")
+        return [layout.TextSection("Table", [f"{line[0].upper()}{line[1:]}."]), *sections]
 
     def __repr__(self) -> str:
         return layout.as_text(self._sections(), width=80)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import reprlib
 from collections.abc import Mapping, Sequence
-from functools import partial
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal, TypeAlias, cast
 
@@ -18,7 +18,7 @@ from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import array_warnings, class_values, own_mechanism, python_defaults
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
 from p2p_labeldp.api.arguments import DefaultText, check_keys, own_errors, warn, warn_of_unused
-from p2p_labeldp.api.chosen_data import Frame, data_arguments
+from p2p_labeldp.api.chosen_data import Frame, data_arguments, left_out_of
 from p2p_labeldp.api.common_arguments import changes_of, engine_for, one_value
 from p2p_labeldp.api.groups import BESIDE_GROUPS, as_clusters, check_given_minimum, with_groups
 from p2p_labeldp.api.seeds import Seed, seed_of
@@ -31,7 +31,7 @@ from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.experiment import cluster_remarks, default_count, run_experiment, stronger_noise
+from p2p_labeldp.experiment import cluster_remarks, default_count, run_experiment
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
@@ -188,7 +188,6 @@ def simulate(
         warn_of_unused("without y, so predict returns texts; leave it out", labels=labels)
     kind = kind or kinds.named(resolved.config.mechanism.kind)
     engine = _engine_for(resolved, kind, engine)
-    resolved = stronger_noise.applied(resolved, engine=engine, table=table)
     check_keys(resolved, Use("run", engine=engine))
     config = resolved.config if table is not None else default_count.within_restored_minimum(resolved, note=warn)
     if groups is None and default_count.is_suggested(resolved, engine=engine, note=warn, kind=kind):
@@ -204,7 +203,10 @@ def simulate(
             if resolved.is_private and change.key == MINIMUM_SIZE and is_allowed(change.key, change.value):
                 check_given_minimum(np.bincount(clustered.clusters), change.value)
 
-    prepare = partial(experiment.prepare, config, seed=run_seed, table=table, clustered=clustered, kind=kind)
+    def prepare(*, engine: str) -> experiment.PreparedRun:
+        prepared = experiment.prepare(config, engine=engine, seed=run_seed, table=table, clustered=clustered, kind=kind)
+        return replace(prepared, removed_columns=() if X is None else left_out_of(X, resolved, label=source.label))
+
     run = run_experiment.prepare_and_run(prepare, resolved, engine=engine)
 
     label_space = (user_table or experiment.split_of(config, seed=run_seed)).label_space

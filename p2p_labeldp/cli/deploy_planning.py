@@ -7,7 +7,7 @@ from pathlib import Path
 
 from p2p_labeldp import experiment
 from p2p_labeldp.cli.optional import update_source
-from p2p_labeldp.cli.options.data_source import Subject, with_stronger_noise
+from p2p_labeldp.cli.options.data_source import Subject
 from p2p_labeldp.cli.options.shard_count import Platform, ShardCount
 from p2p_labeldp.cli.output import new_file, progress, table_notes
 from p2p_labeldp.cli.output.table_notes import note
@@ -52,12 +52,12 @@ def plan_round(options: DeployOptions, platform: Platform) -> Planned:
         source.check_keys(Use("deploy", "updates"))
         with renaming_field(fields):
             return _plan_updates(options, replace(source, options={**source.options, **fields}), shard_count)
-    source = with_stronger_noise(source)
     source.check_keys(Use("deploy"))
     config_checks.check_run_by_peers(source.config)  # before a table is read and clustered
     with renaming_field({**source.options, **fields}):
         config = _choose_contacts_and_clusters(source, platform, brief=not options.verbose)
         plan = _plan_labels(options, source, config, shard_count)
+    table_notes.say_columns(config, brief=not options.verbose)
     if plan.mixing:
         note(plan.mixing)
     _note_shards(shard_count, plan)
@@ -73,7 +73,7 @@ def _choose_contacts_and_clusters(source: Subject, platform: Platform, *, brief:
     else:  # on a random graph, thousands of peers would not find their clusters in time
         config = with_value(config, "topology.kind", "seeds")
     if source.has_table:
-        table_notes.read_aloud(config, say=True, brief=brief)
+        table_notes.read_aloud(config, say=True, brief=brief, is_release=True)
     resolved = source.resolved._replace(config=config)
     if default_count.is_suggested(resolved, engine=None, note=note, file_bytes=platform.file_bytes):
         config = default_count.with_suggested(config, engine=None, seed=None, file_bytes=platform.file_bytes)
@@ -96,6 +96,7 @@ def _plan_labels(options: DeployOptions, source: Subject, config: Config, shard_
             has_fixed_count=source.fixed and config.clusters == source.config.clusters,
             shards_return=shard_count.platform.shards_return,
             count_is_given="clusters.count" in source.resolved.given,
+            resolved=source.resolved,
         )
 
 
@@ -146,7 +147,7 @@ def note_files(out: str, planned: Planned, held_out: dict[str, str]) -> str | No
     if config.data.csv is None:  # the labels of bundled data are public
         return file
     share = f"{config.data.test_share:.0%}"
-    purpose = f"in {file} with their true labels, which are not protected, so that `predict` can test the model"
+    purpose = f"in {file} with all columns and their true labels, unprotected, so that `predict` can test the model"
     if config.data.peers is None:
         note(f"{share} of the rows get no peer. They are {purpose}; --set data.test_share=0 deploys all")
     else:

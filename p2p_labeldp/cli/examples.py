@@ -5,12 +5,19 @@ from pathlib import Path
 
 import typer
 
-from p2p_labeldp import config, experiment
+from p2p_labeldp import experiment
 from p2p_labeldp.cli.options import data_source, misplaced
-from p2p_labeldp.cli.output import new_file
+from p2p_labeldp.cli.output import new_file, table_notes
 from p2p_labeldp.cli.usage.examples import ExamplesOptions
+from p2p_labeldp.config import protection, sources
+from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.entry_points import ENTRY_POINTS
+from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.data.datasets.split import Split
 from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
+from p2p_labeldp.reports.terminal import layout
+
+_ENTRY = ENTRY_POINTS["run"]  # the files are for a private release
 
 
 def main(options: ExamplesOptions) -> None:
@@ -32,9 +39,16 @@ def main(options: ExamplesOptions) -> None:
 
 def _read_rows(options: ExamplesOptions) -> Split:
     table = options.table
-    data = {"name": options.name or data_source.DEFAULT} if table is None else {"csv": table, "label": options.label}
+    data = {"name": options.name or data_source.DEFAULT} if table is None else {"csv": table}
     fields = {**data_source.OF_A_TABLE, "data.name": "NAME", "data.peers": options.number_option}
     if options.csv is None:
         fields["data.csv"] = "TABLE"
     with misplaced.without_reading_options(), renaming_field(fields):
-        return experiment.split_of(config.from_mapping({"data": {**data, "peers": options.number}}), seed=None)
+        labels = [*(options.earlier or {}).get("--label", ()), options.label]
+        source = sources.of_values({"data": {**data, "peers": options.number}})
+        resolved = resolve(source, [Change("data.label", label, "--label") for label in labels], _ENTRY)
+        split = experiment.split_of(resolved.config, seed=None)
+    for warning in protection.warnings(resolved):
+        layout.say(f"warning: {warning}")
+    table_notes.say_columns(resolved.config, brief=True)
+    return split

@@ -20,10 +20,11 @@ from p2p_labeldp.cli.optional import update_learner
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options.round_source import CommandSource, Plan
 from p2p_labeldp.config import Config, canonical_json
+from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
-from p2p_labeldp.experiment import preparation
+from p2p_labeldp.experiment import preparation, stronger_noise
 from p2p_labeldp.experiment.real_round import learner_start, public_round, tolerated_colluders
 from p2p_labeldp.network.collector_host import Farewell, LearnerSetup
 from p2p_labeldp.optional.updates.protocol.manifest import open_federation
@@ -76,7 +77,7 @@ def end_if_over(
             if not isinstance(planned, PublicRun):
                 signed = manifests.open_manifest(manifest, keys=setup.keys, learner=setup.keys.peer_id).manifest
                 planned = learner_start.with_signed_clusters(source, planned, signed)
-            asked, reading, differing = _asked_for(planned, manifest, setup.keys)
+            asked, reading, differing = _asked_for(planned, source.resolved, manifest, setup.keys)
         except (OSError, ValueError, ProtocolError):  # it is not this learner's result, so ``--out`` will be refused
             return
     if _label_in(out) not in (None, reading.label):
@@ -97,7 +98,7 @@ def end_if_over(
         raise ending if exit_status else typer.Exit() from None
 
 
-def _asked_for(chosen: Plan, signed: bytes, keys: Keys) -> tuple[Config, TableReading, list[str]]:
+def _asked_for(chosen: Plan, resolved: Resolved, signed: bytes, keys: Keys) -> tuple[Config, TableReading, list[str]]:
     """Returns the configuration that the command would save, its column encoders, and conflicts with a manifest."""
     if isinstance(chosen, PublicRun):
         run = open_federation(signed, keys=keys, learner=keys.peer_id).manifest
@@ -106,6 +107,7 @@ def _asked_for(chosen: Plan, signed: bytes, keys: Keys) -> tuple[Config, TableRe
         return chosen.config, reading, differing
     manifest = manifests.open_manifest(signed, keys=keys, learner=keys.peer_id).manifest
     prepared = public_round.prepare_deployed(chosen, signed=learner_start.clustering_of(manifest))
+    prepared = stronger_noise.applied(prepared, resolved)
     prepared = tolerated_colluders.adopt_signed_threshold(prepared, manifest)
     parameters = prepared.deployed_parameters
     differing = [name for name in ("classes", "clustering") if getattr(manifest, name) != getattr(parameters, name)]

@@ -155,6 +155,7 @@ def _prepare_or_resume(options: LearnerOptions, learner: _Learner[_LabelPlan]) -
     """Step 2: returns the round, and warnings about its settings. A round that is signed already stays as it is."""
     signed = signed_manifest(learner.setup)  # from the state file, or from --manifest
     prepared = learner_start.plan_or_resume(options.source, learner.plan, signed, options.serving.say)
+    options.source.announce(prepared, options.serving.say)
     if signed is not None:
         return prepared, []
     if mixing := mixed_columns.of_round(prepared):  # a table without labels got this note when it was read

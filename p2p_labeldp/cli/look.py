@@ -29,6 +29,8 @@ _OF_FINDING = ("kind", "text", "column", "answer", "open", "reads_labels")  # it
 
 def main(options: LookOptions) -> None:
     """Reads the table, and prints its columns, its problems and the command with which to continue."""
+    if options.table.earlier_labels:
+        layout.say(f"warning: --label: a round has one label, so only {options.table.label!r} is used; give it once")
     if options.public_table is not None:
         _compare_with_public_table(options, options.public_table)
         return
@@ -46,6 +48,10 @@ def _examine(options: LookOptions) -> tuple[Look, str | None]:
     label = found.label
     if label is None:
         return found, None
+    other_labels = [name for name in map(found.rows.find, options.table.earlier_labels) if name and name != label]
+    if other_labels:  # as in a run
+        choices = dataclasses.replace(choices, leave_out=(*other_labels, *choices.leave_out))
+        found = found.again(choices)
     found, answered = ready_command.previewed(found, choices)
     if answered is None:
         return found, None

@@ -13,6 +13,7 @@ parameter would be ignored.
 - ``resolved``, ``origins``, ``lost_values``: its result, with the origin of every value, and those that were replaced
 - ``protection``: restores a replaced value that protects more, by the table in ``directions``
 - ``hidden_columns``, ``pipelines``: the same for columns, and for the settings of the other pipeline
+- ``table_preview``: finds out which of the hidden columns a table has
 - ``reading``: ``load`` and the hash; ``text_files`` reads what users have written, and ``spellings`` single values
 - ``saved_runs``, ``repeats``: the files of a saved run, and what its repeat takes over
 - ``saved_sweeps``: the files of a sweep, by which other commands recognise its directory

@@ -68,6 +68,8 @@ def _lost(earlier: Change, later: Change) -> LostValue:
 
 def _refuse_unless_released(earlier: Change, later: Change, entry: EntryPoint) -> None:
     """Refuses two values for one setting, unless the entry point lets the later one win."""
+    if entry.is_command and earlier.name == later.name:  # an option that is typed twice is like two items of --set
+        return
     names = [one.name for one in (earlier, later) if one.name]
     if len(names) < 2 and set(names) <= {*entry.weaker, *entry.stronger}:
         return

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
 from p2p_labeldp.common_settings import SETTINGS
-from p2p_labeldp.config import hints, protection, resolver, unused_keys
+from p2p_labeldp.config import hidden_columns, hints, protection, resolver, unused_keys
 from p2p_labeldp.config.changes import Change
 from p2p_labeldp.config.origins import KEYS
 from p2p_labeldp.config.resolved import Resolved
@@ -106,8 +106,18 @@ class Grid(NamedTuple):
             if not any(SCOPES[key].includes(self.at(point).config, use) for point in self.points()):
                 raise unused_keys.error_for(key, self.first.config, use)
         counts = Counter(warning for point in self.points() for warning in protection.check(self.at(point), use))
+        counts.update(self._about_hidden_columns())
         points = math.prod(map(len, self.varied.values()))
         warnings = [text if count >= points else "at some points, " + text for text, count in counts.items()]
         if self.first.config.output.reports:
             warnings.append("output.reports has no effect, because " + _NOT_VARIED["output.reports"])
         return warnings
+
+    def _about_hidden_columns(self) -> Iterator[str]:
+        """Yields the warnings of each point. They can need its table, so points with the same data share them."""
+        by_data = {}
+        for resolved in map(self.at, self.points()):
+            data = resolved.config.data
+            if data not in by_data:
+                by_data[data] = hidden_columns.applied(resolved).warnings
+            yield from by_data[data]

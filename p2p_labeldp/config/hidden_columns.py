@@ -1,58 +1,96 @@
-"""Keeps a column hidden that the user has hidden by any route, as a left-out column or as a label.
+"""Keeps a column hidden that was hidden by any route, until the user types it for ``data.keep``.
 
-The features of a round are public. So a label that another one replaces would be published with its true values, and so
-would the columns of a list that ``--set data.leave_out`` replaces. In a private release they stay hidden instead, until
-the user types them for ``data.keep``. Any other run does what it was told, with a warning.
+The features of a round are public, so a column that the settings no longer name would be published with its true
+values. Two rules prevent that:
+
+- A private release leaves out whatever the user has left out or given as a label, in the source or in the call.
+- A repeat leaves out whatever its saved run had and did not publish, also with a seed. It takes that from the saved
+  columns, because the settings lack the columns that the program left out, and those of a real round lack all.
+
+Any other run is a trial. It does what it was told, and warns that a private run would have fewer features.
 """
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from p2p_labeldp.config.changes import Change
 from p2p_labeldp.config.column_lists import KEEP, LABEL, LEAVE_OUT, as_list
-from p2p_labeldp.config.data import Data
 from p2p_labeldp.config.origins import GIVEN, Origin, with_value
 from p2p_labeldp.config.resolved import Resolved
-from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.user_io import user_paths
 from p2p_labeldp.user_io.remedies import Wording
 
 if TYPE_CHECKING:
-    from p2p_labeldp.data.user_tables.rows import Rows
+    from p2p_labeldp.config.table_preview import TablePreview
+
+_MOST_NAMED = 5  # columns in one note
 
 
 class _Hidden(NamedTuple):
-    """A ``name`` that the user gave for the ``key`` of the label or of the left-out columns."""
+    """The ``name`` of a hidden column or a pattern, and the ``reason`` that a message gives."""
 
     name: str
-    key: str
+    reason: str
     origin: Origin
+    holds_with_seed: bool = False
 
 
-def restored(resolved: Resolved) -> Resolved:
-    """Returns the settings of a private release, in which every column is left out that was hidden by some route."""
-    returning = _in_table(_returning(resolved), resolved)
-    if not returning:
+def applied(resolved: Resolved) -> Resolved:
+    """Returns the settings with the hidden columns left out, or with a warning of each that a trial uses."""
+    if not resolved.has_own_rows:
         return resolved
-    names = [column.name for column in returning]
+    resolved = _with_kept_columns(resolved)
+    returning = _returning(resolved)
+    while left_out := [column for column in returning if _stays_hidden(column, resolved)]:
+        resolved = _without(left_out, resolved)
+        returning = _returning(resolved)  # without these columns, the program can judge others differently
+    of_trial = [_warning(names, reason) for reason, names in _by_reason(returning).items()]
+    trial_only = tuple(column.name for column in returning)
+    return resolved._replace(trial_only=trial_only, warnings=(*resolved.warnings, *of_trial))
+
+
+def _stays_hidden(column: _Hidden, resolved: Resolved) -> bool:
+    can_publish = resolved.entry.releases or resolved.entry.prepares_release
+    return resolved.is_private or (can_publish and column.holds_with_seed)
+
+
+def _with_kept_columns(resolved: Resolved) -> Resolved:
+    """Lets ``--keep`` bring back a column that a saved run has left out by a pattern, or in another spelling."""
+    data = resolved.config.data
+    kept = [name for change in resolved.as_typed if change.name == "--keep" for name in _names_in(change.value)]
+    typed = _typed(resolved, LEAVE_OUT)
+    inherited = [name for name in data.leave_out if name not in typed]
+    table = _preview(resolved) if kept and inherited and resolved.source.saved is not None else None
+    if table is None:
+        return resolved
+    columns = table.columns_among(kept)
+    left_out: list[str] = []
+    for name in data.leave_out:
+        meant = table.columns_named([name]) if name in inherited else set()
+        left_out += sorted(meant - columns) if meant & columns else [name]
+    return resolved._replace(config=with_value(resolved.config, LEAVE_OUT, tuple(left_out)))
+
+
+def _preview(resolved: Resolved) -> TablePreview | None:
+    from p2p_labeldp.config import table_preview  # only now, because it is slow to import
+
+    return table_preview.of(resolved.config.data)
+
+
+def _without(columns: Sequence[_Hidden], resolved: Resolved) -> Resolved:
+    names = [column.name for column in columns]
     config = with_value(resolved.config, LEAVE_OUT, (*names, *resolved.config.data.leave_out))
-    origin = Origin.TYPED if LEAVE_OUT in resolved.typed else returning[0].origin
+    origin = Origin.TYPED if LEAVE_OUT in resolved.typed else columns[0].origin
     origins = {**resolved.origins, LEAVE_OUT: origin}
-    notes = [_note(column, resolved) for column in returning]
+    notes = [_note(names, reason) for reason, names in _by_reason(columns).items()]
     return resolved._replace(config=config, origins=origins, notes=(*resolved.notes, *notes))
 
 
 def warnings(resolved: Resolved) -> Iterator[str]:
-    """Yields a warning for each column that is no longer hidden, and for each typed value that brings none back."""
+    """Yields a warning for each typed value that was to bring a column back, but does not."""
     if not resolved.has_own_rows:
         return
-    if not resolved.is_private:
-        for column in _returning(resolved):
-            reason = _reason(column, resolved)
-            yield f"{column.name!r} is no longer hidden, although {reason}; add it to {LEAVE_OUT} to keep it out"
     left_out = resolved.config.data.leave_out
     for name in _typed(resolved, KEEP):
         if name in left_out:
@@ -62,28 +100,76 @@ def warnings(resolved: Resolved) -> Iterator[str]:
 
 
 def _returning(resolved: Resolved) -> list[_Hidden]:
-    """Returns the hidden columns that the merged settings no longer name, without those that the user brings back."""
-    named = _named(resolved)
-    by_name = {column.name: column for column in _hidden(resolved) if column.name not in named}
-    return list(by_name.values())
-
-
-def _named(resolved: Resolved) -> list[str]:
-    """Returns the names whose use is settled: the label, the left-out columns, and those that are brought back."""
+    """Returns the hidden columns that would be features. A table can lack one, and two spellings can mean the same."""
     data = resolved.config.data
-    return [*as_list(data.label), *data.leave_out, *_typed(resolved, KEEP)]
+    named = {*as_list(data.label), *data.leave_out, *_typed(resolved, KEEP)}
+    by_user = [column for column in _hidden_by_user(resolved) if column.name not in named]
+    compares_saved_run = _can_publish_more(resolved, named)
+    if not by_user and not compares_saved_run:
+        return []
+    table = _preview(resolved)
+    if table is None:
+        return list({column.name: column for column in by_user}.values())
+    settled = table.columns_named(named)
+    of_saved_run = _unpublished(resolved, table, settled) if compares_saved_run else []
+    returning = []
+    # If a column is hidden for two reasons, one that holds with a seed must count.
+    for column in sorted([*by_user, *of_saved_run], key=lambda column: not column.holds_with_seed):
+        if meant := table.columns_named([column.name]) - settled:
+            returning.append(column)
+            settled |= meant
+    return returning
 
 
-def _hidden(resolved: Resolved) -> Iterator[_Hidden]:
+def _hidden_by_user(resolved: Resolved) -> Iterator[_Hidden]:
     """Yields the names that the user has given as a label or left out, in the source or in the call."""
-    can_publish = resolved.entry.releases or resolved.entry.prepares_release
-    has_label_column = resolved.config.data.csv is not None
-    keys = (LABEL, LEAVE_OUT) if can_publish and has_label_column else (LEAVE_OUT,)
-    for key in keys:
-        origin = resolved.source.origins.get(key, Origin.DEFAULT)
-        if origin in GIVEN:
-            yield from (_Hidden(name, key, origin) for name in _names_in(resolved.source.get(key)))
-        yield from (_Hidden(name, key, Origin.TYPED) for name in _typed(resolved, key))
+    source = resolved.source
+    saved = source.saved
+    reasons = {LEAVE_OUT: (f"{source.described} leaves it out", "you have left it out")}
+    if resolved.config.data.csv is not None:  # other data have no column for their label
+        reasons = {LABEL: (f"it is the label of {source.described}", "you gave it as a label too"), **reasons}
+    for key, (of_source, _) in reasons.items():
+        origin = source.origins.get(key, Origin.DEFAULT)
+        for name in _names_in(source.get(key)) if origin in GIVEN else ():
+            yield _Hidden(name, of_source, origin, holds_with_seed=saved is not None)
+    for key, (_, of_call) in reasons.items():
+        for name in _typed(resolved, key):
+            yield _Hidden(name, of_call, Origin.TYPED)
+    for name in saved.columns.trial_only if saved and saved.columns else ():
+        yield _Hidden(name, "you had hidden it before the saved trial", Origin.SAVED_RUN)
+
+
+def _can_publish_more(resolved: Resolved, named: set[str]) -> bool:
+    """Returns whether this repeats a run that can have had unpublished columns besides the ``named`` ones."""
+    saved = resolved.source.saved
+    if saved is None or saved.columns is None or resolved.config.data.csv is None:
+        return False
+    if _protects_features(resolved) and not resolved.changes_data:  # it publishes none, and must keep its settings
+        return False
+    return saved.had_real_peers or not named.issuperset([saved.columns.label, *saved.columns.left_out])
+
+
+def _unpublished(resolved: Resolved, table: TablePreview, settled: set[str]) -> list[_Hidden]:
+    """Returns the table's columns that the saved run did not publish, and that nothing else keeps out."""
+    saved = resolved.source.saved
+    assert saved is not None
+    assert saved.columns is not None
+    public = table.columns_among(saved.columns.public)
+    had = table.columns_among([saved.columns.label, *saved.columns.left_out])
+    if saved.had_real_peers and len(public) == len(saved.columns.public):
+        had = set(table.names)  # this is the peers' table, of which a learner need not know more than the public part
+    unpublished = had - public - settled
+    if unpublished and not _protects_features(resolved):  # no protected cell may decide which columns are used
+        unpublished -= table.left_out_anyway()  # so that an exact repeat has the same settings
+    reason = "the saved run did not publish it"
+    return [
+        _Hidden(name, reason, Origin.SAVED_RUN, holds_with_seed=True) for name in table.names if name in unpublished
+    ]
+
+
+def _protects_features(resolved: Resolved) -> bool:
+    saved = resolved.source.saved
+    return resolved.entry.pipeline == "updates" or (saved is not None and saved.is_of_updates)
 
 
 def _typed(resolved: Resolved, key: str) -> list[str]:
@@ -106,51 +192,28 @@ def _emptying_in_vain(resolved: Resolved) -> Iterator[Change]:
             yield change
 
 
-def _in_table(columns: list[_Hidden], resolved: Resolved) -> list[_Hidden]:
-    """Returns those that would be features. Another table can lack a column, and two spellings can mean the same."""
-    rows = _rows(resolved.config.data) if columns else None
-    if rows is None:
-        return columns
-    settled = _columns(_named(resolved), rows)
-    return [column for column in columns if _columns([column.name], rows) - settled]
+def _by_reason(columns: Sequence[_Hidden]) -> dict[str, list[str]]:
+    names: dict[str, list[str]] = {}
+    for column in columns:
+        names.setdefault(column.reason, []).append(column.name)
+    return names
 
 
-def _rows(data: Data) -> Rows | None:
-    """Reads the table for the names of its columns. Returns None if that fails, or would use up a pipe."""
-    from p2p_labeldp.data.user_tables import Choices, read  # only now, because it is slow to import
-
-    try:
-        if data.csv is None or not os.path.isfile(user_paths.resolved(data.csv, field="data.csv")):
-            return None
-        choices = Choices(classes=data.classes, separator=data.separator, encoding=data.encoding, sheet=data.sheet)
-        return read(data.csv, choices=choices, label=data.label)
-    except ConfigurationError:  # the round reads it again, and says what is wrong
-        return None
+def _note(names: Sequence[str], reason: str) -> str:
+    remedy = Wording(f"{_keep_option(names[0])} makes it public", python=f"to make it public, name it in {KEEP}")
+    return f"{names[0]!r} is left out, because {reason}; " + remedy + _likewise(names[1:])
 
 
-def _columns(names: Sequence[str], rows: Rows) -> set[str]:
-    """Returns the columns of the table that these names mean. A name for rows, which is no column, stays as it is."""
-    from p2p_labeldp.data.user_tables.choices import columns_named
-
-    columns: set[str] = set()
-    for name in names:
-        try:
-            columns |= columns_named([name], rows, LEAVE_OUT) or {name}
-        except ConfigurationError:
-            continue
-    return columns
+def _warning(names: Sequence[str], reason: str) -> str:
+    problem = f"{names[0]!r} is no longer hidden, although {reason}"
+    return f"{problem}; add it to {LEAVE_OUT} to keep it out, as a private run does{_likewise(names[1:])}"
 
 
-def _note(column: _Hidden, resolved: Resolved) -> str:
-    remedy = Wording(f"{_keep_option(column.name)} makes it public", python=f"to make it public, name it in {KEEP}")
-    return f"{column.name!r} is left out, because {_reason(column, resolved)}; " + remedy
-
-
-def _reason(column: _Hidden, resolved: Resolved) -> str:
-    source = resolved.source.described
-    if column.key == LABEL:
-        return "you gave it as a label too" if column.origin is Origin.TYPED else f"it is the label of {source}"
-    return "you have left it out" if column.origin is Origin.TYPED else f"{source} leaves it out"
+def _likewise(names: Sequence[str]) -> str:
+    if not names:
+        return ""
+    more = f" and {len(names) - _MOST_NAMED:,} more" if names[_MOST_NAMED:] else ""
+    return f". The same holds for {', '.join(map(repr, names[:_MOST_NAMED]))}{more}"
 
 
 def _way_back(name: str, resolved: Resolved) -> str:

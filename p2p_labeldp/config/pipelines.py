@@ -7,10 +7,10 @@ give most of what is asked for labels, because they protect the label too. So th
 
 from collections.abc import Iterable
 
-from p2p_labeldp.common_settings import EPSILON, FLIP
+from p2p_labeldp.common_settings import CLUSTERS, EPSILON, FLIP
 from p2p_labeldp.config import directions
 from p2p_labeldp.config.changes import Change
-from p2p_labeldp.config.origins import value_of, with_value
+from p2p_labeldp.config.origins import flat, value_of, with_value
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.sources import Source
@@ -25,6 +25,7 @@ LIMITS = ("policy.epsilon", "policy.local_epsilon")
 """The limits of a peer in private updates. Where no peer gets them, ``optional.updates.given_limits`` applies them."""
 
 _COUNTERPARTS = {EPSILON.key: CENTRAL_EPSILON, "mechanism.delta": "updates.delta"}
+_OF_LABELS = ("mechanism.", "clusters.", "learner.")
 _NO_UPDATES = (
     "only `federate` uses the settings of private updates; this is a round of labels, whose reports and saved files"
     " contain the features"
@@ -88,9 +89,9 @@ def check_labels(resolved: Resolved) -> list[str]:
 
 
 def _serves_both(resolved: Resolved) -> bool:
-    """Returns whether the settings of private updates come with the noise of labels, so that the command chooses.
+    """Returns whether the settings of private updates come with those of labels, so that the command chooses.
 
-    That noise must be in the source, because a typed epsilon means something in both pipelines.
+    These must be in the source, because a typed epsilon means something in both pipelines.
     """
     source = resolved.source
     if _has_typed_updates(resolved):
@@ -98,11 +99,12 @@ def _serves_both(resolved: Resolved) -> bool:
     if source.saved is not None:
         return source.saved.result is not None  # only that shows that it was a round of labels
     if source.values:
-        return source.get(EPSILON.key) is not None or source.get(FLIP.key) is not None
-    # A bare ``Config`` cannot show a target epsilon that equals the default, so any setting of labels must do.
-    if resolved.config.clusters.count == 1:  # private updates on a table have that
-        return False
-    return any(key.startswith(("mechanism.", "clusters.", "learner.")) for key in resolved.given)
+        values = dict(flat(source.values))
+        if values.get(CLUSTERS.key) == 1:  # private updates on a table have that
+            del values[CLUSTERS.key]
+        return any(key.startswith(_OF_LABELS) for key in values)
+    # A bare ``Config`` cannot show a target epsilon that equals the default, so it counts only with several clusters.
+    return resolved.config.clusters.count != 1 and any(key.startswith(_OF_LABELS) for key in resolved.given)
 
 
 def _has_typed_updates(resolved: Resolved) -> bool:

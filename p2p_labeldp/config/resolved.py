@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from p2p_labeldp.config import sources
-from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.changes import EXCLUSIVE, Change
 from p2p_labeldp.config.data import ROWS_IN_PYTHON
 from p2p_labeldp.config.entry_points import ENTRY_POINTS, EntryPoint
 from p2p_labeldp.config.origins import GIVEN, KEYS, Origin, flat, value_of, with_value
@@ -49,9 +49,11 @@ class Resolved(NamedTuple):
         changes: What the user has typed, in the order in which it was applied, and with lists joined.
         as_typed: The same before that, from which the settings can be merged again.
         lost: The values that others have replaced.
-        warnings: One sentence for each value that applies although another would have replaced it.
+        warnings: One sentence for each value that applies although another would have replaced it, and the warnings
+            of ``trial_only``.
         restored: The keys of those values.
-        notes: One sentence for each column that stays hidden for that reason.
+        notes: Sentences on the columns that stay hidden for that reason.
+        trial_only: The hidden columns that are features, because this is no private release.
         carried: The keys of the other pipeline whose protection this one gives too.
         seed: Seed of all random choices. None takes them from the operating system.
         has_saved_seed: Whether a user's table has this seed only because a saved run had it.
@@ -67,6 +69,7 @@ class Resolved(NamedTuple):
     warnings: tuple[str, ...] = ()
     restored: frozenset[str] = frozenset()
     notes: tuple[str, ...] = ()
+    trial_only: tuple[str, ...] = ()
     carried: frozenset[str] = frozenset()
     seed: int | None = None
     has_saved_seed: bool = False
@@ -124,6 +127,12 @@ class Resolved(NamedTuple):
         return self._replace(config=with_value(self.config, key, value), origins={**self.origins, key: Origin.CHOSEN})
 
     def origins_json(self, final: Config) -> str:
-        """Returns a run's ``origins.json``. The program has chosen whatever differs in its ``final`` configuration."""
-        chosen = {key: Origin.CHOSEN for key in KEYS if value_of(final, key) != value_of(self.config, key)}
-        return json.dumps({**self.origins, **chosen}, indent=2) + "\n"
+        """Returns a run's ``origins.json``.
+
+        What differs in its ``final`` configuration is a lost value that applies after all, or the program's choice.
+        """
+        changed = {key: Origin.CHOSEN for key in KEYS if value_of(final, key) != value_of(self.config, key)}
+        for lost in self.lost:
+            if lost.key in changed and lost.key in EXCLUSIVE and lost.value == value_of(final, lost.key):
+                changed |= {lost.key: lost.origin, EXCLUSIVE[lost.key]: Origin.DEFAULT}
+        return json.dumps({**self.origins, **changed}, indent=2) + "\n"

@@ -22,6 +22,7 @@ from p2p_labeldp.config import pixels, tolerated_loss
 from p2p_labeldp.config.fields import dotted
 from p2p_labeldp.config.origins import GIVEN, Origin, flat
 from p2p_labeldp.config.sections import Clusters, Config, Data
+from p2p_labeldp.data.column_roles import ColumnRoles
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io import user_paths
 
@@ -53,6 +54,7 @@ class SavedResult(msgspec.Struct):
     clusters: list[_Cluster] = []
     accuracy: _Accuracy | float | None = None
     versions: dict[str, str] = {}
+    columns: ColumnRoles | None = None
 
     @property
     def private_accuracy(self) -> float | None:
@@ -78,6 +80,7 @@ class SavedSettings:
         engine: None if it is unknown, or if the peers were real.
         origins: None like ``result``, and for a run of version 0.10.0 or earlier.
         had_real_peers: Whether a learner saved it, and not a simulation.
+        columns: What the run did with the columns of its table, even if its configuration has been edited since.
     """
 
     file: Path
@@ -86,6 +89,7 @@ class SavedSettings:
     engine: str | None = None
     origins: Mapping[str, Origin] | None = None
     had_real_peers: bool = False
+    columns: ColumnRoles | None = None
 
     @property
     def name(self) -> str:
@@ -138,6 +142,7 @@ def parse(text: str, file: Path) -> SavedSettings:
         raise other_file(file) or ConfigurationError(problem, field="configuration")
 
     result = _decoded(file.with_name("result.json"), SavedResult)
+    columns = None if result is None else result.columns or _columns_of_model(file)
     if result is not None and result.config_hash != _hash(tree):  # edited, so its seed may be that of another run
         result = None
     engine = None if result is None else _engine(file)
@@ -156,8 +161,16 @@ def parse(text: str, file: Path) -> SavedSettings:
         keep_second_header(values, result.versions)
     engine = None if is_real else engine
     return SavedSettings(
-        file=file, values=values, result=result, engine=engine, origins=origins, had_real_peers=is_real
+        file=file, values=values, result=result, engine=engine, origins=origins, had_real_peers=is_real, columns=columns
     )
+
+
+def _columns_of_model(file: Path) -> ColumnRoles | None:
+    """Reads the columns of a run whose result lacks them, as those of private updates and of earlier versions do."""
+    from p2p_labeldp.data.user_tables import TableReading  # imports NumPy
+
+    reading = _decoded(file.with_name("columns.json"), TableReading)
+    return None if reading is None else ColumnRoles.of(reading)
 
 
 def other_file(file: Path) -> ConfigurationError | None:

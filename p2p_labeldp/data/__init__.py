@@ -1,6 +1,7 @@
 """Classes and examples, data sets, users' tables, clustering, and the initial peer graph.
 
 - ``datasets/``: the built-in data sets; ``user_tables/``: reading a user's own table
+- ``column_roles``: which columns of such a table become public, and the line that says so
 - ``labels``: the list of classes, and one peer's example; ``class_lists`` has the list as a command takes it
 - ``clustering``: the public rule that gives each peer its cluster; ``feature_scaling`` chooses its mean and scale
 - ``kmeans_clusters``: a given number of clusters; ``given_clusters`` expresses those of a user in the same form

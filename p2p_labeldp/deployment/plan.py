@@ -14,9 +14,10 @@ from collections.abc import Sequence
 import numpy as np
 from msgspec.structs import replace
 
-from p2p_labeldp.config import Config, unused_keys
+from p2p_labeldp.config import Config, protection, unused_keys
 from p2p_labeldp.config.changes import parsed
 from p2p_labeldp.config.origins import with_value
+from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
@@ -42,6 +43,7 @@ from p2p_labeldp.experiment import (
     planned_margin,
     prepare,
     release_check,
+    stronger_noise,
     suggested_clusters,
 )
 from p2p_labeldp.experiment.real_round import public_round, tolerated_colluders
@@ -62,6 +64,7 @@ def make(
     has_fixed_count: bool = True,
     shards_return: bool = False,
     count_is_given: bool = False,
+    resolved: Resolved | None = None,
 ) -> Plan:
     """Creates all keys and assigns the peers to containers.
 
@@ -79,10 +82,12 @@ def make(
         has_fixed_count: False if the number of clusters in ``chosen`` was suggested.
         shards_return: Whether the platform brings back a shard that is missing, so that waiting for it pays.
         count_is_given: Whether the user gave the number of clusters, which a bundled configuration also has.
+        resolved: The settings with the values that others have replaced, of which one can protect more.
 
     Raises:
         ConfigurationError: The deployment is impossible.
     """
+    resolved = resolved or Resolved.guessed(chosen)
     prepared = _prepare_round(chosen, peers, examples)
     examples = _shuffle_examples(prepared, examples)
     clusters = _assign_clusters(prepared, examples)
@@ -93,6 +98,7 @@ def make(
         hosts = hosts(_bytes_of_a_member(prepared, examples), losses.shards_needed())
     if not any(parsed(setting).key.endswith(".minimum_size") for setting in settings):
         prepared = peer_limits.with_raised_minimum(prepared, shards=len(hosts))
+    prepared = stronger_noise.applied(prepared, resolved)
     limits = peer_limits.of_round(prepared, sizes, colluders)
     learner_key = secure().to_hex()
     address = Address(id_of(learner_key), learner, LEARNER_PORT)
@@ -102,7 +108,7 @@ def make(
     fixed_settings = (*times, *_trust_settings(colluders, enrolled_by))
     # Another processor could find other clusters of a given size, so the learner gets these ones.
     in_image = chosen.data.name in SOURCES and chosen.topology.path is None and chosen.clusters.size is None
-    warnings = _warnings(prepared, sizes, colluders)
+    warnings = _warnings(prepared, resolved, sizes, colluders)
     margin = planned_margin.announcement(prepared)
     smallest = int(prepared.sizes.min())
     return Plan(
@@ -239,8 +245,9 @@ def _trust_settings(colluders: int, enrolment_key: bytes) -> list[str]:
     return [*tolerated, f'policy.enrolment_key="{enrolment_key.hex()}"']  # without quotes, an id could be a number
 
 
-def _warnings(prepared: PreparedRun, sizes: Sequence[int], colluders: int) -> tuple[str, ...]:
-    warnings = [*peer_limits.refusal_warnings(prepared, sizes, colluders), *release_check.check(prepared)]
+def _warnings(prepared: PreparedRun, resolved: Resolved, sizes: Sequence[int], colluders: int) -> tuple[str, ...]:
+    about_noise = protection.noise_warnings(resolved, prepared.config)
+    warnings = [*about_noise, *peer_limits.refusal_warnings(prepared, sizes, colluders), *release_check.check(prepared)]
     return tuple(map(str, warnings))
 
 

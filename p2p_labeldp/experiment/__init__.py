@@ -20,7 +20,7 @@ Before a round:
 
 - ``preparation``: turns a configuration into all that an engine needs; ``config_checks`` refuses impossible settings
 - ``configured_data``: reads and caches the table or data set of a configuration, and holds out rows
-- ``stronger_noise``: decides between a flip probability and an epsilon, if the user gave both
+- ``stronger_noise``: lets the prepared round decide between a given flip probability and a given epsilon
 - ``release_check``: the check before any label is released; ``repeat_check`` compares a repeat with its saved run
 - ``early_warnings``: the warnings of a result that are known before its round
 - ``mixed_columns``: names the columns whose effect the model will understate

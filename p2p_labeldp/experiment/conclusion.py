@@ -11,6 +11,7 @@ from typing import Any, NamedTuple, TypedDict
 import msgspec
 
 from p2p_labeldp.config import Config, config_hash
+from p2p_labeldp.data.column_roles import ColumnRoles
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.events import Accepted
@@ -52,6 +53,7 @@ class Origin(TypedDict):
     turnout: Turnout | None
     open_to_all: bool | None
     question: str
+    columns: ColumnRoles | None
 
 
 def conclude(

@@ -9,15 +9,15 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import fields
 from functools import lru_cache, partial
 
 import msgspec
 
 from p2p_labeldp.config import Config, Data
+from p2p_labeldp.config.table_preview import choices_of as choices_of
 from p2p_labeldp.data import datasets, row_order, user_tables
 from p2p_labeldp.data.datasets import Split
-from p2p_labeldp.data.user_tables import Choices, UserTable
+from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
 from p2p_labeldp.experiment import shared_work
 from p2p_labeldp.user_io import user_paths
@@ -37,11 +37,6 @@ def own_table(config: Config) -> UserTable | None:
     except (OSError, ValueError):  # ``_read_table_cached`` then reports the error
         version = 0, 0
     return _read_table_cached(msgspec.structs.replace(data, test_share=0.5, peers=None), version, EARLIER_RULES.get())
-
-
-def choices_of(data: Data) -> Choices:
-    """Returns the options for reading the table of a configuration."""
-    return Choices(**{option.name: getattr(data, option.name) for option in fields(Choices)})
 
 
 @lru_cache(maxsize=4)

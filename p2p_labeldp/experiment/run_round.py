@@ -15,6 +15,7 @@ from typing import Any, Protocol
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import population, population_pools, table, virtual
@@ -199,21 +200,25 @@ def noisy_of(prepared: PreparedRun, collected: Collected) -> NoisyReports:
     return replace(noisy, counts=counts, targets=distributions[noisy.clusters], flips=None)
 
 
+def plan_rosters(prepared: PreparedRun, sizes: Sequence[int]) -> list[RosterPlan]:
+    """Returns the flips and the other privacy parameters that the round gives clusters of these sizes."""
+    parameters = prepared.parameters
+    if prepared.config.exchange.kind == PERMUTE:
+        target = parameters.target_epsilon
+        flip = parameters.flip_probability
+        return [round_guarantees.plan_for_permutation(size, target, flip, len(parameters.classes)) for size in sizes]
+    plan_together(sizes, parameters)
+    return [plan_for(size, parameters) for size in sizes]
+
+
 def _run_on_population(prepared: PreparedRun) -> RoundResult:
     """Runs the round as arrays. Its peers leave, abstain and report as they would on a network."""
     began = time.monotonic()
     local = prepared.local_round
     exchange = prepared.config.exchange.kind
     parameters = local.parameters
-    sizes = prepared.sizes.tolist()
     classes = len(local.parameters.classes)
-    if exchange == PERMUTE:
-        target = parameters.target_epsilon
-        flip = parameters.flip_probability
-        plans = [round_guarantees.plan_for_permutation(size, target, flip, classes) for size in sizes]
-    else:
-        plan_together(sizes, parameters)
-        plans = [plan_for(size, parameters) for size in sizes]
+    plans = plan_rosters(prepared, prepared.sizes.tolist())
     adversary = None if exchange == PERMUTE else parameters.adversary
     flips = [plan.flip_probability for plan in plans]
     played = population.play(

@@ -26,6 +26,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.config import Conditions
+from p2p_labeldp.data.column_roles import ColumnRoles
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Ended, Event, Name, Outcome
 from p2p_labeldp.mechanisms.kinds import RESAMPLING, MethodCode
@@ -275,6 +276,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     separation: dict[str, float] = {}
     """For each column of a user's table, the share of its variance that lies between the clusters of the reports. Below
     0.4, the model understates the column's effect. Only after resampling or masked counts with several clusters."""
+    columns: ColumnRoles | None = None
+    """Which columns of a user's table are public, and which are not. Left out for other data."""
 
     @property
     def study(self) -> bool:

@@ -11,7 +11,7 @@ from p2p_labeldp.cli import main
 
 FAST = "--engine population --json"
 TABLE = '[data]\ncsv = "t.csv"\nlabel = "outcome"\n'
-PUBLIC_CLASSES = "so it is public that they occur"
+PUBLIC_CLASSES = "it is public that they occur"
 
 
 @pytest.fixture(autouse=True)

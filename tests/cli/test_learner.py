@@ -115,9 +115,18 @@ def test_result_with_other_settings_is_not_shown_as_the_new_one(monkeypatch, cap
     terminate_when_open(monkeypatch)
     same = [*TABLE, *kind, "--key", "k", "--out", "out"]
     assert learner(*same) == 0
-    for other, named in [(["--epsilon", "2"], "epsilon"), (["--classes", "ill,well", "--exit-status"], "classes")]:
+    for other, named in [(["--epsilon", "0.5"], "epsilon"), (["--classes", "ill,well", "--exit-status"], "classes")]:
         assert learner(*same, *other) == 2
         assert re.search(f"--out: .* differs in .*{named}", capsys.readouterr().err)
+    assert learner(*same) == 0
+
+
+@pytest.mark.slow
+def test_result_is_recognised_if_its_flips_have_overruled_the_epsilon(monkeypatch):
+    terminate_when_open(monkeypatch)
+    same = [*TABLE, "--set", "mechanism.flip_probability=0.4", "--key", "k", "--out", "out"]
+    assert learner(*same) == 0
+    assert json.loads(Path("out/config.json").read_text())["mechanism"]["flip_probability"] == 0.4
     assert learner(*same) == 0
 
 

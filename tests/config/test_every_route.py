@@ -4,6 +4,7 @@ The settings are drawn with a fixed seed, until each command has had every key t
 key is tested without a change here, and a new entry point fails until ``support/settings/entries.py`` has it.
 
 A second test draws two values of each protective key, and sends them by two routes into each entry point that releases.
+``test_every_route_of_columns.py`` draws labels, left-out columns and repeats.
 """
 
 import shutil
@@ -243,6 +244,8 @@ def two_routes(entry, use, values, key, pair):
         yield entry.call(data, file=values, settings=typed | twice, **engine), of_load
         if name:
             yield entry.call(data, file=values, settings=typed | {key: first}, **{name: second}, **engine), stronger
+        if name and isinstance(entry, entries.Command):  # the option is typed twice
+            yield entry.call(data, file=values, settings=typed, **{name: [first, second]}, **engine), stronger
     yield entry.call(FILE, file=values | {key: stronger}, **engine), stronger
 
 

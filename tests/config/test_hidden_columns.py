@@ -1,11 +1,15 @@
 """A column that any route has hidden, as a left-out column or as a label, stays out of a private release."""
 
+import os
+import sys
 import warnings
 from pathlib import Path
 
 import numpy as np
 import pandas as pd
 import pytest
+from support.settings.entries import Call
+from support.settings.stopped_calls import outcome_of
 
 from p2p_labeldp import federate, load, run, simulate
 from p2p_labeldp.cli import main
@@ -114,3 +118,77 @@ def test_overrides_of_load_add_up():
 def test_a_deployment_gives_its_peers_no_hidden_column():
     assert main(["deploy", "compose", "mine.toml", "--label", "smoker", "--out", "round"]) == 0
     assert list(public_round.read("round/round.public.json").reading.features) == ["age", "height"]
+
+
+def test_an_exact_repeat_keeps_its_settings_although_the_program_left_a_column_out(capsys):
+    pd.read_csv("t.csv").assign(id=range(60)).to_csv("numbered.csv", index=False)
+    published("numbered.csv --label ill --seed 1", "first")
+    published("first", "second")
+    assert Path("first/config.json").read_text() == Path("second/config.json").read_text()
+    said = capsys.readouterr().err
+    assert said.count("left out") == said.count("label: ill; left out: id; `look` says why") == 2
+
+
+def test_a_repeat_uses_a_column_that_its_source_never_had():
+    published("fewer.csv --label smoker", "first")
+    assert published("first --csv t.csv") == [*NUMBERS, "ill"]
+
+
+def test_an_edited_configuration_does_not_publish_the_saved_label(capsys):
+    published("t.csv --label ill", "first")
+    file = Path("first/config.json")
+    file.write_text(file.read_text().replace('"ill"', '"smoker"'))
+    assert published("first") == NUMBERS
+    assert "'ill' is left out, because the saved run did not publish it; --keep ill" in capsys.readouterr().err
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="a pipe has no path there")
+@pytest.mark.parametrize("table", ["t.csv", "fewer.csv"])
+def test_a_piped_table_may_have_a_hidden_column_or_lack_it(table):
+    reading, writing = os.pipe()
+    with open(writing, "wb") as pipe:
+        pipe.write(Path(table).read_bytes())
+    with open(reading):
+        line = f"mine.toml --csv /dev/fd/{reading} --label smoker --set data.leave_out=[]"
+        assert published(line) == ["age", "height"]
+
+
+@pytest.mark.parametrize("trial", ["compare", "measure", "sweep --vary epsilon=1,2"])
+@pytest.mark.parametrize("data", ["study.toml", "t.csv --label ill"])
+def test_a_trial_says_that_a_private_run_would_lack_one_of_its_features(trial, data):
+    Path("mine.toml").rename("study.toml")
+    messages = outcome_of(Call(f"{trial} {data} --label smoker")).messages
+    assert sum(message.startswith("warning: 'ill' is no longer hidden") for message in messages) == 1
+
+
+@pytest.mark.parametrize("command", ["look", "compare --trials 2"])
+def test_a_suggested_run_leaves_out_the_first_of_two_labels(command, capsys):
+    assert main(f"{command} t.csv --label ill --label smoker".split()) == 0
+    assert "run t.csv --label smoker --leave-out ill" in capsys.readouterr().out
+
+
+def test_a_learner_refuses_a_table_with_the_first_of_two_labels():
+    outcome = outcome_of(Call("learner fewer.csv --classes no,yes --label smoker --label ill"))
+    assert "the table has the column 'smoker'" in outcome.error
+
+
+def test_the_page_and_a_result_in_python_name_the_columns():
+    line = "Public columns: age, height, smoker; label: ill; left out: income."
+    assert line in repr(simulate(pd.read_csv("t.csv"), label="ill", settings={"data.leave_out": ["inc*"]}))
+    published("mine.toml")
+    assert main(["report", "out", "--out", "page.html"]) == 0
+    assert line in Path("page.html").read_text(encoding="utf-8")
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="it has no such permissions")
+@pytest.mark.parametrize("mode", [0o600, 0o640, 0o400])
+def test_a_scored_table_is_open_to_no_more_people_than_its_input(mode):
+    published("mine.toml")
+    Path("t.csv").chmod(mode)
+    assert main(["predict", "out", "t.csv", "--out", "scored.csv"]) == 0
+    assert Path("scored.csv").stat().st_mode & 0o777 & ~mode == 0
+
+
+def test_keep_brings_back_one_column_of_a_saved_pattern():
+    assert published("t.csv --label smoker --leave-out i*", "first") == ["age", "height"]
+    assert published("first --keep income") == NUMBERS

@@ -149,14 +149,17 @@ def test_private_updates_never_become_a_private_round_of_labels(frame):
             call()
 
 
-def test_file_for_both_pipelines_still_runs_with_a_warning(capsys):
-    file = own_file("[mechanism]\ntarget_epsilon = 1\n[updates]\nrounds = 5")
+@pytest.mark.parametrize(
+    "section", ["mechanism.target_epsilon = 1", "learner.model = 'naive_bayes'", "clusters.count = 2"]
+)
+def test_file_for_both_pipelines_still_runs_with_a_warning(section, capsys):
+    file = own_file("[{}]\n{}\n[updates]\nrounds = 5".format(*section.split(".")))
     assert len(published(f"run {file} --engine population")) == 3
     assert "only `federate` uses" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("section", ["[learner]\nmodel = 'naive_bayes'", "[clusters]\ncount = 2"])
-def test_other_sections_do_not_show_that_the_features_are_public(section):
+@pytest.mark.parametrize("section", ["", "[clusters]\ncount = 1"])
+def test_a_typed_epsilon_does_not_show_that_the_features_are_public(section):
     with pytest.raises(ConfigurationError, match=r"add mechanism\.target_epsilon to the file"):
         simulate(own_file(f"{section}\n[updates]\nrounds = 5"), epsilon=1.0)
 

@@ -116,7 +116,7 @@ EXCEPTIONS = {
         ("reports.result_warnings.", "--adversary --cluster-size --epsilon --set", "sweep()"),  # only their values
         ("cli.options.data_source.", "--csv", "join learner look manifest predict"),
         ("config.unused_keys.refuse_saved", "--set", "join predict"),
-        ("data.user_tables.files.", "--separator --sheet", "audit configs verify"),  # for hidden columns
+        ("runtime.sockets.http.connection._BIND_WIDELY", "--bind", "relay"),
         ("data.user_tables.second_header.", "--keep", "configs predict"),  # for the table of an earlier run
         ("config.hidden_columns._keep_option", "--keep", "audit configs examples invite predict verify"),
         ("data.user_tables.columns.decimal_signs._by_separator", "--decimal", ANYONE),
@@ -129,6 +129,13 @@ EXCEPTIONS = {
         ("reports.terminal.result_table._clusters", "--json", "open_round() simulate()"),
         ("results.statement.verification.signature_check", "--learner-key", "learner report federate() open_round()"),
         ("results.verdict.other_mechanisms", "--engine --mechanism", "federate learner report federate() open_round()"),
+    ],
+    "`config.table_preview` examines a table for its hidden columns, and drops all messages": [
+        ("data.user_tables.", "--decimal --keep --leave-out --separator --sheet", "audit configs verify"),
+        ("data.user_tables.columns.", "--keep --leave-out", "predict"),
+        ("data.user_tables.disclosure.", "--leave-out", "predict"),
+        ("data.user_tables.columns.label_column._Questions", "--classes", "configs join predict verify"),
+        ("data.user_tables.columns.label_column.CLASSES_OPTION", "classes=", "audit() load() run_nodes()"),
     ],
     "only a deployed peer says it, and `take_part` replaces the option": [
         ("network.peer_context._NOT_LABELS", "--updates", "take_part()"),

@@ -143,7 +143,7 @@ def test_centres_that_are_too_large_for_a_config_map_are_refused(deploy, monkeyp
 def test_held_out_rows_are_exactly_the_labelled_rows_without_a_peer(deploy):
     header, *lines = Path("t.csv").read_text().splitlines()
     Path("t.csv").write_text("\n".join([header, "50,120.5,east,", *lines]))
-    assert any(f"{Path('round/held-out.csv')} with their true labels" in line for line in deploy("compose", *TABLE))
+    assert any(f"{Path('round/held-out.csv')} with all columns" in line for line in deploy("compose", *TABLE))
     held_out = Path("round/held-out.csv")
     assert has_mode(held_out, 0o600)
     names, *rows = csv.reader(held_out.read_text().splitlines())
@@ -164,8 +164,8 @@ def test_many_notes_on_columns_become_one_line_and_the_warning_comes_last(deploy
     names = ",".join([*"abcdefgh", "zip"])
     Path("t.csv").write_text("\n".join(map(",".join, zip([names, *gaps], [header, *lines], strict=True))))
     said = deploy("compose", *TABLE, "--shards", "2")
-    assert "medians fill the gaps of 9 columns" in said[0]
-    assert "'zip' may identify a person" in said[2]  # after the note that the classes become public
+    assert said[2].startswith("note: public columns: a, b, c, ")
+    assert "'zip' may identify a person" in said[1]  # after the note that the classes become public
     assert said[-1].startswith("warning: one shard holds")
     assert len(said) == 6  # the other two are on held-out rows, and on the columns that the clusters mix
 

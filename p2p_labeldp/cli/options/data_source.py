@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
 from p2p_labeldp.cli.output.answers import options_of, refuse_given
-from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON, FLIP
+from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON
 from p2p_labeldp.config import Config, protection, sources
 from p2p_labeldp.config.changes import Change, parsed
 from p2p_labeldp.config.data import TABLE_SUFFIXES
@@ -161,6 +161,24 @@ class TableOptions:
     clusters: Clusters = None
     epsilon: Epsilon = None
     cluster_size: ClusterSize = None
+    earlier: Mapping[str, Sequence[str]] | None = None
+    """As in ``Options``."""
+
+    @property
+    def earlier_labels(self) -> Sequence[str]:
+        """The values of ``--label`` before its last one."""
+        return (self.earlier or {}).get("--label", ())
+
+    def with_earlier(self, changes: Sequence[Change]) -> list[Change]:
+        """Puts the earlier values of each option that was typed several times before its change."""
+        all_changes = []
+        for change in changes:
+            texts = (self.earlier or {}).get(change.name, ()) if change.value is not None else ()
+            for text in texts:
+                value = text if isinstance(change.value, str) else parsed(f"{change.key}={text}").value
+                all_changes.append(change._replace(value=value))
+            all_changes.append(change)
+        return all_changes
 
     def choices(self) -> Choices:
         """Returns the options for the reader of tables."""
@@ -207,6 +225,7 @@ class TableOptions:
         reading = [
             Change(f"data.{name}", value, of_table[f"data.{name}"]) for name, value in {"csv": csv, **data}.items()
         ]
+        reading, settings = self.with_earlier(reading), self.with_earlier(settings)
         resolved = resolve(source, [*reading, *settings], ENTRY_POINTS[command].on(engine), seed=seed)
         return Subject(
             title=title,
@@ -234,26 +253,6 @@ class TableOptions:
         if self.classes is not None:
             values["classes"] = list(class_lists.names_in(self.classes))
         return {name: values[name] for name in _READING if values[name] not in (None, [])}
-
-
-def with_stronger_noise(subject: Subject, *, has_labels: bool = True) -> Subject:
-    """Decides between a flip probability and an epsilon in a private release. Only if both were given are data read."""
-    keys = (EPSILON.key, FLIP.key)
-    if not subject.resolved.is_private or not any(lost.key in keys for lost in subject.resolved.lost):
-        return subject
-    from p2p_labeldp.cli.output import table_notes  # only now, because these are slow to import
-    from p2p_labeldp.data.user_tables import UnsettledTable
-    from p2p_labeldp.experiment import stronger_noise
-
-    classes = None if has_labels else len(subject.config.data.classes or ())
-    try:
-        with renaming_field(subject.options):
-            resolved = stronger_noise.applied(subject.resolved, classes=classes)
-    except UnsettledTable as exc:
-        raise table_notes.unsettled(exc) from exc
-    others = [override for override in subject.changes if parsed(override).key not in keys]
-    of_noise = [change.override for change in resolved.changes if change.key in keys]
-    return replace(subject, config=resolved.config, changes=[*others, *of_noise], resolved=resolved)
 
 
 def kind_of(mechanism: str | None) -> Kind | None:

@@ -1,9 +1,13 @@
-"""Warns if an option that takes one value is given several times, because only the last value is used.
+"""Decides what happens if an option that takes one value is given several times.
 
-This is not an error, since a script may append an option to replace an earlier one. But two spellings of an option,
-such as ``--flip`` and ``--flip-probability``, must agree, because the user has probably taken them for two settings.
+That is not an error, since a script may append an option to replace an earlier one. So the last value is used, with a
+warning. But as with two items of ``--set``, a private release must not lose an earlier value that protects more. So all
+labels, and all values of a release's noise and adversary, are handed on to the command and ``config.resolver``.
 
-The printed command of a peer has limits, and its owner may append stricter ones. That needs no warning.
+The printed command of a peer has limits, and its owner may append others. A stricter one needs no warning.
+
+Two spellings of an option, such as ``--flip`` and ``--flip-probability``, must agree, because the user has probably
+taken them for two settings.
 """
 
 from collections import Counter
@@ -12,6 +16,10 @@ from typing import Any
 
 from p2p_labeldp.errors import ConfigurationError, warn_caller
 
+EARLIER = "p2p_labeldp.earlier"
+"""The key under which the ``meta`` of typer's context has the values that are handed on."""
+_RELEASING = ("run", "federate", "learner", "deploy compose", "deploy k8s", "manifest create")
+_OF_RELEASES = ("--epsilon", "--flip", "--adversary")
 _STRICTEST_LIMIT = {
     "--max-epsilon": min,
     "--max-local-epsilon": min,
@@ -26,15 +34,16 @@ def warn_for(command: Any) -> None:
     for part in getattr(command, "commands", {}).values():
         warn_for(part)
     make_parser = command.make_parser
-    command.make_parser = lambda context: _WarningParser(make_parser(context), is_peer=command.name == "peer")
+    command.make_parser = lambda context: _WarningParser(make_parser(context), context)
 
 
 class _WarningParser:
     """Wraps typer's parser, which alone knows whether a word is an option or a value."""
 
-    def __init__(self, parser: Any, *, is_peer: bool) -> None:
+    def __init__(self, parser: Any, context: Any) -> None:
         self._parser = parser
-        self._is_peer = is_peer
+        self._context = context
+        self._command = " ".join(_command_words(context))
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._parser, name)
@@ -46,15 +55,24 @@ class _WarningParser:
             if count == 1 or option.multiple or option.is_flag:
                 continue
             given = _given_values(option.opts, words)
-            if self._is_peer and _keeps_limit(option.opts[0], [value for _, value in given]):
-                continue
             spellings = dict(given)  # the last value of each
             if len(spellings) > 1:
                 _check_equal(spellings)
-            else:
-                warning = f"given {count} times, but it takes one value, so only the last is used; give it once"
-                warn_caller([f"{option.opts[0]}: {warning}"], UserWarning)
+            if len(spellings) < count:
+                self._hand_on_or_warn(option.opts[0], [value for _, value in given], count)
         return values, remaining, occurrences
+
+    def _hand_on_or_warn(self, name: str, values: list[str], count: int) -> None:
+        if name == "--label" or (name in _OF_RELEASES and self._command in _RELEASING):
+            earlier = self._context.meta.setdefault(EARLIER, {})
+            earlier[name] = [value for value in values if value != values[-1]]
+        elif not (self._command == "peer" and _keeps_limit(name, values)):
+            warning = f"given {count} times, but it takes one value, so only the last is used; give it once"
+            warn_caller([f"{name}: {warning}"], UserWarning)
+
+
+def _command_words(context: Any) -> list[str]:
+    return [] if context.parent is None else [*_command_words(context.parent), context.command.name]
 
 
 def _given_values(names: list[str], words: list[str]) -> list[tuple[str, str]]:

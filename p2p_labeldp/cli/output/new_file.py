@@ -6,6 +6,7 @@ other user can ever read a secret.
 """
 
 import os
+import stat
 import sys
 from contextlib import suppress
 from dataclasses import dataclass
@@ -46,6 +47,23 @@ def warn_about_secrets(path: str) -> None:
 
         readers = f"on Windows, everyone who can read its folder can read {path!r}"
         layout.say(f"warning: {readers}; keep keys and state files in your user profile")
+
+
+def mode_of_copy(source: str, file: str) -> int:
+    """Returns the permissions of a ``file`` that has the cells of ``source``, so that nobody new can read them."""
+    try:
+        original = os.stat(user_paths.resolved(source, field="FILE"))
+        folder = Path(file).parent.stat()
+    except OSError:
+        return 0o600
+    mode = stat.S_IRUSR | (original.st_mode & 0o666)
+    if sys.platform != "win32":
+        takes_group_of_folder = folder.st_mode & stat.S_ISGID or sys.platform == "darwin"
+        group = folder.st_gid if takes_group_of_folder else os.getegid()
+        if group != original.st_gid:  # its members had only the rights of all others
+            as_others = (mode & 0o006) << 3
+            mode &= 0o606 | as_others
+    return mode
 
 
 def check(file: str, *, field: str, kind: Kind | None = None) -> None:

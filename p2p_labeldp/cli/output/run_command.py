@@ -13,10 +13,11 @@ from p2p_labeldp.data.user_tables.ready_command import reading_options
 def of_data(source: data_source.Subject, table: data_source.TableOptions) -> list[str]:
     """Returns the words that name the configuration, or the table and how it is read."""
     name = as_argument(source.title)
+    hidden = [word for column in source.resolved.trial_only for word in ("--leave-out", column)]
     if not source.own:
-        return ["run", name]
+        return ["run", name, *hidden]
     named = [name] if source.title.lower().endswith(data_source.TABLES) else ["--csv", name]
-    return ["run", *named, "--label", str(table.label), *reading_options(table.choices())]
+    return ["run", *named, "--label", str(table.label), *reading_options(table.choices()), *hidden]
 
 
 def settings(source: data_source.Subject, config: Config, *, engine: str, without: str | tuple[str, ...]) -> list[str]:

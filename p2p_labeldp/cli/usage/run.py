@@ -97,10 +97,9 @@ class RunOptions(Options):
     def source(self) -> data_source.Subject:
         """The configuration or table, with the settings of all options."""
         more = [Change("mechanism.kind", self.kind and self.kind.key, "--mechanism"), *self.settings.changes()]
-        subject = self.table.subject(
+        return self.table.subject(
             self.configuration, seed=self.seed, overrides=self.overrides, more=more, engine=self.engine
         )
-        return data_source.with_stronger_noise(subject)
 
     @cached_property
     def fixed_engine(self) -> str | None:

@@ -14,6 +14,7 @@ import msgspec
 
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data.column_roles import ColumnRoles
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.findings import about_several_rows
 from p2p_labeldp.events import Event, Listed, Settled, Signed, Traffic
@@ -57,6 +58,7 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
         turnout=all_members,
         open_to_all=open_to_all,
         question=_label_name(reading_of(prepared)),
+        columns=prepared.columns,
     )
     plan = TrainingPlan(config, prepared.split.label_space, prepared, is_deployed=True, reading=prepared.reading)
     result, model = conclude(plan, played, guarantees, origin, lambda: {"total": time.monotonic() - began})
@@ -122,6 +124,7 @@ def learn_from_sites(
         turnout=turnout.of_events(events, complete=collected.complete, minimum_size=minimum_size(settings)),
         open_to_all=None,
         question=_label_name(reading),
+        columns=ColumnRoles.of(reading),
     )
     plan = TrainingPlan(settings, classes, prepared=None, is_deployed=True, reading=reading)
     result, model = conclude(plan, played, guarantees, origin, lambda: {"total": max(event.at for event in events)})

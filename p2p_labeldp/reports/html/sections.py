@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.config.origins import flat
+from p2p_labeldp.data import column_roles
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports import (
     explanations,
@@ -95,6 +96,7 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
         most_rows=MOST_ROWS,
         flips=flips,
         feature_effects=feature_effects,
+        column_roles=column_roles,
         figures=figures,
         shares=shares,
         summary=summary,

@@ -5,7 +5,7 @@ import pytest
 from p2p_labeldp.cli import main
 
 
-@pytest.mark.parametrize("command", ["compare", "run", "learner", "deploy compose", "account uniform-rr"])
+@pytest.mark.parametrize("command", ["compare", "sweep", "account uniform-rr"])
 def test_commands_and_subcommands_warn_once(command, capsys):
     assert main([*command.split(), "--epsilon", "0.5", "--epsilon=2", "--help"]) == 0
     (line,) = capsys.readouterr().err.splitlines()

@@ -23,8 +23,8 @@ _ADDED_BY_DEPLOY = ("exchange.deadlines.", "exchange.patience", "network.gossip_
 _NOT_ABOUT_SETTINGS = re.compile(
     "SIGTERM|anyone can join this round|without --out|no registry has|to outlast a node|held-out.csv"
     "|to answer in a dialogue|a container of its own|expected peers come|public rows are not protected"
-    "|taken from column|features of an earlier row|held-out rows are not protected|protected rows are not checked"
-    "|the clusters (may )?mix"
+    "|public that they occur|features of an earlier row|held-out rows are not protected|protected rows are not checked"
+    "|the clusters (may )?mix|public columns: "
 )
 """Messages that hundreds of cases would repeat."""
 _MOST_NAMES = 3

@@ -2,6 +2,7 @@
 
 - ``table_files``: the way in; ``file_kinds`` unpacks a file, and ``csv_reader``, ``workbooks`` and ``statistics_files``
   read it; ``encodings`` finds the encoding of a text file, and ``records`` collects its lines
+- ``pipes`` keeps what a first look has read from a pipe
 - ``table_layout`` finds the header, ``header_evidence`` tells it from a person's row, and ``other_lines`` removes
   totals and footnotes
 - ``hidden_cells`` finds the rows and columns that a workbook hides, and ``sheet_surveys`` its size and its percentages

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
+from p2p_labeldp.data.user_tables.files import pipes
 from p2p_labeldp.data.user_tables.findings import FIELD, table_error
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.user_io import user_paths
@@ -80,7 +81,7 @@ def content(path: str | Path, *, member: str | None = None) -> Content:
     with refusing_path(path, "read", field=FIELD):
         if file.stat().st_size > MAX_BYTES:
             raise _refusal(path, "larger than 1 GiB; remove rows or columns from the file")
-        data = file.read_bytes()
+        data = pipes.read_bytes(file)
     return _unpack_content(data, file.name, member)
 
 

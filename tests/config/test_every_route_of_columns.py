@@ -1,0 +1,185 @@
+"""By every route, the columns that are named as public are those that go out, and none of them was hidden.
+
+This continues ``test_every_route.py`` with calls that run to their end. Each drawn history begins with a table, a file
+or a real round, and then repeats its last saved run with other options. What goes out is recognised by its values, and
+what may go out follows from a model of the manual's rules, which shares no code with the package.
+"""
+
+import asyncio
+import json
+import random
+import re
+import shutil
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import pandas as pd
+import pytest
+from support import depth
+from support.settings import workspace
+from support.settings.entries import Call
+from support.settings.stopped_calls import outcome_of
+
+from p2p_labeldp import open_round, simulate, take_part
+from p2p_labeldp.cli import main
+from p2p_labeldp.config import hidden_columns
+
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::UserWarning")]
+
+LABELS = ["ill", "smoker", "lonely"]
+OPTIONAL = ["height", "income", "ward"]
+COLUMNS = ["age", *OPTIONAL, *LABELS]
+FILE = '[data]\ncsv = "all.csv"\nlabel = "ill"\nleave_out = ["income"]\n[clusters]\ncount = 2\n'
+
+
+@dataclass(frozen=True)
+class Source:
+    """What a command starts from, with the columns that a private release of it hides, and those that any run does."""
+
+    words: str
+    label: str
+    hidden: frozenset = frozenset()
+    unpublished: frozenset = frozenset()
+
+
+def saved(words, label, *columns):
+    return Source(words, label, frozenset([label, *columns]), frozenset([label, *columns]))
+
+
+SOURCES = [
+    Source("all.csv --label ill", "ill", frozenset(["ill"])),
+    Source("study.toml", "ill", frozenset(["ill", "income"])),
+    saved("one-ward --csv all.csv", "ill", "ward"),
+    saved("old-one-ward --csv all.csv", "ill", "ward"),
+    saved("real --csv all.csv --label ill", "ill", "income", "smoker"),
+]
+
+
+def column_of(value):
+    """The values of each column lie in a hundred of their own."""
+    return COLUMNS[int(value // 100) - 1]
+
+
+async def play_real_round(table):
+    """Its learner leaves out the income, and has never heard of the column smoker."""
+    shared = {"classes": ["no", "yes"], "listen": "127.0.0.1:0"}
+    features = table.drop(columns=["ill", "smoker"])
+    settings = {"clusters.minimum_size": 3, "data.leave_out": ["income"]}
+    async with open_round(features, peers=3, clusters=1, settings=settings, out="real", **shared) as learner:
+        rows = features.drop(columns="income")
+        peers = [
+            take_part(rows.iloc[i], "no", learner=learner.address, key=f"{i}.key", max_epsilon=1, **shared)
+            for i in range(3)
+        ]
+        await asyncio.gather(*peers)
+        assert (await learner.result()).result.columns.left_out == ["income"]
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _files():
+    draw = random.Random(0)
+    table = pd.DataFrame(
+        {
+            name: [100 * place + draw.randrange(2 if name in LABELS else 30) for _ in range(60)]
+            for place, name in enumerate(COLUMNS, start=1)
+        }
+    )
+    with workspace.entered():
+        table.to_csv("all.csv", index=False)
+        table.assign(ward=400).to_csv("one-ward.csv", index=False)  # the program leaves out what never changes
+        Path("study.toml").write_text(FILE)
+        workspace.complete("run one-ward.csv --label ill --engine population --out one-ward")
+        shutil.copytree("one-ward", "old-one-ward")
+        result = json.loads(Path("one-ward/result.json").read_text())
+        del result["columns"]
+        Path("old-one-ward/result.json").write_text(json.dumps(result))
+        asyncio.run(play_real_round(table.head(3)))
+        yield
+
+
+def with_drawn_options(source, draw):
+    """Returns the source with up to two more labels and two more left-out columns. It may bring one column back."""
+    labels = draw.sample(LABELS, draw.randrange(3))
+    left_out = draw.sample(OPTIONAL, draw.randrange(3))
+    spelling = draw.choice(["--label ", "--set data.label="])
+    words = [spelling + name for name in labels]
+    words += [draw.choice(["--leave-out ", "--set data.leave_out="]) + name for name in left_out]
+    hidden = source.hidden.union(labels, left_out)
+    kept = draw.sample(sorted(hidden.difference(left_out)), draw.random() < 0.3)
+    words += [f"--keep {name}" for name in kept]
+    label = [source.label, *labels][-1]
+    return Source(
+        " ".join([source.words, *words]),
+        label,
+        hidden.difference(kept) | {label},
+        source.unpublished.union(left_out).difference(kept) | {label},
+    )
+
+
+def named_in(text):
+    (names,) = re.findall(r"[pP]ublic columns: ([^;]+);", " ".join(text.split()))
+    return names.split(", ")
+
+
+def features_in(tree):
+    """Yields the features of each example in the content of a JSON file."""
+    if isinstance(tree, dict) and "features" in tree:
+        yield tree["features"]
+    elif isinstance(tree, dict | list):
+        for part in tree.values() if isinstance(tree, dict) else tree:
+            yield from features_in(part)
+
+
+def released(line, out, capsys):
+    """Runs a command, and returns the columns in its reports or in its peers' files, which it must have named."""
+    shutil.rmtree(out, ignore_errors=True)
+    capsys.readouterr()
+    assert main([*line.split(), "--out", out]) == 0, line
+    if line.startswith("run"):
+        rows = pd.read_csv(f"{out}/noisy.csv").to_numpy()[:, :-2]
+    else:
+        rows = [row for file in Path(out).rglob("*[0-9].json") for row in features_in(json.loads(file.read_text()))]
+    (columns,) = {tuple(map(column_of, row)) for row in rows}
+    assert named_in(capsys.readouterr().err) == list(columns), line
+    return set(columns)
+
+
+def check_history(source, draw, capsys):
+    for step in range(3):
+        call = with_drawn_options(source, draw)
+        allowed = set(COLUMNS) - call.hidden
+        assert released(f"deploy compose {call.words}", "round", capsys) == allowed, call
+
+        has_seed = draw.random() < 0.4
+        out = f"step-{step}"
+        public = released(f"run {call.words} --engine population" + " --seed 1" * has_seed, out, capsys)
+        assert allowed <= public <= (set(COLUMNS) - call.unpublished if has_seed else allowed), call
+
+        repeat = simulate(out)
+        assert named_in(repr(repeat)) == list(map(column_of, repeat.noisy.features[0])), call
+        assert set(repeat.result.columns.public) == allowed, call
+
+        learner = outcome_of(Call(f"learner {out}"))
+        assert named_in("\n".join(learner.messages)) == list(learner.facts["features"]), call
+        assert set(learner.facts["features"]) == allowed, call
+        source = replace(call, words=f"{out} --csv all.csv", unpublished=frozenset(COLUMNS) - public)
+
+
+@pytest.mark.parametrize("seed", depth.cases(range(12), usual=[0, 11]))
+@pytest.mark.parametrize("source", SOURCES, ids=lambda source: source.words.split()[0])
+def test_the_named_columns_go_out_and_no_hidden_one(source, seed, capsys):
+    check_history(source, random.Random(f"{source.words} {seed}"), capsys)
+
+
+@pytest.mark.parametrize("source", SOURCES[2:], ids=lambda source: source.words.split()[0])
+def test_without_the_saved_columns_a_repeat_would_publish_more(source, monkeypatch, capsys):
+    repeat = f"run {source.words} --engine population"
+    assert not released(repeat, "again", capsys) & source.unpublished
+    monkeypatch.setattr(hidden_columns, "_unpublished", lambda *arguments: [])
+    assert released(repeat, "again", capsys) & source.unpublished
+
+
+@pytest.mark.parametrize("labels", [["ill"], ["ill", "smoker"], ["lonely", "ill", "lonely"]])
+def test_examples_have_the_named_columns_and_none_of_the_labels(labels, capsys):
+    line = "examples all.csv" + "".join(f" --label {name}" for name in labels)
+    assert released(line, "people", capsys) == set(COLUMNS).difference(labels)
