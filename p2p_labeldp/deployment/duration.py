@@ -20,6 +20,7 @@ UPDATE_SECONDS = 0.008
 
 _GOSSIP_PERIODS = 6
 _LAST_POLLS_SECONDS = 15.0  # for the pool, its certificate and the receipts
+_LAST_RETRY_SECONDS = 12.0  # until a peer of updates would have noticed that the trained model is lost
 _LONGEST_POLL_PAUSE = 1.5  # as a multiple of the average; a round of updates waits for its last peer
 
 
@@ -46,4 +47,6 @@ def of_labels(*, peers: int, shards: int, calls: int, pairs: int, gossip_period:
 def of_updates(*, peers: int, shards: int, rounds: int, poll_seconds: float) -> Effort:
     """Returns the effort of a run of private updates."""
     cpu_seconds = START_SECONDS * shards + UPDATE_SECONDS * peers * rounds
-    return Effort(cpu_seconds=cpu_seconds, idle_seconds=(rounds + 1) * _LONGEST_POLL_PAUSE * poll_seconds)
+    polls = rounds + 2  # one fetches the trained model, and the learner waits for its retry
+    idle_seconds = polls * _LONGEST_POLL_PAUSE * poll_seconds + _LAST_RETRY_SECONDS
+    return Effort(cpu_seconds=cpu_seconds, idle_seconds=idle_seconds)

@@ -64,7 +64,7 @@ async def served(
         raise OSError(host.broken)
     if not stopped.is_set():
         until = host.now + LINGER_SECONDS
-        await host.released(lambda: until)
+        await first_of(host.released(lambda: max(until, aggregator.needed_until)), stopped.wait())
     host.stop()
     return aggregator
 

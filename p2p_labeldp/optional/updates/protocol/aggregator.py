@@ -19,11 +19,13 @@ gets a reply, so that nobody else can take it after a restart.
     state     until                      accepted requests
     OPEN      the last round is over     GetManifest, GetRound, Contribute
     SERVING   every peer has the model   GetManifest, GetRound
-    ENDED
+    ENDED     the host closes            GetManifest, GetRound
 
 No peer acknowledges the trained model, so the learner cannot know whether that reply has arrived. Usually it ends when
 every peer has asked for it. But once a peer has asked twice for the same opening, messages seem to get lost. The
 learner then waits until nobody has asked for as long as a peer can take to retry, at most for ``round_seconds``.
+However the run ends, the last reply can be the first that is lost. So an ended learner still sends the model, and a
+deployed one stays until each peer has had the time for one retry (``needed_until``).
 
 At the end of a round its updates are clipped to norm rho, added up, divided by the *expected* cohort, and get noise
 (``noisy_average``), even if there are none. The new model is signed as the opening of the next round and saved before
@@ -41,6 +43,7 @@ ledger contains it.
 import contextlib
 import hashlib
 import math
+from collections import Counter
 from collections.abc import Iterable
 from enum import Enum, auto
 
@@ -67,6 +70,8 @@ from p2p_labeldp.randomness import RoundRandomness
 from p2p_labeldp.runtime.machine import StateMachine, after
 
 MAX_MISSES = 2
+MAX_AWAITED_RETRIES = 3  # of one peer for the trained model; a peer that keeps asking must not hold the learner
+_RETRY_MARGIN_SECONDS = 2.0  # for the way of a retry, and for a busy peer
 
 
 class AggregatorState(Enum):
@@ -134,7 +139,9 @@ class Aggregator(StateMachine):
         self._known: set[bytes] = set()
         self._expected: set[bytes] | None = None  # None: all peers of the population
         self._misses: dict[bytes, int] = {}  # consecutive rounds that a peer has missed
-        self._informed: set[bytes] = set()  # peers that were sent the trained model
+        self._informed: Counter[bytes] = Counter()  # how often each peer was sent the trained model
+        self._polled_at: dict[bytes, float] = {}
+        self._retries_due = 0.0
         self._sent_opening: set[bytes] = set()  # peers that were sent the opening of this round
         self._has_seen_loss = False
         self._started = False
@@ -164,6 +171,11 @@ class Aggregator(StateMachine):
     def complete(self) -> bool:
         """Whether all rounds have finished."""
         return self.number == self.opened.manifest.rounds
+
+    @property
+    def needed_until(self) -> float:
+        """Time until which a deployed peer may ask again, because the reply with the trained model was lost."""
+        return self._retries_due
 
     def start(self, now: float) -> None:
         """Opens the first round, or continues an interrupted run."""
@@ -247,14 +259,25 @@ class Aggregator(StateMachine):
             self._has_seen_loss |= sender in self._sent_opening
             self._sent_opening.add(sender)
         if self.state is not AggregatorState.OPEN:
-            self._informed.add(sender)
+            self._informed[sender] += 1
+            self._await_retry(sender, now)
             if self._all_were_sent_the_model:
                 self.set_alarm("end", now + self._waiting_gap if self._has_seen_loss else now)
+        self._polled_at[sender] = now
         return RoundReply(b"" if answered else self.opening, answered)  # short if it has the model
+
+    def _await_retry(self, sender: bytes, now: float) -> None:
+        """Leaves a peer the time to ask again for the model that it is sent now. After a failure it has slowed down."""
+        if self.opened.manifest.study or self._informed[sender] > MAX_AWAITED_RETRIES:
+            return
+        longest_pause = self._usual_gap - SEND_SECONDS + _RETRY_MARGIN_SECONDS
+        was_away = now - self._polled_at.get(sender, -math.inf) > max(longest_pause, SEND_SECONDS)
+        gap = self._waiting_gap if was_away or self._informed[sender] > 1 else self._usual_gap
+        self._retries_due = max(self._retries_due, now + gap + _RETRY_MARGIN_SECONDS)
 
     @property
     def _all_were_sent_the_model(self) -> bool:
-        return self.state is AggregatorState.SERVING and self._informed >= (self._expected or self._known)
+        return self.state is AggregatorState.SERVING and self._informed.keys() >= (self._expected or self._known)
 
     def _admit(self, sender: bytes, enrolment: bytes, now: float) -> Refusal | None:
         """Gives a new sender one of the places, or returns why it gets none."""

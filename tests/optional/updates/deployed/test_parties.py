@@ -16,6 +16,8 @@ from p2p_labeldp.events import Averaged, Contributed, Joined, Rejected
 from p2p_labeldp.network import key_state, options
 from p2p_labeldp.runtime.sockets.http import HttpServer
 
+pytestmark = pytest.mark.usefixtures("no_lost_model")
+
 CLASSES, ANY_PORT = ["no", "yes"], "127.0.0.1:0"
 PUBLIC = np.array([[0.0, 1.0], [1.0, 0.5], [2.0, 4.0]])
 LABELS = {"clusters.minimum_size": 3, "exchange.deadlines.join": 300}

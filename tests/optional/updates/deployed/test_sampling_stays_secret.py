@@ -20,7 +20,7 @@ from p2p_labeldp.protocol.messages import Refusal
 CLASSES = ["no", "yes"]
 SETTINGS = {"updates.rounds": 2, "updates.poll_seconds": 0.1, "updates.round_seconds": 300, "updates.budget": 12}
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_lost_model")]
 
 
 @pytest.fixture(autouse=True)
