@@ -33,7 +33,7 @@ from contextvars import ContextVar
 from numbers import Integral
 from types import FrameType
 
-from p2p_labeldp.user_io.remedies import worded, wordings_of
+from p2p_labeldp.user_io.remedies import for_python, worded, wordings_of
 
 TOO_LARGE_FOR_PEERS = "too large for peers"
 """Code of a ``ConfigurationError`` for a size that the protocol cannot carry, but the population engine can."""
@@ -330,4 +330,4 @@ def warn_caller(sentences: Iterable[str], category: type[Warning]) -> None:
         frame = frame.f_back
         stack_level += 1
     for sentence in sentences:
-        warnings.warn(sentence, category, stacklevel=stack_level)
+        warnings.warn(for_python(sentence), category, stacklevel=stack_level)

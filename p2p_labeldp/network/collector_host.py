@@ -21,7 +21,7 @@ from p2p_labeldp.crypto.identity import SEED_BYTES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables.column_description import Columns
 from p2p_labeldp.defaults import MAX_LEARNER_CONNECTIONS
-from p2p_labeldp.errors import ConfigurationError, ProtocolError, cause
+from p2p_labeldp.errors import ConfigurationError, ProtocolError, cause, warn_caller
 from p2p_labeldp.events import Event, Traffic
 from p2p_labeldp.network import changed_settings, doubtful_date, own_features
 from p2p_labeldp.network.monitoring import operating
@@ -234,6 +234,8 @@ async def open_host(setup: LearnerSetup, *, store: Sink | None = None) -> AsyncI
                     watcher.watch(host)
             if setup.announce is not None:
                 setup.announce(Address(keys.peer_id, setup.host, port))
+                if warning := host.server.loopback_warning():
+                    warn_caller([warning], UserWarning)
             yield host
         finally:
             await host.close()

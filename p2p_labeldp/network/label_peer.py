@@ -57,6 +57,7 @@ async def _listen(context: PeerContext, setup: PeerSetup, host: Host) -> PeerSet
         host.server.start_behind(context.gateway, setup.host, setup.port)
         return setup
     port = await host.listen(setup.bind or setup.host, setup.port, tls=context.tls)
+    _warn(context, setup, host.server.loopback_warning())
     return replace(setup, port=setup.port or port)
 
 
@@ -87,7 +88,7 @@ async def _run_without_port(
             visit.pause(host)
         raise
     if not visit.has_outcome:
-        visit.conclude(setup, host, failure, in_time=in_time)
+        visit.conclude(setup, host, failure, in_time=in_time, proxy_advice=context.scout.proxy_advice)
 
 
 async def _take_part(context: PeerContext, setup: PeerSetup, key: SigningKey, host: Host) -> Ending | None:

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shlex
 from collections.abc import Collection
 from pathlib import Path
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
 
 SECRET_BYTES = 32
 _MAX_KEY_FILE_BYTES = 1 << 16  # far more than a key and the blanks around it
+_HTTPS = re.compile("(?:^|(?<=@))https://", re.IGNORECASE)
 _FLAGS = {
     "epsilon": "--max-epsilon",
     "local_epsilon": "--max-local-epsilon",
@@ -147,11 +149,32 @@ def tls_of(certificate: str | None, key: str | None, authority: str | None) -> T
 
 def parse_learner_address(text: str, field: str) -> tuple[Address, bool]:
     """Parses ``id@host:port`` or ``id@https://host[:port]``. Returns the address, and whether it asks for TLS."""
-    name, is_secure, place = as_typed(text).partition("@https://")
-    if is_secure:
-        place = place.removesuffix("/")
-        text = f"{name}@{place}" if place.rpartition(":")[2].isdigit() and ":" in place else f"{name}@{place}:443"
-    return address_of(text, field), bool(is_secure)
+    typed = as_typed(text)
+    if advice := explain_learner_url(typed):
+        raise ConfigurationError(f"{typed[:200]!r} given; {advice}", field=field)
+    plain, schemes = _HTTPS.subn("", typed, count=1)
+    if schemes:
+        plain = plain.removesuffix("/")
+        plain += "" if re.search(":[0-9]+$", plain) else ":443"
+    try:
+        return address_of(plain, field), bool(schemes)
+    except ConfigurationError as exc:  # it must quote what was typed
+        if not schemes:
+            raise
+        raise ConfigurationError(exc.message.replace(repr(plain[:200]), repr(typed[:200])), field=field) from exc
+
+
+def explain_learner_url(text: str) -> str:
+    """Says what to change in a learner's address that is written like a URL. It is empty if that is not the fault."""
+    from p2p_labeldp.runtime.address import explain_url_parts
+
+    if "@" not in text:
+        return ""
+    if text.lower().startswith("https://"):
+        return "the id comes first, as in ID@https://HOST"
+    plain, schemes = _HTTPS.subn("", text, count=1)
+    advice = explain_url_parts(plain.removesuffix("/") if schemes else plain)
+    return advice and f"{advice}; write ID@HOST:PORT, or ID@https://HOST for a learner with TLS"
 
 
 def load_peer_tls(

@@ -9,6 +9,7 @@ from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.network.manifest_request import FIRST_ANSWER_SECONDS
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.protocol.messages import ManifestReply
+from p2p_labeldp.runtime.sockets.http.proxy import with_advice
 
 _log = logging.getLogger("p2p_labeldp.network.peers")  # the released name, by which programs configure it
 
@@ -25,9 +26,13 @@ class Scout:
     Args:
         opened: Set when the round is open, if a launcher on this computer has started the learner.
         spread_seconds: Interval after that over which the peers spread their requests.
+        proxy_advice: What to check if the learner does not answer, if the peers call it through a proxy.
     """
 
-    def __init__(self, opened: asyncio.Event | None = None, *, spread_seconds: float = OPENING_SECONDS) -> None:
+    def __init__(
+        self, opened: asyncio.Event | None = None, *, spread_seconds: float = OPENING_SECONDS, proxy_advice: str = ""
+    ) -> None:
+        self.proxy_advice = proxy_advice
         self._opened = opened
         self._spread_seconds = spread_seconds
         self._first_started = False
@@ -69,7 +74,7 @@ class Scout:
         """Logs once why there is no manifest yet."""
         if not self._warned_of_manifest:
             self._warned_of_manifest = True
-            _log.warning("no manifest from the learner yet; asking again: %s", why)
+            _log.warning("no manifest from the learner yet; asking again: %s", with_advice(why, self.proxy_advice))
 
     def log_silence(self, is_silent: bool) -> None:
         """Logs that the learner has stopped answering during a round, or answers again; once for all peers."""
@@ -77,7 +82,8 @@ class Scout:
             return
         self._warned_of_silence = is_silent
         if is_silent:
-            _log.warning("the learner has not answered for a minute, so the round may be over; asking again")
+            silence = "the learner has not answered for a minute, so the round may be over; asking again"
+            _log.warning("%s", with_advice(silence, self.proxy_advice))
         else:
             _log.warning("the learner answers again")
 

@@ -20,6 +20,7 @@ from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.sockets.host import Host, Sink
+from p2p_labeldp.runtime.sockets.http.proxy import with_advice
 from p2p_labeldp.runtime.sockets.stop_signals import first_of
 
 FIRST_ANSWER_SECONDS = 5.0  # timeout of a visit's manifest request
@@ -52,13 +53,17 @@ class Visit:
             return False
         return True
 
-    def conclude(self, setup: PeerSetup, host: Host, failure: Ended | None, *, in_time: bool) -> None:
+    def conclude(
+        self, setup: PeerSetup, host: Host, failure: Ended | None, *, in_time: bool, proxy_advice: str = ""
+    ) -> None:
         """Publishes how a peer has stopped that has no outcome of its round. ``failure`` has kept it from the round."""
         cause = ""
-        if failure:
+        if failure and failure.outcome is Outcome.UNREACHABLE and proxy_advice:
+            cause = _append_last_failure(with_advice("the learner did not answer", proxy_advice), host)
+        elif failure:
             cause = _append_last_failure(explain_outcome(failure), host)
         elif not in_time:
-            cause = _append_last_failure(TIMED_OUT, host)
+            cause = _append_last_failure(with_advice(TIMED_OUT, proxy_advice), host)
 
         if setup.is_in_a_round:
             self.pause(host, cause=cause, over_by=setup.over_by if cause else None)

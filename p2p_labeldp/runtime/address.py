@@ -23,7 +23,9 @@ MAX_HOST_LENGTH = 253  # of a DNS name in text form
 _LABEL = "[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?"  # names of containers can have underscores, which DNS allows
 _NAME = re.compile(rf"{_LABEL}(?:\.{_LABEL})*")
 _DIGITS = re.compile(r"[0-9.]+")
-_ADDRESS = re.compile(r"([0-9a-fA-F]{64})@(?:\[([^\[\]@]+)\]|([^\[\]@:]+)):([0-9]{1,5})")
+_ADDRESS = re.compile(r"([0-9a-fA-F]{64})@(?:\[([^\[\]@]+)\]|([^\[\]@:/]+)):([0-9]{1,5})")
+_SCHEME = re.compile("[a-zA-Z]{1,10}://")
+_PATH = re.compile("[/?#].*")
 
 NOWHERE = "not-listening.invalid", 1
 """Placeholder address of an outbound-only peer. This version never looks it up. A learner of an earlier version does,
@@ -128,7 +130,7 @@ def parse_address(text: str) -> tuple[bytes, str, int]:
     match = _ADDRESS.fullmatch(text)
     if match is None:
         needed = f"id@host:port is needed, with an id of {2 * ID_BYTES} hex digits"
-        raise ConfigurationError(f"{text[:200]!r} given; {needed}{_bracket_hint(text)}", field="address")
+        raise ConfigurationError(f"{text[:200]!r} given; {needed}{_hint(text)}", field="address")
     host, port = parse_host(match[2] or match[3]), int(match[4])
     authority(host, port)
     return bytes.fromhex(match[1]), host, port
@@ -139,12 +141,27 @@ def parse_place(text: str, *, field: str = "address") -> tuple[str, int]:
     text = as_typed(text)
     host, colon, port = text.rpartition(":")
     has_port = colon and port.isascii() and port.isdigit() and 1 <= int(port) <= 65535
-    if not has_port or not host or (host.endswith(":") and not host.endswith("::")):  # "::1" is not ":" and the port 1
+    is_cut = host.endswith(":") and not host.endswith("::")  # "::1" is not ":" and the port 1
+    if not has_port or not host or is_cut or "/" in host:
         needed = "host:port is needed, with a port from 1 to 65535"
-        raise ConfigurationError(f"{text[:200]!r} given; {needed}{_bracket_hint(text)}", field=field)
+        raise ConfigurationError(f"{text[:200]!r} given; {needed}{_hint(text)}", field=field)
     with renaming_field({"address": field}):
         return parse_host(host), int(port)
 
 
-def _bracket_hint(text: str) -> str:
-    return "; write an IPv6 address as in [::1]:7800" if text.count(":") > 1 and "://" not in text else ""
+def explain_url_parts(text: str) -> str:
+    """Says which parts of a URL an address must not have. It is empty if ``text`` has none."""
+    scheme = _SCHEME.search(text)
+    path = _PATH.search(text, scheme.end() if scheme else 0)
+    advice = []
+    if scheme:
+        advice.append(f"leave out {scheme[0]}")
+    if path:
+        advice.append(f"an address has no path, so leave out {path[0][:40]!r}")
+    return "; ".join(advice)
+
+
+def _hint(text: str) -> str:
+    if advice := explain_url_parts(text):
+        return f"; {advice}"
+    return "; write an IPv6 address as in [::1]:7800" if text.count(":") > 1 else ""

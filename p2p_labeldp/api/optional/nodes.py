@@ -207,6 +207,8 @@ def serve_node(
             host = NodeHost(key=keys.signing_key, client=client, codec=group.codec)
             try:
                 await host.listen(bind or addresses[index].host, addresses[index].port)
+                if warning := host.server.loopback_warning():
+                    warn_caller([warning], UserWarning)
                 host.start(machine, elapsed=0.0)
                 await host.finished()
                 await host.wait_for_open_requests(_LAST_REQUESTS_SECONDS)

@@ -34,6 +34,7 @@ from p2p_labeldp.protocol.peer.policy import disagreement
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.stored_events import Described
 from p2p_labeldp.runtime.sockets import event_loop
+from p2p_labeldp.runtime.sockets.http.proxy import advice_for
 
 _REASON_COLUMNS = 300
 _NOTHING_TO_LEAVE = "You are in no round, so there is nothing to leave."
@@ -79,12 +80,17 @@ def run_dialogue(terminal: Terminal, *, address: str | None, tls_authority: str 
 def _fetch_preview(terminal: Terminal, organiser: Organiser) -> preview.Preview:
     def say_why(reason: str) -> None:
         terminal.say(f"No answer yet, so trying for a minute: {quote(reason, _REASON_COLUMNS)}")
+        preview.mention_proxy(terminal, organiser.learner, organiser.tls)
         _recall_last_answer(terminal, organiser)
 
     try:
         return event_loop.run(preview.fetch(organiser.learner, organiser.tls, waiting=say_why))
     except PeerUnreachable as exc:
-        raise PeerUnreachable("the organiser's learner has no open round, or the address is wrong") from exc
+        problem = "the organiser's learner has no open round, or the address is wrong"
+        learner = organiser.learner
+        if advice := advice_for(learner.host, port=learner.port, secure=organiser.tls is not None):
+            problem = f"no round was found at this address; {advice}"
+        raise PeerUnreachable(problem) from exc
 
 
 def _recall_last_answer(terminal: Terminal, organiser: Organiser) -> None:

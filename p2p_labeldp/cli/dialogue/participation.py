@@ -8,6 +8,7 @@ from dataclasses import replace
 from p2p_labeldp import events
 from p2p_labeldp.cli.dialogue.earlier_answers import describe_use
 from p2p_labeldp.cli.dialogue.own_folder import OwnFolder
+from p2p_labeldp.cli.dialogue.preview import mention_proxy
 from p2p_labeldp.cli.dialogue.quoting import quote
 from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.cli.running_peers import take_part
@@ -88,6 +89,7 @@ def run(terminal: Terminal, folder: OwnFolder, setup: PeerSetup, tls: Tls | None
             "The organiser does not answer, so the round is probably over."
             f" {describe_use(folder, setup.example.label_id)} Press Ctrl-C to stop, or wait if the round goes on."
         )
+        mention_proxy(terminal, setup.learner, tls)
         if setup.is_in_a_round and not setup.spent:
             terminal.say(TO_WITHDRAW)
 

@@ -13,15 +13,19 @@ from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage, ProtocolError
 from p2p_labeldp.network.manifest_request import fetch_manifest, fetch_reading
-from p2p_labeldp.network.options import load_peer_tls, parse_learner_address
+from p2p_labeldp.network.options import explain_learner_url, load_peer_tls, parse_learner_address
 from p2p_labeldp.protocol.manifest import OpenedManifest, open_manifest
 from p2p_labeldp.randomness import secure
 from p2p_labeldp.runtime.address import NOWHERE, Address
 from p2p_labeldp.runtime.sockets.http import HttpClient
-from p2p_labeldp.runtime.sockets.http.proxy import proxy_for
+from p2p_labeldp.runtime.sockets.http.proxy import advice_for, proxy_for
 from p2p_labeldp.runtime.sockets.tls import Tls
 
 TIMEOUT_SECONDS = 60.0  # enough for a learner to restart, and not too long for a person who has a wrong address
+_FORM_OF_AN_ADDRESS = (
+    "An address is ID@HOST:PORT or ID@https://HOST, with an ID of 64 letters and digits. Paste only the address, on one"
+    " line and without spaces."
+)
 _ADDRESS_IN_PUNCTUATION = re.compile(r"\W*(?P<address>\w+@(https://)?(\[[\w:.]+\]|[\w.-]*\w)(:\d+)?)\W*")
 
 
@@ -43,10 +47,8 @@ def ask_organiser(terminal: Terminal, tls_authority: str | None) -> Organiser:
         try:
             parse_learner_address(text, "address")
         except ConfigurationError:
-            terminal.say(
-                "An address is ID@HOST:PORT or ID@https://HOST, with an ID of 64 letters and digits. Paste only the"
-                " address, on one line and without spaces."
-            )
+            advice = explain_learner_url(text)
+            terminal.say(f"That is not an address: {advice}." if advice else _FORM_OF_AN_ADDRESS)
         else:
             return parse_organiser(text, tls_authority)
 
@@ -70,6 +72,12 @@ class Preview:
     opened: OpenedManifest
     description: bytes
     is_late: bool
+
+
+def mention_proxy(terminal: Terminal, learner: Address, tls: Tls | None) -> None:
+    """Tells a person whose learner is silent about the proxy on the way, if there is one."""
+    if advice := advice_for(learner.host, port=learner.port, secure=tls is not None):
+        terminal.say(f"Your {advice}.")
 
 
 async def fetch(learner: Address, tls: Tls | None, *, waiting: Callable[[str], None]) -> Preview:

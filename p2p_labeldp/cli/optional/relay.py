@@ -8,6 +8,7 @@ import typer
 
 from p2p_labeldp.cli.optional.study_options import InvitationFile, KeyFile, listener
 from p2p_labeldp.cli.options.serving import TlsCertificate, TlsKey
+from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.network.options import keys_in
 
 HELP = """\
@@ -46,6 +47,8 @@ def command(
         server = Relay(invited, keys).server
         await server.start(host, port, tls=tls)
         typer.echo(f'relay of "{invited.study.title}" at {service.address}', err=True)
+        if warning := server.loopback_warning(f"give --listen 0.0.0.0:{port}"):
+            warn_caller([warning], UserWarning)
         await stopping.event().wait()
         await server.close()
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from p2p_labeldp.cli.optional.study_options import Lines, listener
 from p2p_labeldp.cli.options.serving import Serving, bind_of
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, warn_caller
 from p2p_labeldp.experiment import save_run
 from p2p_labeldp.network.collector_host import stored_round
 from p2p_labeldp.network.exits import Exit
@@ -119,6 +119,8 @@ async def _serve(learner: Learner | EndedStudy, at: _Listener, stopping: Stoppin
     host, port, tls = at
     await learner.server.start(host, port, tls=tls)
     try:
+        if warning := learner.server.loopback_warning(f"give --listen 0.0.0.0:{port}"):
+            warn_caller([warning], UserWarning)
         return await first_of(learner.run(), stopping.event().wait())
     finally:
         await learner.server.close()

@@ -230,7 +230,7 @@ def offer_dialogue(
         invitation.append("  Unless their computers know your certificate's authority, they need --tls-authority FILE.")
     if is_loopback(learner.host) or learner.host in _EVERY_INTERFACE:
         invitation.append(
-            f"note: other computers cannot reach {learner.host}; for them, give this computer's name or network address"
-            " in --listen"
+            f"note: other computers cannot reach {learner.host}; for them, give this computer's network address in"
+            " --listen, or its name together with --bind 0.0.0.0"
         )
     return invitation

@@ -2,7 +2,6 @@
 
 import time
 
-import aiohttp
 from yarl import URL
 
 from p2p_labeldp.crypto.http_signatures import ClockSkew
@@ -18,6 +17,7 @@ from p2p_labeldp.optional.sites import messages
 from p2p_labeldp.optional.sites.messages import R, Record
 from p2p_labeldp.optional.sites.study import Service
 from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.http import connection_errors
 from p2p_labeldp.runtime.sockets.http import proxy as proxies
 from p2p_labeldp.runtime.sockets.http.client import HttpClient, Refused
 from p2p_labeldp.runtime.sockets.tls import create_system_context
@@ -54,6 +54,7 @@ class ServiceClient(HttpClient):
         self.route = service.address + ("" if proxy is None else f" through the proxy {proxy.host}:{proxy.port}")
         self._to = Address(peer_id, *service.place())
         self._keys = keys
+        self._proxy_advice = proxies.advice_for(self._to.host, port=self._to.port, secure=service.secure)
 
     async def ask(self, message: Record, kind: type[R], *, timeout: float = ANSWER_SECONDS) -> R:
         """Sends a request and returns its reply, or raises one of ``FAILURES``."""
@@ -61,7 +62,8 @@ class ServiceClient(HttpClient):
         try:
             reply = await self._post_and_correct_clock(body, timeout)
         except FAILURES as exc:
-            raise PeerUnreachable(f"{self.route}: {_explain_failure(exc)}") from exc
+            reason = _explain_failure(exc, has_proxy=bool(self._proxy_advice))
+            raise PeerUnreachable(proxies.with_advice(f"{self.route}: {reason}", self._proxy_advice)) from exc
         return messages.expect(reply, kind)
 
     async def _post_and_correct_clock(self, body: bytes, timeout: float) -> bytes:
@@ -80,25 +82,12 @@ def proxy_for(service: Service) -> URL | None:
     return proxies.proxy_for(host, port=port, secure=service.secure)
 
 
-def _explain_failure(error: Exception) -> str:
+def _explain_failure(error: Exception, *, has_proxy: bool) -> str:
     """Says why a call has failed. Unless the error itself tells, the exception that caused it does."""
     if isinstance(error, DeadlineExceeded):
-        return "no answer (firewall? set HTTPS_PROXY if this network needs a proxy)"
+        return "no answer" if has_proxy else "no answer (firewall? set HTTPS_PROXY if this network needs a proxy)"
     if isinstance(error, Refused) and error.word == "authentication_failed":
         return "the request was changed on its way; a proxy must keep the field Host"
-    match error.__cause__:
-        case aiohttp.ClientConnectorCertificateError() as cause:
-            about = getattr(cause.certificate_error, "verify_message", "invalid")
-            return f"certificate: {about} (SSL_CERT_FILE names other authorities)"
-        case aiohttp.ClientProxyConnectionError():
-            return "the proxy does not answer"
-        case aiohttp.ClientConnectorDNSError():
-            return "the name has no address (DNS)"
-        case aiohttp.ClientConnectorError(os_error=ConnectionRefusedError()):
-            return "nothing listens there"
-        case aiohttp.ClientConnectorError() as cause:
-            return str(cause.strerror)
-        case AuthenticationFailed():
-            return "another computer, study or proxy answers"
-        case cause:
-            return str(cause or error)
+    if isinstance(error.__cause__, AuthenticationFailed):
+        return "another computer, study or proxy answers"
+    return connection_errors.explain(error.__cause__ or error)

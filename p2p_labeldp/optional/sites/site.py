@@ -95,6 +95,8 @@ async def take_part(
         stack.push_async_callback(site.routes.server.close)
         if place is not None:
             await site.routes.server.start(bind or place.host, place.port)
+            if loopback := site.routes.server.loopback_warning():
+                say(f"warning: {loopback}")
         try:
             ending = await first_of(site.run(), stopped.wait(), *map(site.fetch, mailboxes))
         except PrivacyError as exc:

@@ -5,6 +5,7 @@
     host_names.py        looks up the host names of a client, and keeps the results
     connection_limit.py  limits the connections that a client opens, and keeps dead hosts from holding them
     congestion.py        lowers that limit while servers are overloaded
+    connection_errors.py says in words why a request got no response
     failing_hosts.py     logs the hosts to which all calls keep failing
     server.py            checks requests, passes them to a handler and signs the responses
     connection.py        accepts and limits a server's connections; tls_connection.py adds TLS

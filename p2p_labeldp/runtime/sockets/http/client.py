@@ -30,7 +30,7 @@ from p2p_labeldp.errors import (
 )
 from p2p_labeldp.runtime.address import Address, format_address
 from p2p_labeldp.runtime.outgoing import Transit
-from p2p_labeldp.runtime.sockets.http import posting, signing
+from p2p_labeldp.runtime.sockets.http import connection_errors, posting, signing
 from p2p_labeldp.runtime.sockets.http.connection_limit import ConnectionLimit, HostPort
 from p2p_labeldp.runtime.sockets.http.conventions import CONTENT_TYPE, DETAIL, MAX_BODY_BYTES, ROUTE, TOO_MANY
 from p2p_labeldp.runtime.sockets.http.failing_hosts import FailingHosts
@@ -221,7 +221,8 @@ class HttpClient:
             raise DeadlineExceeded(f"{format_address(to)} did not answer in {timeout:g} s") from error
         except (Unreadable, OSError, ConfigurationError) as error:
             self._forget_name(to, is_private=is_private)
-            raise PeerUnreachable(f"{format_address(to)} can't be reached: {error}") from error
+            reason = connection_errors.explain(error)
+            raise PeerUnreachable(f"{format_address(to)} can't be reached: {reason}") from error
         except _FaultyResponse as error:
             if isinstance(error.__cause__, AuthenticationFailed):  # another program can have this address now
                 self._forget_name(to, is_private=is_private)
@@ -257,7 +258,7 @@ class HttpClient:
         try:
             verified = signing.verify_reply(key, to, sent, status=answer.status, fields=answer.fields, body=answer.body)
         except AuthenticationFailed as error:
-            why = error.detail if "signature" in answer.fields else "no signature, as from a proxy or a login page"
+            why = error.detail if "signature" in answer.fields else self._explain_missing_signature()
             raise _FaultyResponse(
                 f"{format_address(to)} gave no answer that verifies: {why} (HTTP status {answer.status})"
             ) from error
@@ -268,6 +269,11 @@ class HttpClient:
         raise self._error_for_refusal(
             to, answer.status, answer.body, theirs=verified.created, detail=answer.fields.get(DETAIL, "")
         )
+
+    def _explain_missing_signature(self) -> str:
+        if self._proxy is not None and self._tls is None:  # a proxy cannot answer within a tunnel
+            return "the proxy's response has no signature"
+        return "no signature, as from a proxy or a login page"
 
     def _error_for_refusal(self, to: Address, status: int, reply: bytes, *, theirs: int, detail: str = "") -> Exception:
         text = reply[:80].decode("ascii", "replace")

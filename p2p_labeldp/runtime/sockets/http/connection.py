@@ -13,10 +13,11 @@ from typing import Any, Protocol, cast
 from aiohttp import web
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.runtime.address import format_place
+from p2p_labeldp.runtime.address import format_place, is_loopback
 from p2p_labeldp.runtime.sockets import listening, open_files
 from p2p_labeldp.runtime.sockets.http.conventions import MAX_FIELD_BYTES, MAX_FIELDS
 from p2p_labeldp.runtime.sockets.http.tls_connection import Secured
+from p2p_labeldp.user_io.remedies import with_options
 
 READ_BYTES = 1 << 15  # aiohttp stops reading a body when twice as much waits for the handler
 LINGER_SECONDS = 0.5  # delay before closing, so that a refused client can finish sending and read the reason
@@ -24,6 +25,7 @@ RECEIVE_BUFFER_BYTES = 1 << 16  # the kernel's buffer of a connection
 SHUTDOWN_SECONDS = 1.0
 BACKLOG = 1024  # at a deadline all peers connect to the learner at once
 ACCEPTED_AT_ONCE = 32  # accept calls per loop iteration; asyncio reports an error for each if descriptors run out
+_BIND_WIDELY = with_options("give {}", "--bind 0.0.0.0")
 
 
 class Listener:
@@ -42,6 +44,7 @@ class Listener:
         # Connections without a whole request, by address; the one that has waited longest first.
         self._arriving: dict[bytes, dict[Connection, None]] = {}
         self._listener: asyncio.Server | None = None
+        self._given_host = ""
         self._manager: web.Server | None = None
         self._empty = asyncio.Event()  # set when the last connection ends
 
@@ -59,6 +62,7 @@ class Listener:
             ConfigurationError: The address cannot be used.
         """
         assert self._listener is None
+        self._given_host = host
         try:
             # uvloop would start a thread to look up even a numeric address, in each of a thousand processes.
             place: dict[str, Any] = {"host": host, "port": port}
@@ -80,6 +84,20 @@ class Listener:
                 f"cannot listen on {format_place(host, port)}: {reason}", field="address"
             ) from error
         return int(self._listener.sockets[0].getsockname()[1])
+
+    def loopback_warning(self, remedy: str = _BIND_WIDELY) -> str:
+        """Returns a warning if it listens on a name that gives only loopback addresses, and otherwise an empty text.
+
+        Debian and Ubuntu usually map the computer's own name to 127.0.1.1, so only the bound addresses can show that.
+        """
+        name = self._given_host
+        if self._listener is None or is_loopback(name) or "localhost" in name:
+            return ""
+        addresses = [bound.getsockname()[0] for bound in self._listener.sockets]
+        if not all(map(is_loopback, addresses)):
+            return ""
+        problem = f"{name} stands for the loopback address {min(addresses)} here, which other computers cannot reach"
+        return f"{problem}; for them, " + remedy
 
     async def close(self) -> None:
         """Stops listening, gives clients ``SHUTDOWN_SECONDS`` to read their responses, and closes all connections."""

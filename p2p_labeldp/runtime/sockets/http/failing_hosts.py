@@ -13,6 +13,7 @@ from dataclasses import dataclass
 
 from p2p_labeldp.errors import DeadlineExceeded
 from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.http import connection_errors
 from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
 
 FAILING_SECONDS = 30.0  # a restart takes less, and needs no operator
@@ -49,7 +50,7 @@ class FailingHosts:
         if outage.is_logged or outage.failures < MIN_FAILURES or now - outage.began_at < FAILING_SECONDS:
             return
         outage.is_logged = True
-        why = "timeout" if isinstance(error, DeadlineExceeded) else error.__cause__ or error
+        why = "timeout" if isinstance(error, DeadlineExceeded) else connection_errors.explain(error.__cause__ or error)
         self._warnings.say(
             f"all calls to the host {_shorten(to.host)} have failed for {FAILING_SECONDS:g} s; check that its peers "
             f"are running, and that no firewall blocks them (port {to.port}: {why})"

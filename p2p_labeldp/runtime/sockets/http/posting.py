@@ -164,6 +164,8 @@ async def post(
     except aiohttp.ClientError as exc:
         if isinstance(exc, OSError):
             raise
+        if isinstance(exc, aiohttp.ServerDisconnectedError) and tls is None and proxy is None:
+            raise Unreadable("no HTTP response: it has closed the connection, as it would if it needs TLS") from exc
         if login:  # the error quotes what was received, and that can be an echo of the request
             raise Unreadable(f"no HTTP response through the proxy: {type(exc).__name__}") from None
         raise Unreadable(f"no HTTP response: {str(exc) or type(exc).__name__}") from exc
