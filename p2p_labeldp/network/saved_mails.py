@@ -21,7 +21,7 @@ _MAX_CONTAINERS = 30  # parts that have parts; the parser compares each line wit
 _MAX_FIELD_LENGTH = 2000  # the time to parse a header field grows with the square of its length
 _MAX_DEPTH = 3  # of mails that are attached to each other as files
 _SLOW_CHARSETS = "punycode", "idna"  # they need quadratic time, and no mail program uses them
-_CONTAINER = re.compile(rb"^content-type:\s*(?:multipart|message)/", re.IGNORECASE | re.MULTILINE)
+_CONTAINER = re.compile(rb"content-type:\W*(?:multipart|message)/", re.IGNORECASE)
 _BEFORE_THE_HEADER = re.compile(rb"\A\s*(?:[0-9]+\s+)?")  # Apple Mail begins a file with its length
 _NEXT_MAIL = re.compile(rb"\n(?=From \S+ +\w{3} \w{3} )")  # in an mbox file
 _TECHNICAL_FIELDS = "mime-version", "content-type", "content-transfer-encoding", "message-id", "received"

@@ -104,8 +104,9 @@ def test_the_address_of_the_learner_is_no_id(enrol):
     assert "holds no id" in enrol(mail(f"{OTHER_DIGITS}@learner.example:7800 does not answer")).err
 
 
-def test_a_deeply_nested_mail_is_not_parsed():
-    assert not saved_mails.parts_of(b"Content-Type: message/rfc822\n\n" * 5000)
+@pytest.mark.parametrize("empty_line", [b"\n\n", b"\r\r"])
+def test_a_deeply_nested_mail_is_not_parsed(empty_line):
+    assert not saved_mails.parts_of((b"Content-Type: message/rfc822" + empty_line) * 5000)
 
 
 def test_a_damaged_mail_raises_no_error():

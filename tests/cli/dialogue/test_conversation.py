@@ -196,6 +196,11 @@ def test_a_second_window_is_refused_before_the_first_question(account):
         account.talk()
 
 
+def test_an_address_with_http_is_explained(account):
+    _, terminal = account.talk({"The organiser's address": [f"{'ab' * 32}@http://host:7800", EOFError()]})
+    assert "leave out http://" in terminal.screen
+
+
 def test_a_pasted_command_is_no_address(account):
     _, terminal = account.talk({"The organiser's address": ["p2p-labeldp peer --state x", EOFError()]})
     assert "An address is ID@HOST:PORT" in terminal.screen

@@ -76,6 +76,7 @@ def test_a_round_is_joined_through_https_and_a_proxy(seminar, tmp_path):
     student = seminar.student("a", "--tls-authority", certificate, environment=environment)
     student.answer(ADDRESS_PROMPT, address)
     student.shows(f"No answer yet.*{port}")  # so the preview does not go around the proxy, which is not running yet
+    student.shows("check HTTPS_PROXY")
     with subprocess.Popen(
         [sys.executable, tunnels.__file__, "127.0.0.1", str(port)], stdout=subprocess.DEVNULL
     ) as proxy:
