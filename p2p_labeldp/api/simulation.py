@@ -183,7 +183,6 @@ def simulate(
     group_names: list[Any] = []
     if groups is not None:
         table, group_names = with_groups(table, groups, X, y)
-        warn_of_unused(BESIDE_GROUPS, **{change.name or change.key: change.value for change in unused})
     if y is None and labels == "as given":
         warn_of_unused("without y, so predict returns texts; leave it out", labels=labels)
     kind = kind or kinds.named(resolved.config.mechanism.kind)
@@ -202,6 +201,7 @@ def simulate(
         for change in unused:
             if resolved.is_private and change.key == MINIMUM_SIZE and is_allowed(change.key, change.value):
                 check_given_minimum(np.bincount(clustered.clusters), change.value)
+        warn_of_unused(BESIDE_GROUPS, **{change.name or change.key: change.value for change in unused})
 
     def prepare(*, engine: str) -> experiment.PreparedRun:
         prepared = experiment.prepare(config, engine=engine, seed=run_seed, table=table, clustered=clustered, kind=kind)

@@ -259,11 +259,11 @@ def test_a_real_round_opens_with_the_stronger_of_two_values(frame, monkeypatch, 
 
 
 @pytest.mark.parametrize("release", [simulate, release_labels])
-@pytest.mark.filterwarnings("ignore:minimum_size has no effect")
-def test_groups_below_a_given_minimum_are_refused(frame, release):
+def test_groups_below_a_given_minimum_are_refused(frame, release, recwarn):
     rows = {"X": frame[["age", "income"]], "y": frame.ill, "groups": frame.height > 0}
     with pytest.raises(ConfigurationError, match="groups are not merged"):
         release(**rows, minimum_size=60)
+    assert not any("minimum_size has no effect" in str(warning.message) for warning in recwarn)
     release(**rows, minimum_size=20)
     release(**rows, minimum_size=60, seed=0)
 
