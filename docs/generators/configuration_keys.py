@@ -68,7 +68,8 @@ and these cases get only a warning:
 
 - `--epsilon`, `--clusters`, `--mechanism`, `--public-table` and the `--peers` of `deploy` replace `--set`. That
   replaces the options of a table, and an earlier `--set`.
-- An option that is typed twice replaces its earlier value, as a second `--set` does.
+- An option that is typed twice replaces its earlier value, as a second `--set` does. For
+  [the limits of a peer](operations.md#limits-in-the-printed-command), that holds even in a private release.
 - In Python, `settings` gives way to `epsilon`, `flip_probability` and `mechanism` in `measure`, and to `classes` in
   `compare` and `federate`.
 - It replaces `epsilon`, `peers`, `clusters` and `adversary` in `open_round`, and `data` and `label` in `federate`.

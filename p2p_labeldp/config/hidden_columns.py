@@ -41,10 +41,10 @@ def applied(resolved: Resolved) -> Resolved:
     if not resolved.has_own_rows:
         return resolved
     resolved = _with_kept_columns(resolved)
-    returning = _returning(resolved)
+    returning = _returning_columns(resolved)
     while left_out := [column for column in returning if _stays_hidden(column, resolved)]:
         resolved = _without(left_out, resolved)
-        returning = _returning(resolved)  # without these columns, the program can judge others differently
+        returning = _returning_columns(resolved)  # without these columns, the program can judge others differently
     of_trial = [_warning(names, reason) for reason, names in _by_reason(returning).items()]
     trial_only = tuple(column.name for column in returning)
     return resolved._replace(trial_only=trial_only, warnings=(*resolved.warnings, *of_trial))
@@ -59,7 +59,7 @@ def _with_kept_columns(resolved: Resolved) -> Resolved:
     """Lets ``--keep`` bring back a column that a saved run has left out by a pattern, or in another spelling."""
     data = resolved.config.data
     kept = [name for change in resolved.as_typed if change.name == "--keep" for name in _names_in(change.value)]
-    typed = _typed(resolved, LEAVE_OUT)
+    typed = _typed_names(resolved, LEAVE_OUT)
     inherited = [name for name in data.leave_out if name not in typed]
     table = _preview(resolved) if kept and inherited and resolved.source.saved is not None else None
     if table is None:
@@ -92,17 +92,17 @@ def warnings(resolved: Resolved) -> Iterator[str]:
     if not resolved.has_own_rows:
         return
     left_out = resolved.config.data.leave_out
-    for name in _typed(resolved, KEEP):
+    for name in _typed_names(resolved, KEEP):
         if name in left_out:
             yield f"{KEEP} has no effect on {name!r}, because it is left out too; " + _way_back(name, resolved)
     for change in _emptying_in_vain(resolved):
         yield f"{change.written} has no effect, because left-out columns add up; name only those to leave out"
 
 
-def _returning(resolved: Resolved) -> list[_Hidden]:
+def _returning_columns(resolved: Resolved) -> list[_Hidden]:
     """Returns the hidden columns that would be features. A table can lack one, and two spellings can mean the same."""
     data = resolved.config.data
-    named = {*as_list(data.label), *data.leave_out, *_typed(resolved, KEEP)}
+    named = {*as_list(data.label), *data.leave_out, *_typed_names(resolved, KEEP)}
     by_user = [column for column in _hidden_by_user(resolved) if column.name not in named]
     compares_saved_run = _can_publish_more(resolved, named)
     if not by_user and not compares_saved_run:
@@ -111,7 +111,7 @@ def _returning(resolved: Resolved) -> list[_Hidden]:
     if table is None:
         return list({column.name: column for column in by_user}.values())
     settled = table.columns_named(named)
-    of_saved_run = _unpublished(resolved, table, settled) if compares_saved_run else []
+    of_saved_run = _unpublished_columns(resolved, table, settled) if compares_saved_run else []
     returning = []
     # If a column is hidden for two reasons, one that holds with a seed must count.
     for column in sorted([*by_user, *of_saved_run], key=lambda column: not column.holds_with_seed):
@@ -133,7 +133,7 @@ def _hidden_by_user(resolved: Resolved) -> Iterator[_Hidden]:
         for name in _names_in(source.get(key)) if origin in GIVEN else ():
             yield _Hidden(name, of_source, origin, holds_with_seed=saved is not None)
     for key, (_, of_call) in reasons.items():
-        for name in _typed(resolved, key):
+        for name in _typed_names(resolved, key):
             yield _Hidden(name, of_call, Origin.TYPED)
     for name in saved.columns.trial_only if saved and saved.columns else ():
         yield _Hidden(name, "you had hidden it before the saved trial", Origin.SAVED_RUN)
@@ -149,7 +149,7 @@ def _can_publish_more(resolved: Resolved, named: set[str]) -> bool:
     return saved.had_real_peers or not named.issuperset([saved.columns.label, *saved.columns.left_out])
 
 
-def _unpublished(resolved: Resolved, table: TablePreview, settled: set[str]) -> list[_Hidden]:
+def _unpublished_columns(resolved: Resolved, table: TablePreview, settled: set[str]) -> list[_Hidden]:
     """Returns the table's columns that the saved run did not publish, and that nothing else keeps out."""
     saved = resolved.source.saved
     assert saved is not None
@@ -172,7 +172,7 @@ def _protects_features(resolved: Resolved) -> bool:
     return resolved.entry.pipeline == "updates" or (saved is not None and saved.is_of_updates)
 
 
-def _typed(resolved: Resolved, key: str) -> list[str]:
+def _typed_names(resolved: Resolved, key: str) -> list[str]:
     """Returns all names that the user has typed for a key."""
     return [name for change in resolved.as_typed if change.key == key for name in _names_in(change.value)]
 
@@ -217,7 +217,7 @@ def _likewise(names: Sequence[str]) -> str:
 
 
 def _way_back(name: str, resolved: Resolved) -> str:
-    if name in _typed(resolved, LEAVE_OUT):
+    if name in _typed_names(resolved, LEAVE_OUT):
         return "give only one"
     return "to make it public, " + Wording(f"use {_keep_option(name)}", python=f"also set {LEAVE_OUT} to []")
 

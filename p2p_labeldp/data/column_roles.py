@@ -44,7 +44,8 @@ class ColumnRoles(msgspec.Struct, frozen=True, kw_only=True):
 
 def line(roles: ColumnRoles, way_to_all: str | None) -> str:
     """Names the columns of each role. Long lists are cut, unless there is no other ``way_to_all`` of the names."""
-    public, left_out = listed(roles.public), listed(roles.left_out)
+    public = listed(roles.public)
+    left_out = listed(roles.left_out)
     is_cut = way_to_all is not None and (len(public) > _PUBLIC_WIDTH or len(left_out) > _LEFT_OUT_WIDTH)
     if is_cut:
         public = _beginning(roles.public, _PUBLIC_WIDTH)

@@ -175,7 +175,7 @@ def test_the_named_columns_go_out_and_no_hidden_one(source, seed, capsys):
 def test_without_the_saved_columns_a_repeat_would_publish_more(source, monkeypatch, capsys):
     repeat = f"run {source.words} --engine population"
     assert not released(repeat, "again", capsys) & source.unpublished
-    monkeypatch.setattr(hidden_columns, "_unpublished", lambda *arguments: [])
+    monkeypatch.setattr(hidden_columns, "_unpublished_columns", lambda *arguments: [])
     assert released(repeat, "again", capsys) & source.unpublished
 
 

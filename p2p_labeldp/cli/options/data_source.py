@@ -225,7 +225,8 @@ class TableOptions:
         reading = [
             Change(f"data.{name}", value, of_table[f"data.{name}"]) for name, value in {"csv": csv, **data}.items()
         ]
-        reading, settings = self.with_earlier(reading), self.with_earlier(settings)
+        reading = self.with_earlier(reading)
+        settings = self.with_earlier(settings)
         resolved = resolve(source, [*reading, *settings], ENTRY_POINTS[command].on(engine), seed=seed)
         return Subject(
             title=title,
