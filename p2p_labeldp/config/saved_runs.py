@@ -13,7 +13,7 @@ from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import msgspec
 
@@ -22,9 +22,11 @@ from p2p_labeldp.config import pixels, tolerated_loss
 from p2p_labeldp.config.fields import dotted
 from p2p_labeldp.config.origins import GIVEN, Origin, flat
 from p2p_labeldp.config.sections import Clusters, Config, Data
-from p2p_labeldp.data.column_roles import ColumnRoles
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io import user_paths
+
+if TYPE_CHECKING:
+    from p2p_labeldp.data.column_roles import ColumnRoles
 
 T = TypeVar("T")
 
@@ -54,7 +56,7 @@ class SavedResult(msgspec.Struct):
     clusters: list[_Cluster] = []
     accuracy: _Accuracy | float | None = None
     versions: dict[str, str] = {}
-    columns: ColumnRoles | None = None
+    columns: dict[str, Any] | None = None
 
     @property
     def private_accuracy(self) -> float | None:
@@ -142,7 +144,7 @@ def parse(text: str, file: Path) -> SavedSettings:
         raise other_file(file) or ConfigurationError(problem, field="configuration")
 
     result = _decoded(file.with_name("result.json"), SavedResult)
-    columns = None if result is None else result.columns or _columns_of_model(file)
+    columns = None if result is None else _columns_of(result, file)
     if result is not None and result.config_hash != _hash(tree):  # edited, so its seed may be that of another run
         result = None
     engine = None if result is None else _engine(file)
@@ -165,8 +167,13 @@ def parse(text: str, file: Path) -> SavedSettings:
     )
 
 
-def _columns_of_model(file: Path) -> ColumnRoles | None:
-    """Reads the columns of a run whose result lacks them, as those of private updates and of earlier versions do."""
+def _columns_of(result: SavedResult, file: Path) -> ColumnRoles | None:
+    """Returns the run's columns. Private updates and earlier versions have saved them only with the model."""
+    from p2p_labeldp.data.column_roles import ColumnRoles  # only now, because a task without data needs none of data/
+
+    with suppress(msgspec.ValidationError):
+        return msgspec.convert(result.columns, ColumnRoles)
+
     from p2p_labeldp.data.user_tables import TableReading  # imports NumPy
 
     reading = _decoded(file.with_name("columns.json"), TableReading)
