@@ -37,6 +37,8 @@ NAVIGATION = {
         "docs/reference/commands",
         "docs/reference/configuration",
         "docs/reference/api",
+        "docs/reference/python-details",
+        "docs/reference/simulation-details",
         "docs/reference/reading-tables",
         "docs/reference/files",
         "docs/reference/result-keys",
