@@ -1,4 +1,4 @@
-"""Lets a deployed learner finish a round that version 0.1.0 or 0.2.0 has signed, or one with the columns of 0.7.0.
+"""Lets a deployed learner finish a round that version 0.1.0 or 0.2.0 has signed, or one with earlier columns.
 
 A learner refuses a manifest or a state file that differs from its configuration. But real parties now tolerate a larger
 loss by default. And version 0.1.0 did not sort a table before it split it, so it found other clusters. The same command
@@ -7,7 +7,7 @@ the earlier version would have chosen. ``real_round.learner_start`` keeps the ti
 """
 
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from typing import TypeAlias
 
@@ -19,7 +19,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.column_description import quote_list
-from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
+from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES, EARLIER_SURVEY_RULES
 from p2p_labeldp.defaults import LOSS_IF_ALL_STAY, LOSS_IF_PEERS_LEAVE
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.experiment import configured_data
@@ -30,6 +30,8 @@ from p2p_labeldp.optional.updates.public_run import PublicRun
 from p2p_labeldp.protocol.manifest import Manifest
 
 Source: TypeAlias = Config | PublicRound | PublicRun
+
+_SWITCHES_OF_VERSION = {"0.12.0": (EARLIER_SURVEY_RULES,), "0.7.0": (EARLIER_SURVEY_RULES, EARLIER_RULES)}
 
 
 def as_signed(
@@ -78,32 +80,34 @@ def _with_earlier_loss(planned: PreparedRun, signed: Manifest, say: Callable[[st
 
 
 @contextmanager
-def earlier_rules() -> Iterator[None]:
-    """Reads tables as version 0.7.0 did, in this thread or task and in the tasks that it starts."""
-    token = EARLIER_RULES.set(True)
-    try:
+def earlier_rules(version: str = "0.7.0") -> Iterator[None]:
+    """Reads tables as this version did, in this thread or task and in the tasks that it starts."""
+    with ExitStack() as resets:
+        for switch in _SWITCHES_OF_VERSION[version]:
+            resets.callback(switch.reset, switch.set(True))
         yield
-    finally:
-        EARLIER_RULES.reset(token)
 
 
-def warning_if_earlier(planned: Source, envelope: bytes, keys: Keys, plan_again: Callable[[], Source]) -> str | None:
-    """Lets a learner finish a round with the columns that a version up to 0.7.0 found in its table.
+def earlier_version(
+    planned: Source, envelope: bytes, keys: Keys, plan_again: Callable[[], Source]
+) -> tuple[str, str] | None:
+    """Lets a learner finish a round with the columns that an earlier version found in its table.
 
-    A small table now gives other features. But peers may have spent their labels on the round, so the same command must
-    still finish it.
+    A small table or a survey can now give other features. But peers may have spent their labels on the round, so the
+    same command must still finish it.
 
-    Returns a warning if the manifest in ``envelope`` needs the ``earlier_rules``, and otherwise None.
+    Returns the version whose ``earlier_rules`` the manifest in ``envelope`` needs, and a warning; or None.
 
     ``planned`` has other columns than that manifest. ``plan_again`` repeats the steps that gave it, including the
     reading of the table.
     """
-    with suppress(ConfigurationError, ProtocolError):  # the learner then refuses the round, and says why
-        reading = _reading_of(planned)
-        with earlier_rules():
-            earlier = plan_again()
-            if signed_columns.are_the_same(earlier, envelope, keys):
-                return _warning(_reading_of(earlier), reading)
+    for version in _SWITCHES_OF_VERSION:
+        with suppress(ConfigurationError, ProtocolError):  # the learner then refuses the round, and says why
+            reading = _reading_of(planned)
+            with earlier_rules(version):
+                earlier = plan_again()
+                if signed_columns.are_the_same(earlier, envelope, keys):
+                    return version, _warning(_reading_of(earlier), reading)
     return None
 
 

@@ -1,4 +1,4 @@
-"""A round that version 0.7.0 began on a small table keeps its columns, and a new round does not get them."""
+"""A round that an earlier version began keeps its columns, and a new round does not get them."""
 
 import asyncio
 import signal
@@ -20,6 +20,8 @@ FILES = {
     "names.csv": ["name,age", *PEOPLE],
     "years.csv": ["year,age", "1,19", "2,25", "3,22", "4,31"],
     "words.csv": ["Which room?", "North wing", "South wing", "North hall"],
+    "scale.csv": ["stress,age", "1 - Not at all,19", "4,25", "7 - Extremely,22"],
+    "lists.csv": ["sports,weight", '"2,5",61.5', "1,80.5", "3,72.5", "3,70.5"],
     "labelled.csv": ["name,age,y", *(f"{person},{i % 2}" for i, person in enumerate(PEOPLE))],
     "round.toml": ["[data]", 'csv = "labelled.csv"', 'label = "y"', "[clusters]", "count = 1", "minimum_size = 8"],
 }
@@ -66,6 +68,15 @@ def test_the_same_command_continues_the_round(learner, source):
     assert status == STOPPED
     assert KEPT in messages
     assert (SHOWN in messages) == (source not in ("years", "words"))
+
+
+@pytest.mark.parametrize("table", ["scale.csv", "lists.csv"])
+def test_the_same_command_continues_a_round_on_a_survey(learner, table):
+    with earlier_rules("0.12.0"):
+        assert learner(table, *LABELS, "--exit-status")[0] == STOPPED
+    status, messages = learner(table, *LABELS, "--exit-status")
+    assert status == STOPPED
+    assert KEPT in messages
 
 
 def test_a_signed_manifest_and_its_result_keep_their_columns_but_the_next_round_does_not(learner):

@@ -13,7 +13,7 @@ from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.cli.dialogue.typed_choices import guess_choice, match_choice
 from p2p_labeldp.data.user_tables import own_row
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.column_description import Columns
+from p2p_labeldp.data.user_tables.column_description import Columns, named_ends
 from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ColumnReading, NumberColumn
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.wording import counted
@@ -81,6 +81,9 @@ def _ask_number(terminal: Terminal, column: NumberColumn) -> PublicAnswer:
     hints = [[f"in {quote(column.unit, _UNIT_COLUMNS)}"]] if column.unit else []
     if column.extremes:
         hints.append([f"usually {column.extremes[0]:.12g} to {column.extremes[1]:.12g}"])
+    for value, name in named_ends(column).items():
+        meaning = f"{value:.6g} is "
+        hints.append([meaning + quote_ends(name, terminal.columns - len(_HINT_PREFIX + meaning))])
     prompt = _introduce(terminal, column.name, hints or [["a number"]])
     doubted_text = None
     while True:

@@ -12,7 +12,7 @@ The file is read as text, a conversion is chosen for each column, and the column
 - ``unused_readings`` and ``vector_advice``: what to tell the user about a ``--read`` without effect, and about vectors
 - ``ready_command``: the ``run`` command that ``look`` suggests
 - ``printed_names``: finds a column or a class whose name was copied from the output
-- ``earlier_rules``: the switch for a round that began with the columns of version 0.7.0
+- ``earlier_rules``: the switches for a round that began with the columns of an earlier version
 - ``table``: combines these steps
 - ``divided_rows`` and ``protected_rows``: the same for private features, where only held-out rows may be examined
 - ``table_pairs``: reads such a protected table together with a public one

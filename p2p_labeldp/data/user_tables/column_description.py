@@ -98,8 +98,15 @@ def describe_allowed_values(column: ColumnReading) -> str:
         return f"one of {quote_list(known)}, or null if unknown or none of these"
     unit = f" in {quote(column.unit)}" if column.unit else " without a unit"
     usual = f", usually from {column.extremes[0]:.12g} to {column.extremes[1]:.12g}" if column.extremes else ""
+    ends = " and ".join(f"{value:.12g} is {quote(name)}" for value, name in named_ends(column).items())
     unknown = ", or null if unknown" if has_median(column) else ", because the learner names none for an unknown value"
-    return f"a number{unit}{usual}{unknown}"
+    return f"a number{unit}{usual}{ends and f', where {ends}'}{unknown}"
+
+
+def named_ends(column: NumberColumn) -> dict[float, str]:
+    """Returns the names of a scale's ends, by their numbers. Without them, a person would not know its direction."""
+    names = {value: text for text, value in column.texts.items() if any(map(str.isalpha, text))}
+    return {end: names[end] for end in column.extremes or () if end in names}
 
 
 def has_median(column: NumberColumn) -> bool:

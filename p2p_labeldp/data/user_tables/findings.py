@@ -17,7 +17,7 @@ SEVERAL_ROWS = "the guarantee is for one row, and weaker for a person with sever
 """End of the warning about several rows of one person. Saved results are searched for it, so it must not change."""
 MOST_WORDS = 8  # categories that a summary names
 ROUTINE = (
-    *("category", "codes", "dates", "decimal sign", "fractions", "gaps", "left out", "limit"),
+    *("category", "codes", "dates", "decimal sign", "fractions", "gaps", "left out", "limit", "lists"),
     *("missing code", "mostly empty", "short forms", "spelling", "unit", "value labels", "words"),
 )
 """Kinds of notes that only say how a column is read."""
@@ -126,7 +126,8 @@ class ColumnSummary:
         if self.kind == "number":
             text = f"number, {self.minimum:.6g} to {self.maximum:.6g}"
         else:
-            shown = ", ".join(short(word, 30) for word in (self.categories or ())[:MOST_WORDS])
+            words = [short(word, 30) for word in (self.categories or ())[:MOST_WORDS]]
+            shown = ("; " if any("," in word for word in words) else ", ").join(words)
             more = len(self.categories or ()) - MOST_WORDS
             text = f"{shown}{f' and {more} more' if more > 0 else ''}" or "to be settled"
         if self.kind == "label":

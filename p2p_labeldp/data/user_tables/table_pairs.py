@@ -19,6 +19,7 @@ import numpy as np
 
 from p2p_labeldp.data.user_tables import divided_rows
 from p2p_labeldp.data.user_tables.choices import Choices, check_column, column_choices, columns_named
+from p2p_labeldp.data.user_tables.columns.choice_lists import list_columns
 from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.columns.decimal_signs import evident_signs
 from p2p_labeldp.data.user_tables.columns.label_column import FIELD as LABEL
@@ -77,7 +78,7 @@ class Pair:
             option = Wording(f"give {quoted(['--leave-out', column.name])}", python="name it in data.leave_out")
             with named(self.protected.name, remedy="; add it, or " + option):
                 check_column(column.name, own, FIELD)
-        evident = evident_signs(public.columns)
+        evident = _signs_in(public)
         if chosen_sign is not None:  # if it is the public table's sign, it may have been meant for that table alone
             is_doubtful = chosen_sign in evident and own.separator != public.separator
             return NumberForm(sign=chosen_sign, doubtful=".," if is_doubtful else "")
@@ -192,9 +193,15 @@ def _fitting(file: Content, choices: Choices, label: str, *, encoding: str | Non
 
 def _public_decimal(given: str | None, own: Rows, public: Rows) -> str | None:
     """Returns the given decimal sign, unless the public table's numbers or its separator speak against it."""
-    if evident := evident_signs(public.columns):
+    if evident := _signs_in(public):
         return given if given in evident else None
     return None if given == public.separator == "," != own.separator else given
+
+
+def _signs_in(public: Rows) -> set[str]:
+    """Returns the decimal signs that the numbers of a table show. A list of choices is no number."""
+    lists = list_columns(public, public.names, decimal=None)
+    return evident_signs(public.column(name) for name in public.names if name not in lists)
 
 
 def _with_column_options(own: Table, public: Table) -> tuple[Table, Table]:

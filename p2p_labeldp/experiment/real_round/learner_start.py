@@ -69,10 +69,11 @@ def claim_directory(
 def with_signed_columns(source: RoundSource, planned: _Plan, envelope: bytes | None, keys: Keys) -> Iterator[_Plan]:
     """Yields the plan with the columns of the manifest in ``envelope``. The block reads its table in the same way."""
     if envelope is not None and signed_columns.have_changed(planned, envelope, keys):
-        from p2p_labeldp.legacy import signed_rounds  # legacy: earlier versions chose other columns of a small table
+        from p2p_labeldp.legacy import signed_rounds  # legacy: earlier versions read some tables otherwise
 
-        if warning := signed_rounds.warning_if_earlier(planned, envelope, keys, source.plan):
-            with signed_rounds.earlier_rules():
+        if found := signed_rounds.earlier_version(planned, envelope, keys, source.plan):
+            version, warning = found
+            with signed_rounds.earlier_rules(version):
                 yield source.plan_with_warning(warning)
             return
     yield planned

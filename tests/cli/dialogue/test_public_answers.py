@@ -23,7 +23,8 @@ def columns_on_screen(line):
 @pytest.mark.parametrize("count", [1, 35, 200])
 def test_every_line_with_the_organisers_text_begins_with_public_and_fits(filler, count):
     text = f"a{filler * count}{POSE}"
-    columns = (NumberColumn(name=text, unit=text, median=1.0), CategoryColumn(name=text, categories=(text, "1")))
+    scale = NumberColumn(name=text, unit=text, median=1.0, range=(1.0, 7.0), texts={text: 7.0})
+    columns = (scale, CategoryColumn(name=text, categories=(text, "1")))
     terminal = ScriptedTerminal({"public ": "1"})
     public_answers.ask_all(terminal, columns)
     start = next(place for place, line in enumerate(terminal.lines) if line.endswith("Enter."))
@@ -56,6 +57,14 @@ def answers_to(column, typed):
 )
 def test_a_wrong_number_is_asked_again_and_an_unusual_one_is_confirmed(typed, age):
     assert answers_to(AGE, typed) == (age,)
+
+
+def test_a_scale_is_asked_with_the_names_of_its_ends():
+    scale = NumberColumn(name="stress", median=4.0, range=(1.0, 7.0), texts={"1 - calm": 1.0, "7 - tense": 7.0})
+    terminal = ScriptedTerminal({"public ": ["7 - tense"]})
+    [answer] = public_answers.ask_all(terminal, (scale,))
+    assert answer.features == (7.0,)
+    assert "1 is '1 - calm'" in " ".join([*terminal.lines, *terminal.prompts])
 
 
 def test_a_category_can_be_typed_as_it_is_shown():

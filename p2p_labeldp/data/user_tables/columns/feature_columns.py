@@ -21,12 +21,13 @@ from p2p_labeldp.data.user_tables.columns.category_columns import (
     MAX_CATEGORIES,
     category_column,
 )
+from p2p_labeldp.data.user_tables.columns.choice_lists import list_column, list_columns
 from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, Floats
 from p2p_labeldp.data.user_tables.columns.decimal_signs import decimal_signs
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.columns.number_columns import number_column
 from p2p_labeldp.data.user_tables.disclosure.personal_columns import identifies_people
-from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
+from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES, EARLIER_SURVEY_RULES
 from p2p_labeldp.data.user_tables.files.records import check_features
 from p2p_labeldp.data.user_tables.files.table_layout import ROW_NAMES
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable, quoted, table_error
@@ -86,8 +87,11 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
     kept = columns_named(choices.keep, rows, "data.keep")
     choice_of_column = column_choices(choices.read, rows, absent=part)
     candidates = {name: cells for name, cells in zip(rows.names, rows.columns, strict=True) if name != label}
+    used = {name: cells for name, cells in candidates.items() if name not in left_out}
+    said_numbers = {name for name, choice in choice_of_column.items() if choice.kind == "number"}
+    lists = list_columns(rows, used, decimal=choices.decimal) - said_numbers
     decimals, findings = decimal_signs(
-        {name: cells for name, cells in candidates.items() if name not in left_out},
+        {name: cells for name, cells in used.items() if name not in lists},
         given=choices.decimal,
         separator=rows.separator,
     )
@@ -106,7 +110,7 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
         elif name in index:
             decision = _leave_out_index(column)
         else:
-            decision = _decide_by_content(column)
+            decision = _decide_by_content(column, has_lists=name in lists)
         result.summaries.append(decision.summary)
         result.findings += decision.findings
         if decision.reading is not None:
@@ -141,8 +145,15 @@ def _why_none_is_left(result: Features, rows: Rows, as_asked: set[str]) -> str:
 
 
 def _with_signs(cells: Cells, choice: ColumnChoice) -> ColumnChoice:
-    """Makes a minus a category, not a missing value, in a column of test results such as -, + and ++."""
-    if len(cells.texts) > MAX_CATEGORIES or choice.kind == "number" or any(map(str.isdecimal, cells.texts)):
+    """Makes a minus a category, not a missing value, in a column of test results such as -, + and ++.
+
+    The same holds for a scale from -- over 0 to ++.
+    """
+    if len(cells.texts) > MAX_CATEGORIES or choice.kind == "number":
+        return choice
+    numbers = set(filter(str.isdecimal, cells.texts))
+    is_scale = numbers == {"0"} and "+" in cells.texts and not EARLIER_SURVEY_RULES.get()
+    if numbers and not is_scale:
         return choice
     minus: dict[str, str] = {text: text for text in ("-", "--") if text in cells.texts}
     if minus and any(text.endswith(("+", "+)")) or text.casefold().startswith("pos") for text in cells.texts):
@@ -163,7 +174,7 @@ def _leave_out_index(column: Column) -> Decision:
     return column.left_out("the index of a data frame", hint=hint)
 
 
-def _decide_by_content(column: Column) -> Decision:
+def _decide_by_content(column: Column, *, has_lists: bool) -> Decision:
     present = len(column.cells) - column.missing
     if not present:
         in_workbook = column.rows.lines is not None and not column.rows.separator
@@ -175,6 +186,8 @@ def _decide_by_content(column: Column) -> Decision:
         why = f"empty in {column.missing / len(column.cells):.0%} of the rows"
         question = column.note(why, "--leave-out", column.name, open=True, kind="mostly empty")
         return Decision(summary=column.summary("left out", why=why), findings=[question])
+    if has_lists and column.choice.kind is None:
+        return list_column(column)
     decision = None if column.choice.kind == "category" else number_column(column)
     decision = decision or category_column(column)
     if decision.reading is None or column.keep or column.choice.kind is not None or EARLIER_RULES.get():

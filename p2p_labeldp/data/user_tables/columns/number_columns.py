@@ -6,6 +6,7 @@ reading, and ``known_numbers`` applies a saved one. Both give the notes of ``_no
 
 import datetime
 import re
+from collections.abc import Sequence
 from typing import TypeAlias
 
 import msgspec
@@ -13,10 +14,12 @@ import numpy as np
 
 from p2p_labeldp.data.user_tables.choices import READ
 from p2p_labeldp.data.user_tables.columns.category_columns import category_column
-from p2p_labeldp.data.user_tables.columns.column_readings import MISSING_NUMBERS, UNKNOWN, Floats, NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import UNKNOWN, Floats, NumberColumn
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, may_be_identifier
 from p2p_labeldp.data.user_tables.columns.number_formats import Number, number, unit_of
+from p2p_labeldp.data.user_tables.columns.refusals import says_missing
+from p2p_labeldp.data.user_tables.columns.scales import named_steps, value_labels
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.remedies import Wording, remedy
@@ -25,10 +28,6 @@ from p2p_labeldp.user_io.wording import counted
 _Forms: TypeAlias = dict[int, Number | None]
 _CODE = re.compile(r"^(\d+[eE]\d+|0\d\d+)$", re.MULTILINE)
 """Names that look like numbers: room 1E2, product 0100. Programs write a number's exponent with a sign."""
-_AMOUNT = re.compile(
-    r"(?i)(\b|\d|_)(or)?(more|plus|less|fewer|over|under|above|below|several|many|mehr)(\b|\d|_)|^\d+ ?(-|–|to) ?\d+$"
-)
-"""Texts among numbers that state an amount, and so are not missing values: 5more, several, 3-4."""
 MAX_CODES = 20  # different texts, up to which such names are categories
 DATES = (36_526, 54_789)  # 2000 to 2049, as spreadsheets count days
 MAX_DAYS = 4_400  # twelve years: incomes and postal codes of this size usually differ by more
@@ -46,7 +45,7 @@ MIN_VALUES = 5  # with fewer other values, the column itself probably consists o
 def number_column(column: Column) -> Decision | None:
     """Reads a column as numbers, or returns None if it holds something else."""
     reading = NumberColumn(name=column.name, decimal=column.decimal, texts=_replacements(column), unit="")
-    reading, labelled = _with_value_labels(column, reading)
+    reading, labelled = _with_steps(column, reading, named_steps(column, reading))
     values = reading.values(column.cells)
     unusual = _unusual(column, reading, values)
     if column.choice.kind != "number" and not _is_numeric(column, values, unusual):
@@ -60,7 +59,7 @@ def number_column(column: Column) -> Decision | None:
 
 def known_numbers(column: Column, reading: NumberColumn) -> tuple[list[Floats], list[Finding]]:
     """Converts a column by a saved reading. Returns its features, and notes and questions."""
-    reading, labelled = _with_value_labels(column, reading)
+    reading, labelled = _with_steps(column, reading, value_labels(column, reading))
     values = reading.values(column.cells, column.decimal)
     findings = [*labelled, *_notes(column, reading, values, _unusual(column, reading, values))]
     if (gaps := np.isnan(values)).any():
@@ -118,27 +117,14 @@ def _notes(column: Column, reading: NumberColumn, values: Floats, unusual: _Form
     return [*notes, *_notes_on_codes(column, reading, values)]
 
 
-def _with_value_labels(column: Column, reading: NumberColumn) -> tuple[NumberColumn, list[Finding]]:
-    """Reads the value labels of a scale, such as 0 = 'no pain' and 10 = 'worst pain', as their numbers.
-
-    A label stays a string if its number lies apart from the others, as 99 = 'refused' does.
-    """
-    labels = column.rows.value_labels.get(column.name)
-    values = reading.values(column.cells) if labels else np.zeros(0)
-    if not labels or (not reading.range and len(values := values[np.isfinite(values)]) < 2):
+def _with_steps(column: Column, reading: NumberColumn, steps: dict[str, float]) -> tuple[NumberColumn, list[Finding]]:
+    """Extends a reading by the numbers of a scale's named ``steps``, with a note."""
+    if not steps:
         return reading, []
-    low, high = reading.range or (float(values.min()), float(values.max()))
-    step = max(1.0, (high - low) / 10)
-    settled = reading.texts.keys() | column.choice.texts.keys()
-    scale = {
-        text: value
-        for text, value in sorted(labels.items())
-        if low - step <= value <= high + step and (value >= 0 or low < 0)
-        if text not in settled and text.casefold() not in MISSING_NUMBERS
-    }
-    listed = ", ".join(f"{text!r} as {value:.15g}" for text, value in scale.items())
+    shown = [text for text in steps if any(map(str.isalpha, text))] or [text for text in steps if text != "(0)"][:1]
+    listed = ", ".join(f"{text!r} as {steps[text]:.15g}" for text in shown)
     note = column.note(f"{column.name!r}: value labels are read as their numbers, {listed}", kind="value labels")
-    return msgspec.structs.replace(reading, texts={**scale, **reading.texts}), [note] if scale else []
+    return msgspec.structs.replace(reading, texts={**steps, **reading.texts}), [note]
 
 
 def like_an_identifier(name: str, risk: str = "") -> str:
@@ -192,25 +178,45 @@ def _is_numeric(column: Column, values: Floats, unusual: _Forms) -> bool:
 def _question(column: Column, words: list[int]) -> Decision:
     """Leaves out a numeric column that also contains strings, with a question to the user."""
     name = column.name
-    text = column.cells.texts[words[0]]
+    answers = [code for code in words if not says_missing(column.cells.texts[code])]
+    example = (answers or words)[0]
+    text = column.cells.texts[example]
     more = "" if len(words) == 1 else f" and {counted(len(words) - 1, 'other text')}"
-    few = int(column.present.sum()) <= MAX_CODES
-    categories = f", {column.say_read('category')}" if few else ""
-    texts = sorted(column.cells.texts[code] for code in words[:MAX_CODES])
-    answers = [argument for word in texts for argument in column.read_as(f"{word}=")]
-    are_values = column.counts[words].sum() > _COMMON * len(column.cells) or any(map(_AMOUNT.search, texts))
-    if few and are_values and column.choice.kind is None:
-        answers = list(column.read_as("category"))
-    evidence = f"{text[:40]!r} in {column.place(words[0])}{more}"
-    options = f"{column.say_read(f'{text}=')} if it is missing{categories}, or {quoted(['--leave-out', name])}"
+    options = [f"{column.say_read(f'{text}=NUMBER')} for its value"] if answers else []
+    options.append(f"{column.say_read(f'{text}=')} if it is missing")
+    if _can_be_categories(column):
+        options.append(column.say_read("category"))
+    options.append(f"or {quoted(['--leave-out', name])}")
+    evidence = f"{text[:40]!r} in {column.place(example)}{more}"
+    hint = remedy(f"; or {', '.join(options)}")
     finding = column.note(
-        f"column {name!r} holds numbers, but {evidence}; put a number or nothing there" + remedy(f"; or {options}"),
-        *(answers if len(words) <= MAX_CODES else ("--leave-out", name)),
+        f"column {name!r} holds numbers, but {evidence}; put a number or nothing there" + hint,
+        *_suggestion(column, words, has_answers=bool(answers)),
         open=True,
         saved="its numbers are mixed with texts",
         kind="words",
     )
     return Decision(summary=column.summary("left out", why="it mixes numbers with texts"), findings=[finding])
+
+
+def _suggestion(column: Column, words: list[int], *, has_answers: bool) -> Sequence[str]:
+    """Returns the options for the strings among numbers. They never turn a possible answer into a missing value.
+
+    There are none if only the user can say what number a string stands for.
+    """
+    are_common = column.counts[words].sum() > _COMMON * len(column.cells)
+    if (has_answers or are_common) and _can_be_categories(column) and column.choice.kind is None:
+        return column.read_as("category")
+    if len(words) > MAX_CODES:
+        return "--leave-out", column.name
+    if has_answers:
+        return ()
+    texts = sorted(column.cells.texts[code] for code in words)
+    return [argument for text in texts for argument in column.read_as(f"{text}=")]
+
+
+def _can_be_categories(column: Column) -> bool:
+    return int(column.present.sum()) <= MAX_CODES
 
 
 def _codes(column: Column) -> Decision | None:
@@ -268,7 +274,16 @@ def _limits(column: Column, values: Floats, unusual: _Forms) -> list[Finding]:
     note = f"{column.name!r}: {text!r} in {column.how_often([codes[0]])} is read as {values[codes[0]]:.15g}{more}"
     saved = f"a limit or estimate is read as its number in {column.how_often(codes)}"
     note += remedy(f"; {column.say_read(f'{text}=')} reads it as missing")
-    return [column.note(note, saved=saved, kind="limit")]
+    answer = column.read_as("category") if _merges_steps(column, values, codes) else ()
+    return [column.note(note, *answer, saved=saved, kind="limit")]
+
+
+def _merges_steps(column: Column, values: Floats, limits: list[int]) -> bool:
+    """Returns whether a limit among a few whole numbers gets the value of another answer, as >3 does beside 3."""
+    known = values[np.isfinite(values)]
+    is_shared = any((known == values[code]).sum() > 1 for code in limits[:MAX_CODES])
+    is_scale = _can_be_categories(column) and (known % 1 == 0).all() and np.ptp(known) < len(known)
+    return bool(is_shared and is_scale and column.choice.kind is None)
 
 
 def _dates(column: Column, values: Floats) -> list[Finding]:
@@ -302,6 +317,7 @@ def _notes_on_codes(column: Column, reading: NumberColumn, values: Floats) -> li
     known = values[np.isfinite(values)]
     findings = []
     code_numbers = missing_codes(known)
+    has_round_number = any(value % 100 == 0 for value in code_numbers)  # 100 is an answer, so 99 beside it can be one
     for value in code_numbers:
         codes = [i for i in np.flatnonzero(values == value).tolist() if column.cells.texts[i] not in reading.texts]
         if not codes:
@@ -309,7 +325,8 @@ def _notes_on_codes(column: Column, reading: NumberColumn, values: Floats) -> li
         other_values = known[~np.isin(known, code_numbers)] + 0.0
         text = min(column.cells.texts[code] for code in codes)
         # -1 and 88 are often real values. A code in many rows says something, and the column would be lost with it.
-        is_certain = (abs(value) > 90 or value == -9) and column.counts[codes].sum() <= _COMMON * len(column.cells)
+        is_rare = column.counts[codes].sum() <= _COMMON * len(column.cells)
+        is_certain = (abs(value) > 90 or value == -9) and is_rare and not has_round_number
         usual_range = f"{other_values.min():.15g} to {other_values.max():.15g}"
         evidence = f"{text} in {column.how_often(codes)}, all others are {usual_range}"
         question = f"{column.name!r}: {evidence}; a code for missing?" + remedy(f" Then {column.say_read(f'{text}=')}")

@@ -1,0 +1,228 @@
+"""Scales and lists of choices keep their answers, also after the command that ``look`` suggests."""
+
+from itertools import combinations
+from random import Random
+
+import msgspec
+import numpy as np
+import pytest
+from support.inputs.table_formats import saved
+
+from p2p_labeldp.data import user_tables
+from p2p_labeldp.data.user_tables import Choices, TableReading, own_row, ready_command
+from p2p_labeldp.data.user_tables.column_description import describe_allowed_values
+from p2p_labeldp.data.user_tables.columns import feature_columns
+from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, NumberColumn
+from p2p_labeldp.data.user_tables.columns.refusals import says_missing
+from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.data.user_tables.table import look_at, rows_of
+
+ROWS = 90
+NUMBERED_FORMS = {
+    "dash": ("{number} - {words}", "{number}"),
+    "equals": ("{number} = {words}", "{number}"),
+    "point": ("{number}. {words}", "{number}"),
+    "space": ("{number} {words}", "{number}"),
+    "words in brackets": ("{number} ({words})", "{number}"),
+    "number in brackets": ("{words} ({number})", "{number}"),
+    "number last": ("{words} {number}", "{number}"),
+    "two lines": ("{words}\n{number}", "{number}"),
+    "all in brackets": ("({number}) {words}", "({number})"),
+}
+"""How a survey program writes a named step, and a step without a name."""
+OTHER_FORMS = {"words only": ("{words}", "{number}"), "all named": ("{number} - {words}", "{number} - some")}
+ENDS = [("Not at all", "Extremely"), ("None", "Worst pain"), ("Not sure", "Very sure"), ("trifft nicht zu", "völlig")]
+SCALES = [(1, 3), (1, 5), (1, 7), (1, 9), (0, 10), (-3, 3)]
+REFUSALS = ["Prefer not to say", "99 - Refused", "Don't know"]
+FILES = [("csv", ","), ("csv", ";"), ("csv", "\t"), ("xlsx", "")]
+
+
+def written(tmp_path, cells, file=FILES[0], **others):
+    """Saves a table with these cells in its column ``x``, and returns the first look at it."""
+    columns = {"x": cells, "age": [20 + i * 7 % 41 for i in range(len(cells))], **others}
+    columns["ill"] = [("no", "yes")[i % 2] for i in range(len(cells))]
+    kind, separator = file
+    path = saved(tmp_path / f"t.{kind}", columns, **({"separator": separator} if separator else {}))
+    return user_tables.look(path, label="ill")
+
+
+def followed(first):
+    """Returns the table that the suggested command reads, or None if there is no such command."""
+    _, choices = ready_command.previewed(first, Choices())
+    return None if choices is None else first.again(choices).table
+
+
+def rules_of(table, name="x"):
+    """Returns the saved rules of a column, or None if it is left out."""
+    reading = msgspec.json.decode(msgspec.json.encode(table.reading), type=TableReading)
+    return next((column for column in reading.columns if column.name == name), None)
+
+
+def repeated(answers):
+    return (list(answers) * ROWS)[:ROWS]
+
+
+def drawn(random, answers):
+    """Returns cells in which each answer occurs."""
+    cells = [*answers, *random.choices(answers, k=ROWS - len(answers))]
+    random.shuffle(cells)
+    return cells
+
+
+def features_by_answer(table, cells):
+    """Returns the features of each answer, after a check that training, a new table and a peer agree on them."""
+    rules = rules_of(table)
+    trained = table.features[:, : len(rules.features)]
+    new_rows = Rows(names=["x"], columns=[cells], separator=",", notes=[])
+    np.testing.assert_array_equal(
+        TableReading(label="", classes=(), columns=(rules,)).apply(new_rows).features, trained
+    )
+    by_answer = dict(zip(cells, map(tuple, trained.tolist()), strict=True))
+    for answer, features in by_answer.items():
+        converted = own_row.converted(own_row.OwnRow.of([answer], ["x"], is_raw=True), (rules,))
+        assert (converted.features, converted.mistakes) == (features, ())
+    return by_answer
+
+
+def assert_answers_are_kept(table, cells, answers):
+    """No answer is read as missing, and no two are read alike. Returns the first feature of each."""
+    features = features_by_answer(table, cells)
+    assert next(column.missing for column in table.columns if column.name == "x") <= sum(
+        cell not in answers for cell in cells
+    )
+    assert len({features[answer] for answer in answers}) == len(answers)
+    return [features[answer][0] for answer in answers]
+
+
+@pytest.mark.parametrize("form", [*NUMBERED_FORMS, *OTHER_FORMS])
+def test_a_scale_keeps_its_answers(tmp_path, form):
+    random = Random(form)
+    named, unnamed = {**NUMBERED_FORMS, **OTHER_FORMS}[form]
+    for low, high in SCALES:
+        names = dict(zip((low, high), random.choice(ENDS), strict=True))
+        if high - low in (4, 6) and random.random() < 0.5:
+            names[(low + high) // 2] = "Neutral"
+        steps = range(low, high + 1)
+        answers = [(named if step in names else unnamed).format(number=step, words=names.get(step)) for step in steps]
+        cells = drawn(random, answers + random.sample(REFUSALS, random.choice([0, 1])))
+        numbers = assert_answers_are_kept(followed(written(tmp_path, cells, random.choice(FILES))), cells, answers)
+        if form in NUMBERED_FORMS and not (form == "all in brackets" and low < 0):
+            assert numbers == list(steps)
+
+
+@pytest.mark.parametrize("between", [",", ", ", " ", ";", "|"])
+def test_lists_of_choices_are_categories_or_left_out(tmp_path, between):
+    random = Random(between)
+    for boxes, most in [(4, 2), (5, 2), (4, 3), (4, 4), (6, 3), (12, 2)]:
+        lists = [some for size in range(1, most + 1) for some in combinations(range(1, boxes + 1), size)]
+        answers = [between.join(map(str, some)) for some in lists]
+        cells = drawn(random, answers)
+        file = random.choice(FILES)
+        weights = [f"{60 + i % 30}{',' if file[1] == ';' else '.'}5" for i in range(ROWS)]
+        first = written(tmp_path, cells, file, **random.choice([{}, {"weight": weights}]))
+        table = followed(first)
+        if len(answers) > 20:
+            assert rules_of(table) is None
+            assert any(one.column == "x" and "lists choices" in one.text for one in first.findings)
+        else:
+            assert isinstance(rules_of(table), CategoryColumn)
+            assert_answers_are_kept(table, cells, answers)
+
+
+@pytest.mark.parametrize(
+    ("answers", "separator", "other"),
+    [
+        (["1", "1,3", "1,7", "2", "2,3", "2,7", "3"], ";", "7"),
+        (["1", "1,3", "2", "2,3", "3"], ";", "7"),
+        (["1", "1,3", "1,7", "2", "2,3", "2,7", "3"], ";", "7.5"),
+        (["1", "1,3", "1,7", "2", "2,3", "2,7", "3"], "\t", "7"),
+        (["1", "1,3", "1,7", "2", "2,3", "2,7", "3"], ",", "72,5"),
+        (["1", "1,5", "2", "2,5", "3", "3,5", "4", "4,5", "5"], ",", "7"),
+        (["1,55", "1,72", "1,8", "1,95"], ",", "7.5"),
+        (["2,0", "2,5", "3,1"], ",", "7"),
+        (["900", "1,200", "2,450"], ",", "7.5"),
+        (["900", "1 200", "2 450"], ";", "7"),
+    ],
+)
+def test_decimal_commas_and_thousands_stay_numbers(tmp_path, answers, separator, other):
+    first = written(tmp_path, repeated(answers), ("csv", separator), other=repeated([other, "60"]))
+    assert isinstance(rules_of(first.table), NumberColumn)
+
+
+def test_a_list_says_nothing_about_the_decimal_sign_of_other_columns(tmp_path):
+    first = written(tmp_path, repeated(["1", "2", "2,5", "5"]), height=repeated(["1.853", "1.712"]))
+    assert rules_of(first.table, "height").range == (1.712, 1.853)
+
+
+def test_a_data_frame_has_lists_too():
+    frame = pytest.importorskip("pandas").DataFrame({"x": repeated(["1", "2", "2,5", "5"])})
+    assert look_at(rows_of(frame), label=None, choices=Choices()).columns[0].kind == "category"
+
+
+def test_the_user_can_say_that_lists_are_numbers(tmp_path):
+    first = written(tmp_path, repeated(["1", "2", "2,5", "5"]))
+    assert rules_of(first.again(Choices(read=("x:number",))).table).values(first.rows.column("x"), None)[2] == 2.5
+
+
+@pytest.mark.parametrize(
+    "answers",
+    [
+        ["1 - male", "2 - female", "3"],
+        ["1 - low", "2", "3", "4", "5 - high", "9 - Other"],
+        ["1", "2", "3", "4", "5", "9 - Other"],
+        ["1 pack", "2", "3", "4", "5"],
+        ["1", "2", "3", "3 - often", "4"],
+        ["1", "2", "Not sure", "4", "5"],
+        ["0", "1", "2", "3", ">3"],
+        ["--", "-", "0", "+", "++"],
+    ],
+    ids=" ".join,
+)
+def test_a_scale_whose_numbers_are_not_certain_becomes_categories(tmp_path, answers):
+    table = followed(written(tmp_path, repeated(answers)))
+    assert set(rules_of(table).categories) == set(answers)
+
+
+def test_no_command_is_suggested_if_only_the_user_knows_the_number_of_an_answer(tmp_path):
+    first = written(tmp_path, repeated(["No pain", *range(1, 40), "refused"]))
+    assert followed(first) is None
+    assert "--read 'x:No pain=NUMBER'" in first.questions[0].text
+
+
+def test_a_round_number_beside_99_is_not_suggested_as_missing(tmp_path):
+    table = followed(written(tmp_path, repeated([*range(12), 99, 100])))
+    assert rules_of(table).range == (0, 100)
+
+
+def test_a_few_invented_rows_give_a_whole_scale_and_name_its_ends():
+    rows = Rows(names=["x"], columns=[["(1) very well", "(3)", "(7) very badly"]], separator=",", notes=[])
+    [rules] = feature_columns.examine(rows, label="", choices=Choices()).readings
+    for answer in ("(6)", "6", 6):
+        assert own_row.converted(own_row.OwnRow.of([answer], ["x"], is_raw=True), (rules,)).features == (6.0,)
+    assert "where 1 is '(1) very well' and 7 is '(7) very badly'" in describe_allowed_values(rules)
+
+
+def test_an_earlier_model_reads_new_rows_as_it_did():
+    rules = NumberColumn(name="x", texts={"1 - Not at all": None}, median=2.0, marked=True, range=(-6.0, 6.0))
+    rows = Rows(names=["x"], columns=[["1 - Not at all", "(2)", "2,5", "7 - Extremely"]], separator=",", notes=[])
+    new_rows = TableReading(label="", classes=(), columns=(rules,)).apply(rows)
+    assert new_rows.features.tolist() == [[2, 1], [-2, 0], [2.5, 0]]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        *("Refused", "I don’t know", "dont_know", "Don't know/Not sure", "Prefer not to answer.", "-99 = No answer"),
+        *("(8) Declined", "Refused (9)", "Weiß nicht", "Möchte ich nicht angeben", "NS/NC", "n.d.", "9 - N/A"),
+    ],
+)
+def test_a_refusal_says_that_it_is_missing(text):
+    assert says_missing(text)
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["None", "No", "Never", "Not at all", "Not sure", "Does not apply", "None / don't know", "low", "2 5", "3-4"],
+)
+def test_a_possible_answer_does_not(text):
+    assert not says_missing(text)
