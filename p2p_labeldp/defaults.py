@@ -6,6 +6,9 @@ DEFAULT_MINIMUM_SIZE = 3
 DIALOGUE_MINIMUM_SIZE = 8
 """Smallest cluster that the dialogue accepts by itself. It is small enough for a seminar, and its delta is 1/64."""
 
+LEAST_EXCHANGE_SECONDS = 1.6
+"""Shortest exchange phase in the manifest of a deployed round of resampling. ``protocol.peer.timeouts`` says why."""
+
 LOSS_IF_ALL_STAY = 0.05
 """Tolerated loss of a local run, whose peers all stay. Up to version 0.2.0 it was the default of every round."""
 

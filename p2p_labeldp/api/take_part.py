@@ -29,6 +29,7 @@ from p2p_labeldp.network import deployed_peers, earlier_flips, options
 from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.polling_peer import PollingPeer
+from p2p_labeldp.protocol.peer.limits import OF_OPTIONS
 from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.runtime.sockets.tls import Tls
 from p2p_labeldp.user_io.plain_values import plain, plain_arguments
@@ -183,17 +184,9 @@ async def take_part(
         has_port = listen is not None
         tls = options.load_peer_tls(tls_certificate, tls_key, tls_authority, has_port=has_port, is_secure=is_secure)
         operator_place = None if operator is None else parse_place(operator, field="operator")
-        policy = options.policy_of(
-            max_epsilon=max_epsilon,
-            max_local_epsilon=max_local_epsilon,
-            colluders=colluders,
-            max_colluder_epsilon=max_colluder_epsilon,
-            minimum_size=minimum_size,
-            enrolment_key=enrolment_key,
-            trust_learner=trust_learner,
-            max_delta=max_delta,
-            mechanism=mechanism,
-        )
+        arguments = locals()  # the limits are read by their names, so that a new one cannot be left out here
+        limits = {limit.argument: arguments[limit.argument] for limit in OF_OPTIONS}
+        policy = options.policy_of(**limits, enrolment_key=enrolment_key)
         start = PeerStart(
             example=example,
             label_space=label_space,

@@ -22,6 +22,7 @@ from p2p_labeldp.experiment import PreparedRun
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol import roster
+from p2p_labeldp.protocol.peer.limits import OF_OPTIONS
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.results import worst_cluster
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
@@ -70,7 +71,9 @@ def of_round(prepared: PreparedRun, sizes: Sequence[int], colluders: int) -> Sha
     # A curious roster has its epsilon only for peers that trust the learner; the others would refuse it.
     has_epsilon_limit = (epsilon, policy.colluder_epsilon) != (None, None)
     insists = colluders > 0 and policy.colluders is None
-    return ShardLimits(
+    configured = {limit.argument: getattr(policy, limit.name) for limit in OF_OPTIONS if hasattr(policy, limit.name)}
+    return msgspec.structs.replace(
+        ShardLimits(**configured),
         max_epsilon=epsilon,
         max_local_epsilon=local_limit,
         colluders=colluders if insists else policy.colluders,

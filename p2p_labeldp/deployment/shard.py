@@ -3,13 +3,13 @@
 import math
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import TypeAlias
+from typing import Any, TypeAlias
 
 import msgspec
 
-from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
 from p2p_labeldp.deployment import example_file
 from p2p_labeldp.errors import ConfigurationError, refusing_path
+from p2p_labeldp.protocol.peer.limits import OF_OPTIONS, fields_of
 
 HostsBySize: TypeAlias = Callable[[int, int | None], Sequence[str]]
 """Returns the host names of the shards. It gets the most bytes that one peer can take in a shard's file, and the number
@@ -22,17 +22,11 @@ _MEMBER_BYTES = 500  # the key, the port, the enrolment and the names of all fie
 _HEADER_BYTES = 32_000  # the learner's address, the host, the limits, and the names of even a thousand classes
 
 
-class ShardLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Privacy limits of each peer in a container. The fields match the options of the command ``peer``."""
+_LimitKeys: Any = msgspec.defstruct("_LimitKeys", fields_of(OF_OPTIONS), frozen=True, kw_only=True)
 
-    max_epsilon: float | None = None
-    max_local_epsilon: float | None = None
-    colluders: int | None = None
-    max_colluder_epsilon: float | None = None
-    minimum_size: int = DEFAULT_MINIMUM_SIZE
-    trust_learner: bool = False
-    max_delta: float | None = None
-    mechanism: str | None = None
+
+class ShardLimits(_LimitKeys, frozen=True, kw_only=True, forbid_unknown_fields=True):  # type: ignore[misc, call-arg]
+    """Privacy limits of each peer in a container. ``protocol.peer.limits`` declares the fields."""
 
 
 class ShardContent(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

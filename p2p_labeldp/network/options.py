@@ -10,7 +10,7 @@ import re
 import shlex
 from collections.abc import Collection
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 from p2p_labeldp.user_io.remedies import with_options
@@ -25,15 +25,6 @@ if TYPE_CHECKING:
 SECRET_BYTES = 32
 _MAX_KEY_FILE_BYTES = 1 << 16  # far more than a key and the blanks around it
 _HTTPS = re.compile("(?:^|(?<=@))https://", re.IGNORECASE)
-_FLAGS = {
-    "epsilon": "--max-epsilon",
-    "local_epsilon": "--max-local-epsilon",
-    "colluders": "--colluders",
-    "colluder_epsilon": "--max-colluder-epsilon",
-    "minimum_size": "--minimum-size",
-    "delta": "--max-delta",
-    "mechanism": "--mechanism",
-}
 _PRINTED_ADDRESSES = {
     "--learner": 'copy the whole address that the learner prints after "the learner is"',
     "--contact": 'copy the whole address that the other peer prints after "this peer is"',
@@ -105,34 +96,20 @@ def read_enrolment(file: str, *, expected_peer: bytes) -> tuple[bytes, bytes]:
     return own.envelope, own.signer
 
 
-def policy_of(
-    *,
-    max_epsilon: float | None,
-    max_local_epsilon: float | None,
-    colluders: int | None,
-    max_colluder_epsilon: float | None,
-    minimum_size: int,
-    enrolment_key: str | None = None,
-    trust_learner: bool = False,
-    max_delta: float | None = None,
-    mechanism: str | None = None,
-) -> Policy:
-    """Builds a peer's policy from its command-line options: the limits that a round must meet for it to take part."""
+def policy_of(*, enrolment_key: str | None = None, **given: Any) -> Policy:
+    """Builds a peer's policy from its options: the limits that a round must meet for it to take part.
+
+    The limits are ``given`` under the names of their options, such as ``max_epsilon``.
+    """
+    from p2p_labeldp.protocol.peer.limits import OF_OPTIONS
     from p2p_labeldp.protocol.peer.policy import Policy
 
+    values = {limit.name: given.pop(limit.argument, limit.default) for limit in OF_OPTIONS}
+    if given:
+        raise TypeError(f"policy_of() got an unexpected keyword argument {next(iter(given))!r}")
     pinned = None if enrolment_key is None else peer_id(enrolment_key, field="--enrolment-key")
-    with renaming_field(_FLAGS):
-        return Policy(
-            epsilon=max_epsilon,
-            local_epsilon=max_local_epsilon,
-            colluders=colluders,
-            colluder_epsilon=max_colluder_epsilon,
-            minimum_size=minimum_size,
-            enrolment_key=pinned,
-            trust_learner=trust_learner,
-            delta=max_delta,
-            mechanism=mechanism,
-        )
+    with renaming_field({limit.name: limit.option for limit in OF_OPTIONS}):
+        return Policy(**values, enrolment_key=pinned)
 
 
 def tls_of(certificate: str | None, key: str | None, authority: str | None) -> Tls | None:

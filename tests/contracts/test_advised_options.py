@@ -17,6 +17,7 @@ import p2p_labeldp
 from p2p_labeldp.cli import app
 from p2p_labeldp.config import uses
 from p2p_labeldp.config.scopes import SCOPES
+from p2p_labeldp.protocol.peer.limits import LIMITS
 
 pytestmark = pytest.mark.slow
 
@@ -140,7 +141,9 @@ EXCEPTIONS = {
     "only a deployed peer says it, and `take_part` replaces the option": [
         ("network.peer_context._NOT_LABELS", "--updates", "take_part()"),
         ("protocol.peer.peer.NEEDS_A_PORT", "--listen", ANYONE),
-        ("protocol.peer.policy._roster_objection", "--trust-learner", ANYONE),
+    ],
+    "the list of limits has the help of their options, and the refusals of a deployed peer and of a site": [
+        ("protocol.peer.limits.", " ".join(limit.option for limit in LIMITS), ANYONE),
     ],
     "the caller replaces the remedy, or adds one of its own": [
         ("cli.output.peer_guarantee._lines", "--max-delta --mechanism", "shard"),

@@ -14,8 +14,10 @@ import msgspec
 import pytest
 from support.inputs import refused_manifests
 from support.inputs.earlier_releases import SIX_MEMBERS, release, release_at_the_flip_of_six
+from support.inputs.limit_cases import CASES, case_of
 from support.inputs.peer_limits import limits
 from support.inputs.refused_rosters import bad_rosters
+from support.rounds import limited_peers
 from support.rounds.driver import Driver
 from support.rounds.hand_driven_round import (
     DEADLINES,
@@ -44,7 +46,9 @@ from p2p_labeldp.protocol.admission import Admission, enrol
 from p2p_labeldp.protocol.manifest import Deadlines, Masking, nonce_for
 from p2p_labeldp.protocol.messages import Contradiction, Done, GetRoster, Push, RosterReply
 from p2p_labeldp.protocol.peer import join_phase, label_ledger, peer, policy, roster_check
+from p2p_labeldp.protocol.peer import limits as declared
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.limit_declaration import Checked
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.stored_events import Summed
 from p2p_labeldp.protocol.summing.peer import SummingPeer
@@ -217,9 +221,20 @@ def single_rule_scenarios():
     }
 
 
+def declared_scenarios():
+    """Returns a refusal for each limit and each kind of round that checks it, so that a new limit is compared too."""
+    offers = {"resampling": limited_peers.in_resampling, "masked_sums": limited_peers.in_a_masked_sum}
+    return {
+        f"{limit.name} in {kind}": partial(offer, case_of(limit, kind).strict)
+        for limit in declared.LIMITS
+        for kind, offer in offers.items()
+        if limit.name in CASES and isinstance(getattr(limit, kind), Checked)
+    }
+
+
 # -- the comparison ---------------------------------------------------------------------------------------------------
 
-SCENARIOS = round_scenarios() | roster_scenarios("malicious") | single_rule_scenarios()
+SCENARIOS = round_scenarios() | roster_scenarios("malicious") | single_rule_scenarios() | declared_scenarios()
 
 
 def assert_same_refusal_with_either_label(scenario):
@@ -264,6 +279,7 @@ def test_the_comparison_finds_a_refusal_that_depends_on_the_label(name, monkeypa
 
 REFUSING_MODULES = (
     policy,
+    declared,
     peer,
     join_phase,
     roster_check,

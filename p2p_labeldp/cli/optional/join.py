@@ -22,16 +22,15 @@ from p2p_labeldp.optional.sites.invitation import Invitation
 from p2p_labeldp.optional.sites.study import Study
 from p2p_labeldp.optional.sites.table import read_examples
 from p2p_labeldp.protocol.messages import Place
-from p2p_labeldp.protocol.peer.policy import check_delta
+from p2p_labeldp.protocol.peer.limit_declaration import against_offer
+from p2p_labeldp.protocol.peer.limits import OF_STUDIES, PeerLimits, in_order
+from p2p_labeldp.protocol.peer.offers import OfferedStudy
 from p2p_labeldp.results.epsilon_scale import delta_warning
 from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.user_io.wording import counted
 
-_UNTRUSTED = (
-    ", if its learner breaks the protocol, because an earlier version wrote the invitation; ask the office for a new"
-    " one, or add --trust-learner"
-)
+_EPSILONS = "epsilon", "local_epsilon", "colluder_epsilon"  # their checks of a study refuse a wrong value themselves
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +45,7 @@ class _Site:
 
 def main(options: JoinOptions) -> int:
     """Confirms the invitation, reads the table, checks the site's limits and takes part. Returns the exit status."""
-    check_delta(options.max_delta, field="--max-delta")
+    limits = _limits_in(options)
     invited = invitation.read(options.file)
     place = _place_in(invited.study, options)
     bind = bind_of(options.bind)
@@ -68,11 +67,21 @@ def main(options: JoinOptions) -> int:
             )
 
     try:
-        _check_limits(options, own, lines)
+        _check_limits(limits, own, lines)
         with Stopping() as stopping:
             return lines.end(asyncio.run(take_part(stopping)))
     except PrivacyError as exc:
         return lines.end(_refusal(exc, own.progress))
+
+
+def _limits_in(options: JoinOptions) -> PeerLimits:
+    """Returns the site's limits. Raises ``ConfigurationError`` for a value that is not allowed."""
+    limits = PeerLimits(**{limit.name: getattr(options.limits, limit.argument) for limit in OF_STUDIES})
+    for limit in OF_STUDIES:
+        if limit.name not in _EPSILONS:
+            with renaming_field({limit.name: limit.option}):
+                limit.check_value(limits)
+    return limits
 
 
 def _place_in(study: Study, options: JoinOptions) -> Place | None:
@@ -101,7 +110,8 @@ def _read_site(options: JoinOptions, invited: Invitation) -> _Site:
     )
     progress = site_state.progress_in(directory)
     used_flip = progress.flip_probability if progress.bound and progress.study == invited.digest else None
-    limited = flips.within(invited, options.max_local_epsilon, options.max_colluder_epsilon, used=used_flip)
+    limits = options.limits
+    limited = flips.within(invited, limits.max_local_epsilon, limits.max_colluder_epsilon, used=used_flip)
     used = partial(site_state.has_rows, directory) if progress.bound else None
     with renaming_field({**OF_A_TABLE, "data.csv": "TABLE"}):
         examples, notes = read_examples(options.table, invited.study, choices, used=used)
@@ -119,27 +129,27 @@ def _describe_study(options: JoinOptions, own: _Site, lines: Lines) -> None:
         lines.say(sentence)
     if warning := delta_warning(usual_delta(study.minimum_size), "--max-delta "):
         lines.say(f"warning: {warning}")
-    if options.trust_learner and (own.invited.adversary or options.max_epsilon is None):
+    if options.limits.trust_learner and (own.invited.adversary or options.limits.max_epsilon is None):
         lines.say("warning: --trust-learner has an effect only with --max-epsilon and an earlier version's invitation")
 
 
-def _check_limits(options: JoinOptions, own: _Site, lines: Lines) -> None:
+def _check_limits(limits: PeerLimits, own: _Site, lines: Lines) -> None:
     """Raises a ``PrivacyError`` if the study exceeds a limit of the site."""
     invited = own.invited
-    _check_limit("--max-epsilon", options.max_epsilon, guarantee.epsilon(invited))
-    if invited.adversary is None and not options.trust_learner:
-        try:
-            _check_limit("--max-epsilon", options.max_epsilon, invited.local_epsilon, _UNTRUSTED)
-        except PrivacyError as exc:
-            if not own.progress.bound or own.progress.checks_trust:
-                raise
-            # legacy: the version that entered the round may not have had this check, and its command must go on
-            lines.say(f"warning: {exc}. This site goes on, because an earlier version has entered its round")
-    _check_limit("--max-local-epsilon", options.max_local_epsilon, invited.local_epsilon)
-    _check_limit("--max-colluder-epsilon", options.max_colluder_epsilon, invited.local_epsilon)
-    delta = usual_delta(invited.study.minimum_size)
-    if options.max_delta is not None and delta > options.max_delta:
-        raise PrivacyError(f"the study has delta {delta:.4g}, above --max-delta {options.max_delta:g}")
+    study = OfferedStudy(
+        epsilon=guarantee.epsilon(invited),
+        local_epsilon=invited.local_epsilon,
+        delta=usual_delta(invited.study.minimum_size),
+        adversary=invited.adversary,
+    )
+    for limit in in_order("epsilon", "trust_learner"):
+        objection = against_offer(limit.studies, limits, study)
+        if objection is None:
+            continue
+        if limit.name != "trust_learner" or not own.progress.bound or own.progress.checks_trust:
+            raise PrivacyError(objection)
+        # legacy: the version that entered the round may not have had this check, and its command must go on
+        lines.say(f"warning: {objection}. This site goes on, because an earlier version has entered its round")
 
 
 def _remember_directory(options: JoinOptions, invited: Invitation, name: str, lines: Lines) -> None:
@@ -183,10 +193,3 @@ def _check_code(given: str | None, invited: Invitation) -> None:
             f"{given!r} is not the code of this file; if it is typed correctly, the file is forged: tell the office",
             field="--code",
         )
-
-
-def _check_limit(option: str, limit: float | None, epsilon: float, remark: str = "") -> None:
-    if limit is not None and not limit >= 0:
-        raise ConfigurationError(f"{limit} given; 0 or more is needed", field=option)
-    if limit is not None and epsilon > limit:
-        raise PrivacyError(f"the study has epsilon {epsilon:.4g}, above {option} {limit:g}{remark}")

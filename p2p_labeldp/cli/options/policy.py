@@ -3,53 +3,36 @@
 from __future__ import annotations
 
 import logging
-from dataclasses import asdict, dataclass
-from typing import TYPE_CHECKING, Annotated, TypeAlias
+from collections.abc import Iterable
+from dataclasses import asdict, dataclass, make_dataclass
+from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
 
 import typer
 
 from p2p_labeldp.data import class_lists
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.network.options import policy_of as policy_of
+from p2p_labeldp.protocol.peer.limit_declaration import Limit
+from p2p_labeldp.protocol.peer.limits import OF_OPTIONS, fields_of
 from p2p_labeldp.results.epsilon_scale import NEGLIGIBLE_ABOVE
 
 if TYPE_CHECKING:
     from p2p_labeldp.protocol.peer.policy import Policy
 
-MaxEpsilon: TypeAlias = Annotated[
-    float | None,
-    typer.Option(
-        "--max-epsilon", metavar="E", help="Largest epsilon of a round against the learner alone. Default: no limit."
-    ),
-]
-MaxLocalEpsilon: TypeAlias = Annotated[
-    float | None,
-    typer.Option(
-        "--max-local-epsilon",
-        metavar="E",
-        help="Largest epsilon against the learner and all members, for all releases of the label together."
-        " Default: no limit.",
-    ),
-]
-Colluders: TypeAlias = Annotated[
-    int | None,
-    typer.Option(
-        "--colluders", metavar="T", help="Members that may collude with the learner, for --max-colluder-epsilon."
-    ),
-]
-MaxColluderEpsilon: TypeAlias = Annotated[
-    float | None,
-    typer.Option(
-        "--max-colluder-epsilon",
-        metavar="E",
-        help="Largest epsilon of a round against the learner and T colluding members. Default: no limit.",
-    ),
-]
-MinimumSize: TypeAlias = Annotated[
-    int, typer.Option("--minimum-size", metavar="S", help="Smallest cluster to take part in, at least 2.")
-]
+
+def _option(argument: str) -> Any:
+    """Returns Typer's description of the option of a limit."""
+    (limit,) = (limit for limit in OF_OPTIONS if limit.argument == argument)
+    return typer.Option(limit.option, metavar=limit.metavar, help=limit.help)
+
+
+def group_of(limits: Iterable[Limit]) -> Any:
+    """Returns a dataclass that has the option of each of these limits."""
+    options = [(name, Annotated[kind, _option(name)], default) for name, kind, default in fields_of(limits)]
+    return make_dataclass("LimitOptions", options, frozen=True, slots=True, kw_only=True)
+
+
 EnrolmentKey: TypeAlias = Annotated[
     str | None,
     typer.Option(
@@ -58,45 +41,19 @@ EnrolmentKey: TypeAlias = Annotated[
         help="Take part only in rounds that require enrolments by this key. Default: only rounds without enrolments.",
     ),
 ]
-TrustLearner: TypeAlias = Annotated[
-    bool,
-    typer.Option(
-        "--trust-learner",
-        help="Trust the learner to follow the protocol. Without this, a roster that is not made against a malicious"
-        " learner must meet --max-epsilon and --max-colluder-epsilon with its local epsilon.",
-    ),
-]
+TrustLearner: TypeAlias = Annotated[bool, _option("trust_learner")]
 
-MaxDelta: TypeAlias = Annotated[
-    float | None,
-    typer.Option(
-        "--max-delta",
-        metavar="D",
-        help="Largest delta of a round. It is 1/S^2 in a cluster of S members, so 0.0025 needs 20. Default: no limit.",
-    ),
-]
-Mechanism: TypeAlias = Annotated[
-    str | None,
-    typer.Option(
-        "--mechanism",
-        metavar="resampling|masked_counts",
-        help="Take part only in rounds of this mechanism. Default: the learner chooses.",
-    ),
-]
+# Programs import these names. A new limit needs none.
+MaxEpsilon: TypeAlias = Annotated[float | None, _option("max_epsilon")]
+MaxLocalEpsilon: TypeAlias = Annotated[float | None, _option("max_local_epsilon")]
+Colluders: TypeAlias = Annotated[int | None, _option("colluders")]
+MaxColluderEpsilon: TypeAlias = Annotated[float | None, _option("max_colluder_epsilon")]
+MinimumSize: TypeAlias = Annotated[int, _option("minimum_size")]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Limits:
-    """Group of the options that limit the rounds in which a peer takes part."""
-
-    max_epsilon: MaxEpsilon = None
-    max_local_epsilon: MaxLocalEpsilon = None
-    colluders: Colluders = None
-    max_colluder_epsilon: MaxColluderEpsilon = None
-    minimum_size: MinimumSize = DEFAULT_MINIMUM_SIZE
-    trust_learner: TrustLearner = False
-    max_delta: MaxDelta = None
-    mechanism: Mechanism = None
+class Limits(group_of(OF_OPTIONS)):  # type: ignore[misc]  # mypy cannot follow a computed class
+    """Group of the options that limit the rounds in which a peer takes part. ``protocol.peer.limits`` declares them."""
 
     def policy(self, enrolment_key: str | None) -> Policy:
         """Checks the limits, and returns them as the peer's policy."""

@@ -20,13 +20,6 @@ EARLIER = "p2p_labeldp.earlier"
 """The key under which the ``meta`` of typer's context has the values that are handed on."""
 _RELEASING = ("run", "federate", "learner", "deploy compose", "deploy k8s", "manifest create")
 _OF_RELEASES = ("--epsilon", "--flip", "--adversary")
-_STRICTEST_LIMIT = {
-    "--max-epsilon": min,
-    "--max-local-epsilon": min,
-    "--max-colluder-epsilon": min,
-    "--max-delta": min,
-    "--colluders": max,
-}
 
 
 def warn_for(command: Any) -> None:
@@ -87,15 +80,18 @@ def _given_values(names: list[str], words: list[str]) -> list[tuple[str, str]]:
 
 def _keeps_limit(name: str, values: list[str]) -> bool:
     """Whether this option is a peer's limit, and its last value is at least as strict as the earlier ones."""
+    from p2p_labeldp.protocol.peer.limits import LIMITS  # other commands need not load it
+
     if name == "--mechanism":
         return len(set(values)) == 1
-    if name not in _STRICTEST_LIMIT:
+    strictest = next((limit.strictest for limit in LIMITS if limit.option == name), None)
+    if strictest is None:
         return False
     try:
         limits = [float(value) for value in values]
     except ValueError:
         return False
-    return limits[-1] == _STRICTEST_LIMIT[name](limits)
+    return limits[-1] == strictest(limits)
 
 
 def _check_equal(spellings: dict[str, str]) -> None:

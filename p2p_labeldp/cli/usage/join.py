@@ -10,8 +10,9 @@ from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.optional.study_options import InvitationFile
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.flattening import Options, Usage
-from p2p_labeldp.cli.options.policy import MaxDelta, MaxEpsilon, MaxLocalEpsilon, TrustLearner
+from p2p_labeldp.cli.options.policy import group_of
 from p2p_labeldp.cli.options.serving import Bind
+from p2p_labeldp.protocol.peer.limits import OF_STUDIES
 
 HELP = """\
 The command asks for the study code. Call the office for it, at a number that you already had. It then shows a site
@@ -42,6 +43,15 @@ UNLABELLED = "'rows without a label'"
 
 
 @dataclass(frozen=True, kw_only=True)
+class SiteLimits(group_of(OF_STUDIES)):  # type: ignore[misc]  # mypy cannot follow a computed class
+    """Group of the options of those limits of a peer that a study checks."""
+
+    max_colluder_epsilon: Annotated[
+        float | None, typer.Option(metavar="E", help="Largest epsilon against the learner with one site.")
+    ] = None
+
+
+@dataclass(frozen=True, kw_only=True)
 class JoinOptions(Options):
     file: InvitationFile
     table: Annotated[str, typer.Argument(metavar="TABLE", help="Table with one row for each person.")]
@@ -54,11 +64,6 @@ class JoinOptions(Options):
         str | None, typer.Option(metavar="HOST:PORT", help="Open port for other sites. Default: use only relays.")
     ] = None
     bind: Bind = None
-    max_epsilon: MaxEpsilon = None
-    max_local_epsilon: MaxLocalEpsilon = None
-    max_colluder_epsilon: Annotated[
-        float | None, typer.Option(metavar="E", help="Largest epsilon against the learner with one site.")
-    ] = None
     sheet: data_source.Sheet = None
     separator: data_source.Separator = None
     decimal: data_source.Decimal = None
@@ -68,8 +73,7 @@ class JoinOptions(Options):
         list[str] | None, typer.Option(metavar="ROWS", help=f"Leave out a workbook's {HIDDEN}, or {UNLABELLED}.")
     ] = None
     keep: Annotated[str | None, typer.Option(metavar=HIDDEN, help="Take part with these rows too.")] = None
-    trust_learner: TrustLearner = False
-    max_delta: MaxDelta = None
+    limits: SiteLimits
 
     @property
     def directory(self) -> Path:
@@ -77,9 +81,12 @@ class JoinOptions(Options):
         return Path(self.state or f"{self.table}.site")
 
 
+_FIRST_OPTIONS = "--site --code --state --listen --bind --max-epsilon --max-local-epsilon --max-colluder-epsilon"
 USAGE = Usage(
     module="optional.join",
     options=JoinOptions,
     help=HELP,
-    layout=Layout(common="--code --listen --max-epsilon --max-local-epsilon --max-delta"),
+    layout=Layout(
+        headings={"Options": _FIRST_OPTIONS}, common="--code --listen --max-epsilon --max-local-epsilon --max-delta"
+    ),
 )

@@ -13,6 +13,7 @@ from p2p_labeldp.cli.options.flattening import Options, Usage, parameters_of
 from p2p_labeldp.cli.options.policy import EnrolmentKey, Limits
 from p2p_labeldp.cli.options.serving import TLS_OPTIONS, Serving
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.protocol.peer.limits import OF_OPTIONS
 
 HELP = """\
 In a terminal and without EXAMPLE, the command asks for the learner's address and for your answers. It keeps your key
@@ -221,6 +222,12 @@ def _describe_missing(options: list[str], *, has_port: bool) -> str:
     return "; ".join(parts) + _SEE_HELP
 
 
+_FIRST_LIMITS = (
+    *("--max-epsilon", "--max-delta", "--max-local-epsilon", "--max-colluder-epsilon", "--colluders"),
+    *("--label-budget", "--minimum-size", "--mechanism", "--enrolment-key"),
+)
+_OTHER_LIMITS = [limit.option for limit in OF_OPTIONS if limit.option not in _FIRST_LIMITS]
+
 USAGE = Usage(
     module="peer",
     dialogue="dialogue.conversation",
@@ -233,10 +240,7 @@ USAGE = Usage(
         ),
         headings={
             "The round": "--learner --classes --keep --updates --enrolment --once --leave",
-            "Your privacy limits": (
-                "--max-epsilon --max-delta --max-local-epsilon --max-colluder-epsilon --colluders --label-budget"
-                " --minimum-size --mechanism --enrolment-key --trust-learner"
-            ),
+            "Your privacy limits": " ".join([*_FIRST_LIMITS, *_OTHER_LIMITS]),
             "Key and state": "--key --state --new-state --label-id --another-roster",
             "Network": f"--listen --bind --contact {TLS_OPTIONS}",
             "Output": "--json --quiet --log-json --exit-status --operator",

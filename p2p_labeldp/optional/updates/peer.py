@@ -27,6 +27,8 @@ from p2p_labeldp.optional.updates.engines.interface import ContributorSpec, comp
 from p2p_labeldp.optional.updates.protocol.contributor import Contributor, PeerRandomness
 from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation, open_federation
 from p2p_labeldp.optional.updates.protocol.policy import UpdatePolicy
+from p2p_labeldp.protocol.peer.limit_declaration import PassedOn, Refused
+from p2p_labeldp.protocol.peer.limits import in_order
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import Described, RunClosed
@@ -149,9 +151,9 @@ def policy_of(limits: Policy, **unused: object) -> UpdatePolicy:
     Raises:
         ConfigurationError: A limit that only labels have is set, or one of the options in ``unused``.
     """
-    unused |= {"colluders": limits.colluders is not None, "trust_learner": limits.trust_learner}
-    unused["mechanism"] = limits.mechanism
-    unused["minimum_size"] = limits.minimum_size != Policy().minimum_size
+    declared = in_order("colluders", "trust_learner", "mechanism")
+    refused = [limit for limit in declared if isinstance(limit.updates, Refused)]
+    unused |= {limit.argument or limit.name: limit.is_set_in(limits) for limit in refused}
     own_limits = with_options("{} for one report and {} for all", "--max-epsilon", "--max-local-epsilon")
     for name, given in unused.items():
         if given:
@@ -160,8 +162,9 @@ def policy_of(limits: Policy, **unused: object) -> UpdatePolicy:
                 " and its limits are " + own_limits,
                 field=f"--{name.replace('_', '-')}",
             )
-    with renaming_field({"epsilon": "--max-epsilon", "budget": "--max-local-epsilon"}):
-        return UpdatePolicy(epsilon=limits.epsilon, budget=limits.local_epsilon, enrolment_key=limits.enrolment_key)
+    passed_on = {limit.updates.name: limit for limit in declared if isinstance(limit.updates, PassedOn)}
+    with renaming_field({name: limit.option for name, limit in passed_on.items()}):
+        return UpdatePolicy(**{name: getattr(limits, limit.name) for name, limit in passed_on.items()})
 
 
 @contextmanager

@@ -22,6 +22,9 @@ function that ends the round. Only ``resampling`` uses the label.
 
 If the learner relays messages, ``joining_by_mail`` gets the roster, and ``correspondence`` carries the calls.
 
+``limits`` is the one list of the limits that an owner can set. ``limit_declaration`` says what an entry of that list
+consists of, and ``offers`` what its checks know of a round.
+
 ``state`` has what a peer holds in a round, and ``restart`` rebuilds that from its log after a crash. ``public_events``
 chooses what its program and its log are told. Two modules serve other mechanisms: ``colluder_warning`` warns the owner
 if the threshold of a masked sum cannot be relied on, and ``update_ledger`` keeps the budget of private updates.

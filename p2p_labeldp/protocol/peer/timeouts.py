@@ -2,6 +2,7 @@
 
 import random
 
+from p2p_labeldp.defaults import LEAST_EXCHANGE_SECONDS as LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest
 from p2p_labeldp.runtime.machine import StateMachine
 from p2p_labeldp.runtime.outbox import Outbox
@@ -17,11 +18,9 @@ _MIN_LEARNER_TIMEOUT_SECONDS = 5.0
 # they store only that reply. So no call starts in the last quarter of ``retry_timeout``, and in a deployment this
 # margin is at least 0.1 s.
 _MARGIN = 0.25
-_MIN_RETRY_TIMEOUT_SECONDS = 0.4
-LEAST_EXCHANGE_SECONDS = ASK_TRIES * _MIN_RETRY_TIMEOUT_SECONDS
-"""Shortest exchange phase in the manifest of a deployed round of resampling."""
+_MIN_RETRY_TIMEOUT_SECONDS = LEAST_EXCHANGE_SECONDS / ASK_TRIES
 LEAST_TIMED_SECONDS = TIMED_TRIES * _MIN_RETRY_TIMEOUT_SECONDS
-"""The same for a timetable."""
+"""Shortest exchange phase in a timetable of a deployed round of resampling."""
 
 
 def exchange_is_shorter(deadlines: Deadlines, least_seconds: float) -> bool:

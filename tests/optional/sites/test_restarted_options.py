@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 from support import public_names
+from support.inputs import limit_cases
 from support.rounds import five_sites
 
 from p2p_labeldp.cli import main
@@ -22,6 +23,8 @@ CONFLICTS = {
     "--max-delta": ({"--max-delta": "0.000001"}, "unfinished round is kept"),
 }
 WITH_A_TEST_OF_ITS_OWN = {"--trust-learner", "--site"}
+FURTHER_LIMITS = limit_cases.conflicting_options("studies", besides={*CONFLICTS, *WITH_A_TEST_OF_ITS_OWN})
+CONFLICTS |= {option: (changes, "unfinished round is kept") for option, changes in FURTHER_LIMITS.items()}
 OF_THE_TABLE = {"--sheet", "--separator", "--decimal", "--encoding", "--leave-out", "--keep"}  # their rows are compared
 OF_ANOTHER_SITE = {"--state"}  # another directory has another key
 FREE_TO_CHANGE = {"--bind", "--json"}

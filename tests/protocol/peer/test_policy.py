@@ -161,7 +161,7 @@ def test_a_roster_is_checked_once_for_all_peers_of_a_process(monkeypatch):
         checked.append(arguments)
         return True
 
-    monkeypatch.setattr(policies.planning, "roster_fits", record_check)
+    monkeypatch.setattr(planning, "roster_fits", record_check)
     fields = {"size": 5, "holding_minimum": 5, "flip_probability": 0.123, "num_classes": 2, "adversary": "malicious"}
     for _ in range(10):
         assert Policy(epsilon=0.5, classes=("a", "b"), learner=bytes(32)).against_roster(**fields) is None

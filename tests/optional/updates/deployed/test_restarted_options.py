@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 from support import public_names
+from support.inputs import limit_cases
 
 from p2p_labeldp import open_round, take_part
 from p2p_labeldp.cli import main
@@ -40,11 +41,13 @@ CONFLICTS = {
     "--once": [{"--once": ""}],
     "--trust-learner": [{"--trust-learner": ""}],
 }
+FURTHER_LIMITS = limit_cases.conflicting_options("updates", besides=CONFLICTS)
+CONFLICTS |= {option: [changes] for option, changes in FURTHER_LIMITS.items()}
 OF_ANOTHER_PEER = {"--key", "--new-state"}  # such a start does not open the state file with the run
 FREE_TO_CHANGE = {
     "--keep",  # it only concerns how the example is read
     "--learner",  # another run leaves this one as it is, and the ledger covers both
-    "--max-delta",  # the delta of a report is 0
+    *limit_cases.needless_options("updates"),
     *("--operator", "--tls-authority", "--tls-certificate", "--tls-key"),
     *("--exit-status", "--json", "--log-json", "--quiet"),
 }
