@@ -3,7 +3,7 @@
 - ``terminal``: the answers that commands print, and their layout
 - ``html``: the report page of one or several runs
 - ``dashboard``: the live page of a running round
-- ``plots``: the style and the files of figures for papers
+- ``plots``: the style and the files of figures for papers; ``fonts``: the fonts for a user's letters in them
 - ``profile_plot``: the figure of an ``Accountant``, delta against epsilon
 - ``size_plots``: the figures of ``measure``; ``epsilon_panel``, ``score_panel``, ``size_axes``: their parts;
   ``size_bands``: their values

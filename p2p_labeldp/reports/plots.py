@@ -1,10 +1,12 @@
 """Figures for papers, as PNG, SVG and PDF, with Matplotlib. The same numbers give the same files, byte for byte.
 
 Matplotlib is imported only when it is needed, because that takes a second. The colours and sizes here suit Matplotlib's
-defaults, so every figure is made within ``default_style``, whatever the user's own settings are.
+defaults, so every figure is made within ``default_style``, whatever the user's own settings are. Only letters that
+the default font lacks are drawn in the user's fonts.
 """
 
 import io
+import logging
 import os
 import sys
 import textwrap
@@ -16,6 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from p2p_labeldp.errors import warn_caller
+from p2p_labeldp.reports import fonts
 from p2p_labeldp.user_io.wording import printable
 
 FORMATS = ("png", "svg", "pdf")
@@ -51,10 +54,28 @@ def default_style(changes: Mapping[str, Any] | None = None) -> Iterator[None]:
     names = matplotlib.rcParamsDefault.keys() - {"backend"}  # reading that one would load the backend
     defaults = {name: matplotlib.rcParamsDefault[name] for name in names}
     differing = {name: value for name, value in defaults.items() if current[name] != value}
-    with matplotlib.rc_context({**differing, **(changes or {})}), warnings.catch_warnings():
-        # A user's letter that the font lacks becomes a box.
-        warnings.filterwarnings("ignore", "Glyph .* missing from|Matplotlib currently does not support", UserWarning)
+    with matplotlib.rc_context({**differing, **(changes or {})}), _quiet_about_fonts():
         yield
+
+
+@contextmanager
+def _quiet_about_fonts() -> Iterator[None]:
+    """Hides Matplotlib's warning for each missing letter, because ``fonts`` gives one for all.
+
+    It also hides the remark that a fallback font has another weight, since many of them have only one.
+    """
+
+    def is_wanted(record: logging.LogRecord) -> bool:
+        return "Failed to find font weight" not in str(record.msg)
+
+    logger = logging.getLogger("matplotlib.font_manager")
+    logger.addFilter(is_wanted)
+    try:
+        with warnings.catch_warnings():
+            warnings.filterwarnings("ignore", "Glyph .* missing from|Matplotlib currently does not supp", UserWarning)
+            yield
+    finally:
+        logger.removeFilter(is_wanted)
 
 
 @contextmanager
@@ -87,6 +108,7 @@ def _import_matplotlib() -> Any:
 @contextmanager
 def new_figure(size: tuple[float, float], style: Mapping[str, Any]) -> Iterator[Any]:
     """Yields a figure to draw on. It keeps its look if the caller shows or saves it later, under other settings."""
+    own_fonts = _configured_fonts()
     with default_style(style):
         from matplotlib.figure import Figure
 
@@ -96,12 +118,13 @@ def new_figure(size: tuple[float, float], style: Mapping[str, Any]) -> Iterator[
         vars(figure)["savefig"] = partial(_save_on_own_ground, figure)
         yield figure
         _create_ticks(figure)
+        fonts.add_fallbacks(figure, own_fonts)
 
 
 @contextmanager
 def new_pyplot_figure(style: Mapping[str, Any], **options: Any) -> Iterator[Any]:
     """Like ``new_figure``, but the figure belongs to ``pyplot``, so that a notebook or ``pyplot.show`` shows it."""
-    _import_matplotlib()
+    own_fonts = _configured_fonts()
     from matplotlib import pyplot
 
     # The first figure loads a notebook's backend, whose settings the end of the block would undo.
@@ -110,6 +133,7 @@ def new_pyplot_figure(style: Mapping[str, Any], **options: Any) -> Iterator[Any]
         vars(figure)["savefig"] = partial(_save_on_own_ground, figure)
         yield figure
         _create_ticks(figure)
+        fonts.add_fallbacks(figure, own_fonts)
 
 
 @contextmanager
@@ -117,9 +141,15 @@ def given_or_new(axes: Any, style: Mapping[str, Any] | None = None) -> Iterator[
     """Yields the user's ``axes``, which keep their style. In place of None, it yields new axes of ``pyplot``."""
     if axes is not None:
         yield axes
+        fonts.add_fallbacks(axes, _configured_fonts())
         return
     with new_pyplot_figure(style or {}) as figure:
         yield figure.subplots()
+
+
+def _configured_fonts() -> list[str]:
+    """Returns the font families of the user's settings. Call it before ``default_style`` replaces them."""
+    return fonts.configured_families(_import_matplotlib().rcParams)
 
 
 def _create_ticks(figure: Any) -> None:
@@ -132,7 +162,7 @@ def _create_ticks(figure: Any) -> None:
 
 def _save_on_own_ground(figure: Any, *arguments: Any, **options: Any) -> None:
     """Like ``Figure.savefig``, but ignores the black ground that a dark style gives to saved files."""
-    with _import_matplotlib().rc_context({"savefig.facecolor": "auto"}):
+    with _import_matplotlib().rc_context({"savefig.facecolor": "auto"}), _quiet_about_fonts():
         type(figure).savefig(figure, *arguments, **options)
 
 

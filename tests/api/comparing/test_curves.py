@@ -149,6 +149,7 @@ def test_a_mechanism_that_cannot_reach_an_epsilon_leaves_a_gap(curves):
     assert list(np.isnan(drawn.plot(Figure().subplots()).lines[2].get_ydata())) == [True, False, False]
 
 
+@pytest.mark.filterwarnings("ignore:no installed font has")
 def test_a_users_text_is_no_formula_and_no_markup(curves):
     named = replace(curves, data="=$\\frac$<b>患者")
     assert {row["data"] for row in csv.DictReader(io.StringIO(table_of(named)))} == {f"'{named.data}"}

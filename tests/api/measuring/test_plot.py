@@ -25,6 +25,7 @@ def test_plot_draws_epsilon_by_size_on_new_or_given_axes():
     assert REMEDY not in repr(found) + found._repr_html_()
 
 
+@pytest.mark.filterwarnings("ignore:no installed font has")
 def test_the_title_of_the_overview_has_the_setting_and_any_name_of_a_file(tmp_path, monkeypatch, caplog):
     monkeypatch.setattr("p2p_labeldp.reports.plots.FORMATS", ("svg",))
     monkeypatch.setattr("p2p_labeldp.api.measuring.figures.data_name", lambda _: "a$_$表.csv")
