@@ -15,13 +15,16 @@ from p2p_labeldp.config import Clusters, Data
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices, Finding, Look, UnsettledTable, UserTable, ready_command
 from p2p_labeldp.data.user_tables.choices import column_choices
-from p2p_labeldp.data.user_tables.findings import merged, saved_notes, short
+from p2p_labeldp.data.user_tables.findings import ColumnSummary, merged, saved_notes, short
+from p2p_labeldp.data.user_tables.printed_names import short_forms
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.user_io.wording import printable
 
 MOST_ON_PAGE = 500  # columns and notes
 SCREEN_ONLY = " (on this screen only: it depends on single labels)"
 MOST = 40  # columns or remarks that are shown without --verbose
+_NAME_ON_PAGE = 60  # characters
 _MOST_LABELS = 8  # columns that are listed as possible labels
 _OPTIONS = {**data_source.OF_A_TABLE, "data.csv": "FILE"}  # by their keys, for errors
 _OF_FINDING = ("kind", "text", "column", "answer", "open", "reads_labels")  # its keys in --json
@@ -139,18 +142,12 @@ def sections(
 ) -> list[layout.TextSection]:
     """Returns the answer for the terminal: columns, remarks, open questions and the next step."""
     most = None if verbose else MOST
-    shown = [(short(column.name, 30), str(column)) for column in found.columns[:most]]
-    table: list[layout.Part] = [
-        f"{short(file, 80)}: {len(found.rows):,} rows, {len(found.columns)} columns. The file is not changed.",
-        layout.listing(shown, ("column", "read as")),
-    ]
-    if len(shown) < len(found.columns):
-        table.append(f"and {len(found.columns) - len(shown)} more columns; --verbose shows all")
+    size = f"{short(file, 80)}: {len(found.rows):,} rows, {len(found.columns)} columns. The file is not changed."
     known = [finding for finding in found.findings if not finding.open]
     questions = _listed(found.questions, most)
     sentence, next_command = next_step(file, found, continued, choices)
     return [
-        layout.TextSection("Table", table),
+        layout.TextSection("Table", [size, *_listed_columns(found.columns, verbose=verbose)]),
         # The table above has the number of gaps in each column.
         layout.TextSection("To know", _listed(known if verbose else merged(known, ["gaps"]), most)),
         layout.TextSection("Settle", ["These questions need an answer before a run:", *questions] if questions else []),
@@ -158,6 +155,22 @@ def sections(
             "Next", [sentence, layout.Commands([next_commands.as_started(next_command)] if next_command else [])]
         ),
     ]
+
+
+def _listed_columns(columns: Sequence[ColumnSummary], *, verbose: bool) -> list[layout.Part]:
+    """Returns the table of columns. With ``verbose``, the names that it shortens follow in full, to be copied."""
+    names = [printable(column.name, hidden=" ") for column in columns]
+    rows = list(zip(short_forms(names), map(str, columns), strict=True))[: None if verbose else MOST]
+    parts: list[layout.Part] = [layout.listing(rows, ("column", "read as"))]
+    shortened = [name for name, (shown, _) in zip(names, rows, strict=False) if shown != name]
+    if len(rows) < len(columns):
+        in_full = ", and whole names" if shortened else ""
+        parts.append(f"and {len(columns) - len(rows)} more columns; --verbose shows all{in_full}")
+    elif shortened and verbose:
+        parts += ["The whole names:", layout.Commands(shortened)]
+    elif shortened:
+        parts.append("--verbose shows the whole names")
+    return parts
 
 
 def _listed(findings: Sequence[Finding], most: int | None) -> list[layout.Part]:
@@ -195,12 +208,13 @@ def page_of(file: str, found: Look, next_step: str, next_command: str) -> str:
     from p2p_labeldp.reports.html import markup  # needs Jinja, which the small installation lacks
 
     public = [finding for finding in found.findings if not finding.reads_labels]
-    shown = found.columns[:MOST_ON_PAGE]
+    names = short_forms([column.name for column in found.columns], _NAME_ON_PAGE)
+    shown = zip(names, found.columns[:MOST_ON_PAGE], strict=False)
     return markup.filled(
         "look.html",
         title=f"How {short(file, 80)} is read",
         found=found,
-        columns=[(short(one.name, 60), dataclasses.replace(one, missing=0), one.missing or "") for one in shown],
+        columns=[(name, dataclasses.replace(one, missing=0), one.missing or "") for name, one in shown],
         to_settle=saved_notes([finding for finding in public if finding.open])[:MOST_ON_PAGE],
         to_know=saved_notes([finding for finding in public if not finding.open])[:MOST_ON_PAGE],
         next_step=next_step,

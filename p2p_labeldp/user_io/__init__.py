@@ -4,5 +4,6 @@
 - ``meanings``: the words that users try for our settings, from which all hints are made
 - ``unknown_arguments``: what to write in place of an argument that does not exist
 - ``wording``: counts and times as text; ``remedies``: sentences that name an option
+- ``long_names``: shortens the names in a list so that they stay different
 - ``durable_files``: locks and flushes; ``user_state``: the state directory; ``added_fields``: new fields in old pickles
 """

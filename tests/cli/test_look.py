@@ -4,6 +4,7 @@ import json
 import shlex
 
 import pytest
+from rich.cells import cell_len
 from support.inputs.table_mistakes import lines, write
 
 from p2p_labeldp.cli import main
@@ -93,3 +94,21 @@ def test_the_suggested_label_comes_first_among_many(capsys, tmp_path):
     printed = capsys.readouterr().out
     assert "one of 'j', 'a', 'b', 'c', 'd', 'e', 'f', 'g' and 2 more." in printed
     assert printed.endswith("--label j\n")
+
+
+@pytest.mark.parametrize("question", ["Which of these have you used in the last year?", "您在过去一年中用过哪些" * 3])
+def test_long_names_are_told_apart_and_can_be_copied(capsys, tmp_path, monkeypatch, question):
+    monkeypatch.chdir(tmp_path)
+    names = [f"{question} [{box}]" for box in ("Bicycle", "Tram", "Ferry")]
+    rows = [[("Yes", "No")[i >> bit & 1] for bit in range(3)] for i in range(80)]
+    write(tmp_path / "grid.csv", rows, header=",".join(names))
+    assert main(["look", "grid.csv", "--page", "look.html"]) == 0
+    listed = [line for line in capsys.readouterr().out.splitlines() if line.endswith("No, Yes")]
+    shown = [line.removesuffix("No, Yes").strip() for line in listed]
+    assert [name.rpartition("[")[2] for name in shown] == ["Bicycle]", "Tram]", "Ferry]"]
+    assert max(map(cell_len, listed)) <= 80
+    assert "[Tram]" in (tmp_path / "look.html").read_text(encoding="utf-8").partition("</table>")[0]
+    assert main(["look", "grid.csv", "--label", shown[1], "--verbose"]) == 0
+    printed = [line.strip() for line in capsys.readouterr().out.splitlines()]
+    assert any(line.startswith(shown[1]) and "LABEL" in line for line in printed)
+    assert set(names) <= set(printed)

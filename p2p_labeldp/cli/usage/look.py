@@ -16,7 +16,7 @@ FILE is a table with a header line and one row for each person: CSV or text, Exc
 SAS. It can be packed as gz or zip. It is not changed, and nothing is run. --label names the column to protect.
 
 Each question comes with an option that answers it. The command at the end contains a suggested answer to all of them:
-read it before you paste it.
+read it before you paste it. A long name of a column is shortened, and --verbose shows it whole.
 
 With --public-table, the command reads both tables as `federate` does. It shows the labels, categories and numbers of
 FILE that the public table would not match.

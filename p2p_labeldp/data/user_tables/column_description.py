@@ -11,6 +11,7 @@ import msgspec
 from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ColumnReading, NumberColumn
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
 from p2p_labeldp.errors import MalformedMessage
+from p2p_labeldp.user_io.long_names import ELLIPSIS, told_apart
 
 Columns = tuple[ColumnReading, ...]
 
@@ -81,14 +82,18 @@ def list_feature_names(columns: Columns) -> tuple[str, ...]:
 
 
 def quote(text: str) -> str:
-    """Quotes a text for a message. It is shortened, and its control characters become escape sequences."""
-    return repr(text if len(text) <= _MAX_QUOTED_CHARACTERS else f"{text[:_MAX_QUOTED_CHARACTERS]}...")
+    """Quotes a text for a message. Its control characters become escape sequences.
+
+    A long text loses its middle, because the boxes of one question differ only at the end of their names.
+    """
+    half = _MAX_QUOTED_CHARACTERS // 2
+    return repr(text if len(text) <= _MAX_QUOTED_CHARACTERS else f"{text[:half]}{ELLIPSIS}{text[-half:]}")
 
 
 def quote_list(texts: Sequence[str]) -> str:
     """Quotes the first of some texts for a message."""
     more = f" and {len(texts) - _MAX_QUOTED_TEXTS:,} more" if len(texts) > _MAX_QUOTED_TEXTS else ""
-    return ", ".join(map(quote, texts[:_MAX_QUOTED_TEXTS])) + more
+    return ", ".join(map(repr, told_apart(texts[:_MAX_QUOTED_TEXTS], _MAX_QUOTED_CHARACTERS))) + more
 
 
 def describe_allowed_values(column: ColumnReading) -> str:

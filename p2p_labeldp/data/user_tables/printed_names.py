@@ -3,19 +3,27 @@ r"""Finds the column or the class that a user means, who has copied its name fro
 A name can have characters that nobody sees, such as the half-space of Persian, a soft hyphen or a mark of direction. A
 copy then differs from the name: the character is missing or added, has become a space, or is written as ``\u200c``. So
 names are also compared without such characters, but only after the exact comparison has failed, and only if that
-leaves one name.
+leaves one name. A long name is also found in the short form that ``look`` prints.
 """
 
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from functools import cached_property
 
 from p2p_labeldp.data.user_tables.columns.spellings import folded, normalised
+from p2p_labeldp.user_io.long_names import ELLIPSIS, told_apart
 from p2p_labeldp.user_io.wording import printable, straightened, unescaped, without_invisible
 
-_ELLIPSIS = "..."
+_NAME_WIDTH = 38
+"""Columns of a terminal that ``look`` gives to a name. Of 80, that leaves 31 to say how it is read."""
 _SHORTEST_CUT = 30  # characters of a name that was cut off; a shorter one has dots of its own, as in "I feel..."
 _CHANGED_ASCII = re.compile(r"[\\`]|--")
+
+
+def short_forms(names: Iterable[str], width: int = _NAME_WIDTH) -> list[str]:
+    """Returns the names for a list, each on one line of at most ``width`` columns, and with what tells them apart."""
+    return told_apart([printable(name, hidden=" ") for name in names], width)
 
 
 def visible_form(name: str) -> str:
@@ -37,8 +45,9 @@ class PrintedColumns:
     """An index of the names of a table's columns."""
 
     def __init__(self, names: Iterable[str]) -> None:
+        self._names = list(names)
         self._names_of_form: defaultdict[str, set[str]] = defaultdict(set)
-        for name in names:
+        for name in self._names:
             marked = [] if name.isprintable() else [visible_form(printable(name))]  # with question marks
             for form in (*_forms(name), *marked):
                 self._names_of_form[form].add(name)
@@ -55,13 +64,23 @@ class PrintedColumns:
         return bool(self._candidates(copy))
 
     def _candidates(self, copy: str) -> set[str]:
-        """A long name can be cut off, as ``look`` prints it."""
+        """A long name can be shortened as ``look`` prints it, or cut off as in a message."""
         form = visible_form(copy)
-        is_cut_off = copy.endswith(_ELLIPSIS) and len(copy) >= _SHORTEST_CUT
-        if form in self._names_of_form or not is_cut_off:
+        if form in self._names_of_form or ELLIPSIS not in copy:
             return self._names_of_form.get(form, set())
+        if form in self._names_of_short_form:
+            return self._names_of_short_form[form]
+        if not copy.endswith(ELLIPSIS) or len(copy) < _SHORTEST_CUT:
+            return set()
         start = form.rstrip()
         return {name for whole, names in self._names_of_form.items() if whole.startswith(start) for name in names}
+
+    @cached_property
+    def _names_of_short_form(self) -> dict[str, set[str]]:
+        names: dict[str, set[str]] = {}
+        for name, shown in zip(self._names, short_forms(self._names), strict=True):
+            names.setdefault(visible_form(shown), set()).add(name)
+        return names
 
 
 def class_places(texts: Iterable[str], classes: Sequence[str]) -> list[int]:
