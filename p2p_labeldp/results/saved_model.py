@@ -174,15 +174,19 @@ def files_of(model: SavedModel) -> dict[str, str | bytes]:
 
 
 def load(directory: str | Path) -> SavedModel:
-    """Reads the model of a run.
+    """Reads the model of a run. It needs only its two files, and ``directory`` can also be one of them.
 
     Raises:
         ConfigurationError: The run has no saved model, or its files are damaged or of a later version.
     """
+    directory = directory_of(directory)
     folder = Path(directory)
     if not (folder / MODEL).is_file():
         saved_sweeps.refuse(directory, field="DIR")
         raise ConfigurationError(f"{str(directory)!r} {_why_no_model(folder)}", field="DIR")
+    if not (folder / COLUMNS).exists():
+        problem = f"has no {COLUMNS}, which says how the model reads a table; copy it from the same run as {MODEL}"
+        raise ConfigurationError(f"{str(directory)!r} {problem}", field="DIR")
     try:
         reading = msgspec.json.decode((folder / COLUMNS).read_bytes(), type=TableReading)
         with zipfile.ZipFile(folder / MODEL) as packed:
@@ -207,7 +211,15 @@ def load(directory: str | Path) -> SavedModel:
     return model
 
 
+def directory_of(path: str | Path) -> str:
+    """Returns the directory that a user means, who has named either it or one of the model's two files in it."""
+    file = Path(path)
+    return str(file.parent if file.name in (MODEL, COLUMNS) and not file.is_dir() else path)
+
+
 def _why_no_model(folder: Path) -> str:
+    if folder.is_file():
+        return f"is a file; give the directory that has {MODEL} and {COLUMNS}, under these names"
     with suppress(OSError, ValueError, LabelDPError):  # the folder need not hold a run at all
         if not from_json((folder / "result.json").read_bytes()).outcomes.get("reported"):
             return "has no model, because its round had no reports; `report` shows what happened"

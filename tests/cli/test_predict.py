@@ -4,6 +4,7 @@ import csv
 import io
 import json
 import random
+import shutil
 from pathlib import Path
 
 import pytest
@@ -152,3 +153,79 @@ def test_a_round_of_one_cluster_is_said_to_give_every_row_the_same_answer(tmp_pa
     (_, *rows), said = scored(capsys, str(out), tmp_path / "new.csv", "age\n55\n21\n")
     assert rows[0][1:] == rows[1][1:]
     assert "warning: every row gets the same answer, because the round had only one cluster" in said
+
+
+COLUMNS = ["age", "sex", "crp", "ward"]
+
+
+@pytest.mark.parametrize(
+    ("result", "cause"),
+    [(None, "is missing"), ("{", "cannot be read"), ("[]", "cannot be read"), ('{"pipeline": "updates"}', "be read")],
+)
+def test_the_two_files_of_a_model_are_enough(capsys, run, tmp_path, result, cause):
+    for name in ("model.npz", "columns.json"):
+        shutil.copy(Path(run, name), tmp_path)
+    if result is not None:
+        (tmp_path / "result.json").write_text(result)
+    usual, said = scored(capsys, run, tmp_path / "new.csv", table(COLUMNS, NEW))
+    assert "unknown" not in said
+    rows, said = scored(capsys, str(tmp_path), tmp_path / "new.csv", table(COLUMNS, NEW))
+    assert rows == usual
+    assert said.splitlines()[-1].startswith("warning: this model's worth is unknown")
+    assert said.endswith(f"{cause}\n")
+
+
+def test_a_file_of_the_model_stands_for_its_directory(capsys, run, tmp_path):
+    usual = scored(capsys, run, tmp_path / "new.csv", table(COLUMNS, NEW))
+    assert scored(capsys, f"{run}/model.npz", tmp_path / "new.csv", table(COLUMNS, NEW)) == usual
+
+
+def test_wrong_places_of_the_model_are_explained(capsys, run, tmp_path):
+    def refusal(*arguments):
+        assert main(["predict", *map(str, arguments)]) == 2
+        return capsys.readouterr().err
+
+    new = tmp_path / "new.csv"
+    new.write_text(table(COLUMNS, NEW))
+    assert "give the model first, and then the table" in refusal(new, run)
+    assert "give the model first, and then the table" in refusal(new, f"{run}/model.npz")
+    assert "is a file; give the directory" in refusal(new, new)
+    shutil.copy(Path(run, "model.npz"), tmp_path)
+    assert "has no columns.json" in refusal(tmp_path, new)
+
+
+def test_each_scoring_adds_columns_with_names_of_their_own(capsys, run, tmp_path):
+    rows = [COLUMNS, *NEW]
+    for _ in range(3):
+        rows, said = scored(capsys, run, tmp_path / "new.csv", table(rows[0], rows[1:]))
+    usual = ["predicted state", "score ill", "score well"]
+    assert rows[0][4:] == [name + number for number in ("", " (2)", " (3)") for name in usual]
+    assert "has a column 'predicted state' already, so the new one is 'predicted state (3)'" in said
+
+
+def test_only_a_name_that_the_reader_would_confuse_gets_a_number(capsys, run, tmp_path):
+    text = table([*COLUMNS, "Score  ILL", "SCORE ill (2)"], [[*NEW[0], "1", "2"]])
+    (names, _), _ = scored(capsys, run, tmp_path / "new.csv", text)
+    assert names[-3:] == ["predicted state", "score ill (3)", "score well"]
+
+
+def test_a_second_header_is_copied_but_not_counted(capsys, tmp_path):
+    people = [[("young", "old")[i % 2], "ABC"[i % 3], ("no", "yes")[i % 2]] for i in range(200)]
+    names = ["age", "ward", "ill"]
+    export = tmp_path / "export.csv"
+    export.write_text(table(names, [["Response"] * 3, *people]))
+    run = str(tmp_path / "out")
+    assert main(["run", str(export), "--label=ill", "--engine=population", "--seed=0", "--out", run]) == 0
+    capsys.readouterr()
+    (_, header, *rows), said = scored(capsys, run, export, export.read_text())
+    assert header == ["Response"] * 3 + [""] * 3
+    assert "line 2 is copied without a prediction" in said
+    assert "200 of 200 rows scored" in said
+    assert "not scored" not in said
+    assert rows == scored(capsys, run, tmp_path / "plain.csv", table(names, people))[0][1:]
+
+    only_young_one = [["young", "A", "no"], *([["old", "B", "yes"], ["old", "C", "yes"]] * 100)]
+    (_, first, *_), said = scored(capsys, run, tmp_path / "rare.csv", table(names, only_young_one))
+    assert first == rows[0]
+    assert "201 of 201 rows scored" in said
+    assert "header" not in said

@@ -10,14 +10,15 @@ from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.flattening import Options, Usage
 
 HELP = """\
-DIR is the directory that `run TABLE --label COLUMN --out DIR` wrote, or `federate` in the same way. FILE is a table of
-any kind that `run` reads. It needs the columns that the model uses, in any order, and no label. Its texts are read as
-those of the first table were.
+DIR is the directory that `run TABLE --label COLUMN --out DIR` wrote, or `federate` in the same way. Its files
+model.npz and columns.json are enough, but without result.json the command cannot warn of a poor model. FILE is a table
+of any kind that `run` reads. It needs the columns that the model uses, in any order, and no label. Its texts are read
+as those of the first table were.
 
 The output is the same table with further columns: the predicted class, and a score for each class, from 0 to 1. Sort by
 a score to see the likeliest rows first. With two classes a score is a risk, and a rare class is predicted above a
 threshold that finds its cases. With more classes and the method risk, a score is the probability of its class. The
-command says which rule it used.
+command says which rule it used. If the table has such columns already, the new ones get a number: `score yes (2)`.
 A row that cannot be read, for example in another unit, has no prediction. Notes name such lines, the gaps that were
 filled, and values far outside those of the first table.
 
