@@ -35,6 +35,7 @@ from p2p_labeldp.results.class_shares import ClassShare, ValueShares
 from p2p_labeldp.results.gossip_spread import GossipResult
 from p2p_labeldp.results.turnout import Turnout
 from p2p_labeldp.results.verdict import Verdict
+from p2p_labeldp.user_io.brief_repr import brief_repr
 
 
 class ClusterResult(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -279,9 +280,12 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     columns: ColumnRoles | None = None
     """Which columns of a user's table are public, and which are not. Left out for other data."""
 
+    def __repr__(self) -> str:
+        return brief_repr(self)
+
     @property
     def study(self) -> bool:
-        """Whether the run was seeded. A seeded run has no privacy; its epsilons hold only for an unseeded run."""
+        """Whether the run was seeded. A seeded run is not private; its epsilons hold only for an unseeded run."""
         return self.seed is not None
 
     @property
@@ -348,6 +352,9 @@ class NoisyReports:
     counts: npt.NDArray[np.int64] | None = None
     flips: Mapping[int, float] | None = None
     feature_sums: Any = None
+
+    def __repr__(self) -> str:
+        return brief_repr(self)
 
     def reports(self) -> list[ReportedLabel]:
         """Returns the sender, cluster and label of each report."""

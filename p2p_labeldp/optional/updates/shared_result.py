@@ -29,6 +29,7 @@ from p2p_labeldp.results.saved_model import UPDATES_VERSION, SavedModel
 from p2p_labeldp.results.statement import Engine
 from p2p_labeldp.results.verdict import Usefulness, Verdict, rows_to_be_sure, verdict_of
 from p2p_labeldp.results.versions import versions
+from p2p_labeldp.user_io.brief_repr import brief_repr
 
 CENTRAL_ADVERSARY = "anyone who sees the models but does not know which peers took part"
 LOCAL_ADVERSARY = "the learner, which sees each report and its sender"
@@ -114,6 +115,9 @@ class Finished:
     model: SavedModel
     config: Config
     parameters: FederationTerms
+
+    def __repr__(self) -> str:
+        return brief_repr(self)
 
 
 def finished(
