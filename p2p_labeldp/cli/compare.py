@@ -157,7 +157,8 @@ def _what_to_do_next(options: CompareOptions, config: Config, record: comparison
     """Suggests training the best mechanism, unless its model is hardly better than a constant."""
     best = comparison_table.recommended(record)
     if not comparison_table.hardly_beats_constant(record, best["key"]):
-        purpose = f"train {comparison_table.name_of(best)}, the best private mechanism that `run` has"
+        limit = "" if best["deployable"] else ", though real peers cannot run it"
+        purpose = f"train {comparison_table.name_of(best)}, the best private mechanism that `run` has{limit}"
         words = _training_words(options, config, mechanism=best["key"], method=best["method"])
         return next_commands.section([next_commands.NextCommand(purpose, words)])
     if comparison_table.hardly_beats_constant(record, no_privacy.KIND.key):

@@ -18,6 +18,11 @@ from p2p_labeldp.errors import warn_caller
 MOST_IF_MALICIOUS = 0.5
 """Against a malicious learner, more than half of the members must stay to vote for the pool. A larger tolerated loss
 plans the noise for smaller pools, but a cluster from which so many have left never gets its certificate."""
+MAJORITY_IN_REAL_ROUNDS = (
+    f"against the malicious learner of a real round, no tolerated loss above {MOST_IF_MALICIOUS} helps, because a"
+    " majority must stay"
+)
+"""The limit of all advice to tolerate more in a simulation, whose learner is by default only curious."""
 _WASTED_NOISE = (
     f"above {MOST_IF_MALICIOUS} adds noise in vain, because against a malicious learner more than half of the members"
     f" must stay to vote for their pool; use {MOST_IF_MALICIOUS} or less"

@@ -108,7 +108,11 @@ def _about_leaving(prepared: PreparedRun) -> Iterator[str]:
             " no tolerated loss prevents that"
         )
     elif leaving > tolerated_loss:
-        limit = f", but to at most {MOST_IF_MALICIOUS}" if needs_majority else ""
+        limit = ""
+        if needs_majority:
+            limit = f", but to at most {MOST_IF_MALICIOUS}"
+        elif prepared.config.resamples:
+            limit = f"; in a real round, no value above {MOST_IF_MALICIOUS} helps"
         yield (
             f"{will_leave} only {tolerated_loss:g} may be missing, so clusters will probably be lost; raise"
             f" mechanism.tolerated_loss well above that share{limit}"

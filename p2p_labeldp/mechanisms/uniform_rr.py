@@ -118,6 +118,6 @@ KIND = Kind(
     method_code="exact",
     explanation="Each participant's label is replaced, with some probability, by a random one. The learner trains a"
     " model on the result.",
-    fits="epsilon must hold whatever all others do",
+    fits="epsilon must hold whatever all others do; it is for simulations only",
     order=40,
 )

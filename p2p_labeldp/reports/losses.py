@@ -6,7 +6,7 @@ The terminal, the report page, the dashboard and Python results show these lines
 from collections.abc import Sequence
 
 from p2p_labeldp.config import Conditions
-from p2p_labeldp.config.tolerated_loss import MOST_IF_MALICIOUS
+from p2p_labeldp.config.tolerated_loss import MAJORITY_IN_REAL_ROUNDS, MOST_IF_MALICIOUS
 from p2p_labeldp.events import SHORT_ID, Outcome, Reason
 from p2p_labeldp.results.missing_reports import Missing
 from p2p_labeldp.results.result import ConditionsResult, Result
@@ -204,7 +204,7 @@ def _simulated_lost_lines(result: Result, conditions: ConditionsResult) -> list[
     if not conditions.lost_clusters:
         return []
     lost = f"lost clusters: {len(conditions.lost_clusters):,} ({as_ids(conditions.lost_clusters)}); "
-    return [lost + remedy_for_lost_clusters(result, conditions)]
+    return [lost + remedy_for_lost_clusters(result, conditions) + limit_in_real_rounds(result, conditions)]
 
 
 def remedy_for_lost_clusters(result: Result, conditions: ConditionsResult) -> str:
@@ -217,8 +217,25 @@ def remedy_for_lost_clusters(result: Result, conditions: ConditionsResult) -> st
         remedy = f"no tolerated loss{limit} would have saved them all; " + _other_remedy(conditions, needs_majority)
     elif conditions.leaving and result.seed is None:
         more = f"up to {MOST_IF_MALICIOUS}" if needs_majority else "more"
+        if _trusts_learner(result) and conditions.tolerated_loss_needed < MOST_IF_MALICIOUS:
+            more += f" (in a real round up to {MOST_IF_MALICIOUS})"
         remedy += f"; choose {more}, because more peers can leave in the next run"
     return remedy
+
+
+def limit_in_real_rounds(result: Result, conditions: ConditionsResult) -> str:
+    """Returns a clause to follow that remedy if it may fail in a real round, whose learner is by default malicious."""
+    if not _trusts_learner(result):
+        return ""
+    if max(conditions.tolerated_loss_needed or 0, conditions.leaving) >= MOST_IF_MALICIOUS:
+        return f"; but {MAJORITY_IN_REAL_ROUNDS}"
+    if conditions.settings.affect_messages:  # there each member must reach all others of the pool
+        return "; but against the malicious learner of a real round, this network can cost more clusters"
+    return ""
+
+
+def _trusts_learner(result: Result) -> bool:
+    return any(cluster.adversary == "curious" for cluster in result.clusters)
 
 
 def _other_remedy(conditions: ConditionsResult, needs_majority: bool) -> str:

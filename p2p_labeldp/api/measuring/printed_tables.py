@@ -6,6 +6,7 @@ from msgspec.structs import asdict
 
 from p2p_labeldp.api.measuring import captions, model_quality, scores, size_choice
 from p2p_labeldp.api.measuring.row import TOO_FEW_ROWS, Row
+from p2p_labeldp.config.tolerated_loss import MAJORITY_IN_REAL_ROUNDS, MOST_IF_MALICIOUS
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.reports import measurements
 from p2p_labeldp.reports.terminal import layout
@@ -154,6 +155,7 @@ def notes(rows: Sequence[Row]) -> Iterator[str]:
         yield reason
     yield from larger_clusters(rows)
     yield from lost_clusters(rows)
+    yield from about_real_rounds(rows)
     for method in dict.fromkeys(row.learner_method for row in rows if row.learner_method):
         yield f"the models were trained with the method {method}"
     if warning := unconverged(rows):
@@ -190,6 +192,12 @@ def lost_clusters(rows: Sequence[Row]) -> list[str]:
     largest = max(row.lost_cluster_share or 0 for row in lossy)
     share = f"{'up to ' if len(lossy) > 1 else ''}{100 * largest:.0f} %"
     return [f"{captions.sizes(lossy)}: {share} of the clusters sent no report"]
+
+
+def about_real_rounds(rows: Sequence[Row]) -> list[str]:
+    """Returns a finding if the runs of some sizes tolerate a loss that a real round would not survive."""
+    too_tolerant = [row for row in rows if (row.tolerated_loss or 0) > MOST_IF_MALICIOUS]
+    return [f"{captions.sizes(too_tolerant)}: {MAJORITY_IN_REAL_ROUNDS}"] if too_tolerant else []
 
 
 def missing_figures(rows: Sequence[Row], *, brief: bool = False) -> Iterator[str]:

@@ -30,7 +30,7 @@ def sections(rows: Sequence[Row], *, resamples: bool, data: str = "", more: str 
     figures: list[Part] = [privacy, printed_tables.table(rows, _columns(rows, resamples=resamples))]
     if about_models := " ".join(_about_models(rows, data)):
         figures.append(about_models)
-    if remarks := printed_tables.lost_clusters(rows):
+    if remarks := [*printed_tables.lost_clusters(rows), *printed_tables.about_real_rounds(rows)]:
         figures.append(layout.Bullets(remarks))
     return with_verdict(rows, [TextSection("Privacy", figures)])
 

@@ -10,6 +10,7 @@ import msgspec
 from p2p_labeldp.accounting import remaining_pool
 from p2p_labeldp.config import Clusters, Config, Topology, unused_keys
 from p2p_labeldp.config.origins import default_of, with_value
+from p2p_labeldp.config.tolerated_loss import MAJORITY_IN_REAL_ROUNDS, MOST_IF_MALICIOUS
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
 
@@ -42,8 +43,10 @@ def planned_tolerated_loss(config: Config, size: int) -> float:
 
 def remedy_for_losses(config: Config, size: int, tolerated_loss: float) -> str:
     """Returns a clause that says how fewer clusters of this size would be lost to peers that leave."""
-    if tolerated_loss < planned_tolerated_loss(config, size):
-        return f"raise {TOLERATED_LOSS}, or leave it out"
+    planned = planned_tolerated_loss(config, size)
+    limit = f", but {MAJORITY_IN_REAL_ROUNDS}" if planned > MOST_IF_MALICIOUS else ""
+    if tolerated_loss < planned:
+        return f"raise {TOLERATED_LOSS}, or leave it out{limit}"
     if config.exchange.adversary == "malicious":
         return "against a malicious learner, more than half of a cluster must stay"
-    return f"set a larger {TOLERATED_LOSS}"
+    return f"set a larger {TOLERATED_LOSS}{limit}"

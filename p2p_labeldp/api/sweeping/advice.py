@@ -48,13 +48,15 @@ _WARNINGS = {
 class Advice(msgspec.Struct):
     """What ``run`` would advise for one run: the ``code`` of its warning, and the ``value`` that helps, if any.
 
-    Lost clusters also have a ``remedy`` in words, and the ``tolerated_loss`` that they had.
+    Lost clusters also have a ``remedy`` in words, the ``tolerated_loss`` that they had, and the clause with the
+    remedy's ``limit`` in real rounds.
     """
 
     code: str
     value: Any = None
     remedy: str = ""
     tolerated_loss: float | None = None
+    limit: str = ""
 
 
 _ByPoint = Mapping[Point, Sequence[Advice]]
@@ -66,7 +68,8 @@ def of_run(result: Result, tolerated_loss: float) -> list[Advice]:
     for caution in result_warnings.due(result):
         if caution.code == LOST_CLUSTERS and result.conditions is not None:
             remedy = str(losses.remedy_for_lost_clusters(result, result.conditions))
-            advice.append(Advice(caution.code, result.conditions.tolerated_loss_needed, remedy, tolerated_loss))
+            limit = losses.limit_in_real_rounds(result, result.conditions)
+            advice.append(Advice(caution.code, result.conditions.tolerated_loss_needed, remedy, tolerated_loss, limit))
         elif caution.code in _WARNINGS:
             advice.append(Advice(caution.code, _value_in(caution.option, _WARNINGS[caution.code].setting)))
     return advice
@@ -102,14 +105,14 @@ def _about_lost_clusters(grid: Grid, by_point: _ByPoint) -> Iterator[dict[str, A
     by_other_remedy: dict[str, list[Point]] = defaultdict(list)
     for point, advice in _with_code(by_point, LOST_CLUSTERS).items():
         if beyond_saving := [one for one in advice if one.value is None]:
-            by_other_remedy[beyond_saving[0].remedy].append(point)
+            by_other_remedy[beyond_saving[0].remedy + beyond_saving[0].limit].append(point)
         else:
             savable[point] = advice
     if savable:
         runs = [one for advice in savable.values() for one in advice]
         worst = max(runs, key=lambda one: one.value)
         problem = "clusters were lost, because " + _explain_limit(grid, {one.tolerated_loss for one in runs})
-        remedy = worst.remedy + _how_to_tolerate(grid, list(savable), list(by_point))
+        remedy = worst.remedy + _how_to_tolerate(grid, list(savable), list(by_point)) + worst.limit
         yield _entry(grid, LOST_CLUSTERS, list(savable), problem, remedy, {_TOLERATED_LOSS: worst.value})
     for remedy, points in by_other_remedy.items():
         yield _entry(grid, LOST_CLUSTERS, points, "clusters were lost", remedy, {})

@@ -134,7 +134,7 @@ def _pool(record: Mapping[str, Any]) -> str:
     needed = f"at least {record['holding_minimum']} members must remain"
     if record["adversary"] == "malicious" and record["tolerated_loss"] >= MOST_IF_MALICIOUS:
         needed = "more than half of the members must still remain, to vote for the pool"
-    elif record["tolerated_loss"] > MOST_IF_MALICIOUS:
+    elif record["tolerated_loss"] >= MOST_IF_MALICIOUS:
         needed += ", but more than half against the malicious learner of a real round"
     return f"With a tolerated loss of {record['tolerated_loss']:g}, {needed}. Otherwise the cluster sends no report."
 

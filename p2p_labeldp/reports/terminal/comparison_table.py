@@ -41,6 +41,12 @@ def recommended(record: Record) -> Record:
     return max(trainable, key=lambda row: row[leading(record)])
 
 
+def about_real_peers(record: Record) -> str:
+    """Names the mechanisms that a real round can use."""
+    deployable = " and ".join(name_of(row) for row in _proved_rows(record) if row.get("deployable"))
+    return f"Real peers can run only {deployable}."
+
+
 def _main_scores(record: Record) -> list[Part]:
     score = leading(record)
     proved = _proved_rows(record)
@@ -49,13 +55,12 @@ def _main_scores(record: Record) -> list[Part]:
         local = "none" if math.isinf(row["local_epsilon"]) else places_up(row["local_epsilon"])
         rows.append((_name_in_table(row, score), f"{row[score]:.3f}", row["against"], local))
     delta = digits_up(max(row["delta"] for row in proved))
-    deployable = " and ".join(name_of(row) for row in proved if row.get("deployable"))
     return [
         f"Means of {trials_behind(record, score)} at epsilon {record['epsilon']:g} and delta up to {delta}. They use"
         " the true labels, so they are not private, nor is a choice based on them.",
         TextTable(rows, ("mechanism", score.printed, "epsilon holds against", "local"), sides="<><>"),
         "The local epsilon holds whatever all others do. By default, resampling assumes that the learner follows the"
-        f" protocol. The features are public. Real peers can run {deployable}.",
+        f" protocol. The features are public. {about_real_peers(record)}",
         *([Bullets(notes)] if (notes := list(_exceptions(record))) else []),
     ]
 
@@ -129,8 +134,9 @@ def verdict(record: Record) -> str:
         lines.append(difference["summary"])
         scores[uniform_rr.KIND.key] = scores[kinds.RESAMPLING] - difference["mean"]  # that of its best fit
     best = max(_proved_rows(record), key=lambda row: scores[row["key"]])
+    simulated = " (only in simulations)" if best.get("deployable") is False else ""
     lines += [
-        f"Highest {score.printed} with proved privacy: {scores[best['key']]:.3f}, {name_of(best)}.",
+        f"Highest {score.printed} with proved privacy: {scores[best['key']]:.3f}, {name_of(best)}{simulated}.",
         f"Its epsilon holds against {best['against']}, and its local epsilon is {places_up(best['local_epsilon'])}.",
     ]
     return "\n".join(lines)

@@ -97,7 +97,8 @@ def _guarantees(record: Record, lines: Sequence[Line]) -> list[Part]:
     local = " to ".join(dict.fromkeys(map(places_up, lines[0].local_epsilons)))
     return [
         TextTable(rows, ("mechanism", "epsilon holds against", "delta", "sees labels"), sides="<<><"),
-        f"{curve_lines.about_learner(record)} If a member helps the learner, only a local epsilon of {local} holds.",
+        f"{curve_lines.about_learner(record)} If a member helps the learner, only a local epsilon of {local} holds."
+        f" {comparison_table.about_real_peers(record['comparisons'][0])}",
     ]
 
 

@@ -11,6 +11,7 @@ import pytest
 from p2p_labeldp import sweep
 from p2p_labeldp.api.sweeping import one_run
 from p2p_labeldp.cli import main
+from p2p_labeldp.config.tolerated_loss import MAJORITY_IN_REAL_ROUNDS
 from p2p_labeldp.reports import sweep_answer
 
 pytestmark = pytest.mark.usefixtures("coarse_accountant", "without_figure_files")
@@ -62,9 +63,10 @@ def test_a_varied_tolerated_loss_gets_a_further_value(typed):
     command = f"sweep {LEAVING} --json --vary mechanism.tolerated_loss=0.1,0.2"
     [entry] = advice_of(typed(command))
     needed = entry["settings"]["mechanism.tolerated_loss"]
-    assert entry["remedy"] == f"mechanism.tolerated_loss={needed} would have saved them, so add that value to --vary"
+    saved = f"mechanism.tolerated_loss={needed} would have saved them"
+    assert entry["remedy"] == f"{saved}, so add that value to --vary; but {MAJORITY_IN_REAL_ROUNDS}"
     [again] = advice_of(typed(f"{command},{needed}"))
-    assert (again["points"], again["remedy"]) == (entry["points"], entry["remedy"].partition(", so")[0])
+    assert (again["points"], again["remedy"]) == (entry["points"], f"{saved}; but {MAJORITY_IN_REAL_ROUNDS}")
 
 
 @pytest.mark.slow
@@ -74,7 +76,7 @@ def test_points_that_no_tolerated_loss_saves_have_their_own_advice():
     assert hopeless["points"] == [{"conditions.leaving": 0.7, "exchange.adversary": "malicious"}]
     assert hopeless["points"][0] not in savable["points"]
     assert "more than half of each cluster must stay" in hopeless["remedy"]
-    assert savable["remedy"].endswith("so give that in settings")
+    assert savable["remedy"].endswith(f"so give that in settings; but {MAJORITY_IN_REAL_ROUNDS}")
 
 
 @pytest.mark.parametrize(
