@@ -16,6 +16,7 @@ from p2p_labeldp.api.chosen_data import data_name
 from p2p_labeldp.api.measuring import (
     MeasureSettings,
     captions,
+    effort,
     peer_plan,
     printed_tables,
     result_files,
@@ -35,6 +36,7 @@ from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results.rounding import places_up
+from p2p_labeldp.runtime.processes import machine_limits
 
 _MOST_SIZES_WITH_FULL_ENDING = 4
 
@@ -56,6 +58,7 @@ def main(options: MeasureOptions) -> None:
     with saved_rows.opened(directory) as saved, answers.refusing(**source.options):
         if not options.quiet:
             _say_if_epsilon_is_fixed(source, settings)
+            _say_if_jobs_would_help(options, settings, saved)
         rows: list[Row] = []
         try:
             with progress.long_step("measuring", say=not options.quiet) as step:
@@ -119,6 +122,15 @@ def _say_if_epsilon_is_fixed(source: data_source.Subject, settings: MeasureSetti
         f" {' '.join(as_options([size_sweep.FIXED_FLIP]))}{place}, or run this, which is quick:"
     )
     layout.show([layout.TextSection("", [note, layout.Commands([next_commands.quick_measurement()])])], sys.stderr)
+
+
+def _say_if_jobs_would_help(options: MeasureOptions, settings: MeasureSettings, saved: saved_rows.SavedRows) -> None:
+    if "jobs" in options.given or options.dask is not None:
+        return
+    missing = set(options.cluster_sizes) - set(saved.answers(settings))
+    jobs = effort.useful_jobs(settings, missing, idle_cores=machine_limits.idle_cores())
+    if jobs > 1:
+        layout.say(f"note: this takes a while; with --jobs {jobs}, idle cores measure {jobs} sizes at once")
 
 
 def _measure_sizes(
@@ -226,8 +238,8 @@ def _next(options: MeasureOptions, settings: MeasureSettings, rows: Sequence[Row
     if plan := _plan_words(settings, chosen):
         commands.append(next_commands.NextCommand("plan the noise of a real round", plan))
     if chosen.accuracy is not None and not chosen.runs_without_model:
-        # The seed makes it a run behind the accuracy, but it also takes all privacy from a user's labels.
-        purpose = "try such clusters without privacy" if options.source.has_table else "run with such clusters"
+        # The seed makes it a run behind the accuracy, but with a known seed a user's labels are not private.
+        purpose = "try such clusters (not private)" if options.source.has_table else "run with such clusters"
         commands.append(next_commands.NextCommand(purpose, _run_words(options, settings, chosen)))
     return commands
 

@@ -7,7 +7,7 @@
 - ``suggested_run``: the settings of the rounds behind the accuracy; ``model_quality``: trains and tests their models
 - ``settings``: the settings of a measurement, and their checks
 - ``one_size``: measures one cluster size; ``colluder``: what one member who helps the learner costs
-- ``all_sizes``: measures all sizes, in parallel
+- ``all_sizes``: measures all sizes, in parallel; ``effort``: whether several jobs are worth suggesting
 - ``saved_rows``: the file from which an interrupted measurement continues
 - ``result_files``: writes the table and the figures of a measurement; ``figures``: their values and words
 - ``captions``: what ran and what failed, in the words that the terminal and the figures share

@@ -87,8 +87,8 @@ def by_umbrella_sampling(
             _choose_attack(chains, expected, _ramp_width(distributions, expected, delta, steps), delta, steps)
         )
     attack = max(attacks, key=lambda candidate: candidate.pilot_epsilon)
-    attack.chains.walk(attack.boost, _BURN_IN * len(attack.chains.rows), "warm-up")
-    probabilities = attack.chains.walk(attack.boost, steps, "final run")
+    attack.chains.walk(attack.boost, _BURN_IN * len(attack.chains.rows), "preparing")
+    probabilities = attack.chains.walk(attack.boost, steps, "attacking")
     epsilon, error = (float(values[attack.event]) for values in _losses(probabilities, delta, attack.ramp))
     if error == math.inf:
         raise NoInterval("too few chains reached the event on both data sets; more steps can help")
@@ -193,7 +193,7 @@ class _Chains:
         # Where each chain's part of the weights begins, for both data sets. Flat indices are several times faster.
         first_cells = np.ravel_multi_index((self.rows % _GROUPS, np.arange(2)[:, None], 0, 0), weights.shape)
         for step in range(-(-steps // rows)):
-            self._progress(f"{stage}: {step * rows:,} of {steps:,} steps done")
+            self._progress(f"{stage}, {100 * step * rows // steps} %")
             self._tape.redraw(0.5 / math.log(max(self.size, 2)))
             victims = self._victims[self._rng.integers(len(self._victims), size=rows)]
             proposed = self._observe(victims if step % 4 else self._state[4])
@@ -247,7 +247,7 @@ def _choose_attack(chains: _Chains, expected: TailEvent, ramp: int, delta: float
     """Chooses the attack. Its steps are not used again, because the best of many noisy values is too large."""
     boost = np.ones(chains.size + 1)
     for fraction in _PILOT:
-        probabilities = chains.walk(boost, steps // fraction, "pilot")
+        probabilities = chains.walk(boost, steps // fraction, "finding an attack")
         tails = _tails(probabilities.sum((0, 1, 2)) / (2 * _GROUPS))
         rarity = np.minimum(*tails)
         boost = 1 / np.maximum(rarity, max(rarity[rarity > 0].min(), 4 * delta))

@@ -81,6 +81,13 @@ def free_memory() -> int | None:
     return _available_memory(_ROOT)
 
 
+def idle_cores() -> int:
+    """Returns how many of the usable cores had no work in the last minute. On Windows, all count as idle."""
+    load = os.getloadavg()[0] if hasattr(os, "getloadavg") else 0.0  # that of the whole computer, also in a container
+    idle = round((os.cpu_count() or 1) - load)
+    return max(0, min(idle, int(_usable_cores(_ROOT))))
+
+
 def _descriptor_limit() -> int | None:
     if sys.platform == "win32":
         return None

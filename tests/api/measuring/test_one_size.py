@@ -144,3 +144,11 @@ def test_a_missing_accuracy_comes_with_its_reason(setting, reason):
     row = measure(asked(FIXED, setting, trials=100), 8)
     assert row.accuracy is None
     assert f"size 8: no accuracy: {reason}" in printed_tables.text([row], resamples=True)
+
+
+@pytest.mark.medium
+def test_the_progress_of_an_attack_has_plain_words():
+    shown = []
+    measure(asked(FIXED, trials=200, steps=20_000, accuracy=False), 8, progress=shown.append)
+    stages = dict.fromkeys(text.partition(",")[0] for text in shown if text.endswith(" %"))
+    assert list(stages) == ["size 8: finding an attack", "size 8: preparing", "size 8: attacking"]
