@@ -384,7 +384,7 @@ class Accountant:
         text += conditions_of_rounds(self.parts)
         text += "".join(f"\nEpsilon is {claim}." for claim in _claims(self.parts))
         if self._seeded:
-            text += "\nNo privacy: a release used a known seed. Epsilon is that of the same release without a seed."
+            text += "\nNot private: a release used a known seed. Epsilon is that of the same release without a seed."
         if self._process != os.getpid():
             text += "\nThis copy from another process records nothing."
         return text

@@ -42,7 +42,7 @@ from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.user_io.unknown_arguments import explains_arguments
 
 _SEEDED = (
-    "random_state is set, so this fit has no privacy, whatever epsilon_ says: the seed gives every flip, and a saved"
+    "random_state is set, so this fit is not private, whatever epsilon_ says: the seed gives every flip, and a saved"
     " classifier contains it; use random_state=None for labels that need protection"
 )
 _FLIP_NAMES = ("flip", "flip_probability")

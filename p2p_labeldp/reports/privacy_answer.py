@@ -5,7 +5,7 @@
 cannot make different claims about one run.
 
 The answer rates only what is proved, and names the adversary of each rating. Its first statement is the one that a
-reader must not miss, so a seeded run begins by saying that it has no privacy.
+reader must not miss, so a seeded run begins by saying that it is not private.
 """
 
 import math
@@ -220,7 +220,7 @@ def statements(result: Result) -> list[Statement]:
 
 
 def seeded(seed: int | None, data: str) -> Statement:
-    """Says that the ``data`` of a seeded run have no privacy."""
+    """Says that the ``data`` of a seeded run are not private."""
     return Statement(f"The {data} are not private", f"anyone who knows seed {seed} can undo the noise")
 
 

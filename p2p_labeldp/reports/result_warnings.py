@@ -63,7 +63,7 @@ def _about_the_guarantee(result: Result, claims: Claims) -> Iterator[Caution]:
         yield Caution(
             code="study",
             text=f"This run had a known seed ({result.seed}). Anyone who knows the seed can undo every random change,"
-            " so these labels have no privacy. The guarantees are those of the same run without a seed.",
+            " so these labels are not private. The guarantees are those of the same run without a seed.",
             remedy="Use a seed only for tests and public data. A run on your own table has none unless you give one.",
         )
     if (learner := claims.learner) is None:

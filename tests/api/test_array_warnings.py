@@ -74,5 +74,5 @@ def test_sorted_labels_are_told_from_shuffled_ones(sizes):
 
 
 def test_a_seeded_fit_warns_that_it_has_no_privacy():
-    with pytest.warns(PrivacyWarning, match="random_state is set, so this fit has no privacy"):
+    with pytest.warns(PrivacyWarning, match="random_state is set, so this fit is not private"):
         LabelDPClassifier(random_state=42).fit(X, Y)

@@ -120,7 +120,7 @@ def test_released_labels_are_those_of_a_simulated_round():
         train, labels, epsilon=1.0, clusters=8, tolerated_loss=0.05, random_state=3, rule="curious"
     )
     assert (released.y == done.noisy.labels).all()
-    assert "No privacy: a release used a known seed" in repr(released)
+    assert "Not private: a release used a known seed" in repr(released)
 
 
 @pytest.mark.parametrize("mechanism", ["uniform_rr", "cluster_rr", "one_stage_rr", "two_stage_rr"])

@@ -17,7 +17,7 @@ from p2p_labeldp.events import decode, transcript
 
 SMALL = ["--set", "data.peers=60", "--set", "clusters.count=4", "--set", "clusters.minimum_size=8"]
 ONE_CLUSTER = ["--set", "data.peers=20", "--set", "clusters.count=1"]
-SEEDED = "seeded run: no privacy for these labels (anyone who knows seed 5 can compute every flip)"
+SEEDED = "seeded run: these labels are not private (anyone who knows seed 5 can compute every flip)"
 
 
 def told(capsys, *arguments, engine="population"):

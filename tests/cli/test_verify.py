@@ -38,7 +38,7 @@ def test_the_short_answer_has_the_guarantee_and_every_check_that_did_not_pass(on
     assert [line.split()[0] for line in checks.splitlines()] == [
         "signature", "adversaries", "rule", "receipts", "randomness",
     ]  # fmt: skip
-    assert "No check failed, but this run has no privacy" in verdict
+    assert "No check failed, but this run is not private" in verdict
     text = (one / "guarantee.json").read_text()
     (one / "guarantee.json").write_text(text.replace('"epsilon": 1.0', '"epsilon": 0.1', 1))
     assert main(["verify", str(one)]) == 1

@@ -34,7 +34,7 @@ from p2p_labeldp.optional.updates.shared_result import SharedResult
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results import run_directory
 
-STUDY = "seeded run: no privacy for these examples"
+STUDY = "seeded run: these examples are not private"
 _MASKED = ("federate", "masked-updates", "--engine", "population")
 
 

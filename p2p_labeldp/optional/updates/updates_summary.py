@@ -96,7 +96,7 @@ def warnings(result: SharedResult, fault: str | None = None) -> dict[str, str]:
             f"do not rely on the stated epsilons, because the run does not pass `verify` ({fault})"
         )
     if result.seed is not None:
-        text_of_code["seeded"] = f"no privacy: anyone who knows seed {result.seed} can compute every update"
+        text_of_code["seeded"] = f"not private: anyone who knows seed {result.seed} can compute every update"
     if math.isinf(central.epsilon):
         text_of_code["no-noise"] = (
             "the learner added no noise, so only the local epsilon protects against readers of the model"

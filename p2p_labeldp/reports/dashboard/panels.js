@@ -108,7 +108,7 @@ function drawRound() {
   let about = "";
   if (round.kind === "learner") about = `This is the learner of a round with remote peers.${joinedSentence()}`;
   else if (round.peers) about = `${whole(round.peers)} peers in ${clusters},${processes} on this computer.`;
-  if (round.kind === "study") about += " This run has a known seed, so its labels have no privacy.";
+  if (round.kind === "study") about += " This run has a known seed, so its labels are not private.";
   say("about", about);
   byId("asks").hidden = !round.graph;
   byId("unshown").hidden = round.graph || (round.kind === "study" && !round.peers);

@@ -32,7 +32,7 @@ def caveat_of(*, is_private: bool, epsilon: float | None, has_evidence: bool) ->
         has_evidence: Whether the statement is signed, or was compared with the files of its run.
     """
     if not is_private:
-        return "this run has no privacy"
+        return "this run is not private"
     if epsilon is None:
         return "no cluster took part"
     if not has_evidence:

@@ -40,7 +40,7 @@ _SHORT_NAMES = {  # of at most 38 letters, so that a row fits behind the prefix 
 
 
 def seeded(seed: int) -> Marked:
-    """Says that a seeded run has no privacy, and introduces the guarantee that it would otherwise have."""
+    """Says that a seeded run is not private, and introduces the guarantee that it would otherwise have."""
     return Marked(Tone.WARNING, "None in this run,", f"because its seed ({seed}) is known. Without a seed:")
 
 

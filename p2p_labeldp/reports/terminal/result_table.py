@@ -18,7 +18,7 @@ from p2p_labeldp.results.verdict import Usefulness, Verdict
 from p2p_labeldp.user_io.remedies import Reader
 from p2p_labeldp.user_io.wording import counted, printable
 
-SEEDED = "seeded run: no privacy for these labels"
+SEEDED = "seeded run: these labels are not private"
 UNVERIFIED = "the data set differs from the published one"
 ADVICE = "What would help:"
 MOST_CLUSTERS = 9  # that are listed one by one

@@ -9,7 +9,7 @@ from p2p_labeldp.cli import main
 pytestmark = pytest.mark.usefixtures("coarse_accountant")
 
 SMALL = [f"--set={change}" for change in ("data.peers=20", "updates.rounds=4", "updates.sampling_rate=0.5")]
-SEEDED = "seeded run: no privacy for these examples (seed 5 determines every update)"
+SEEDED = "seeded run: these examples are not private (seed 5 determines every update)"
 ON_EVERY_ENGINE = ("parameters_digest", "cohorts", "accuracy", "central", "local", "reconstruction", "config_hash")
 
 

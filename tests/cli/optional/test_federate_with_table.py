@@ -62,7 +62,7 @@ def test_from_a_table_to_predictions(capsys):
     assert [row["predicted outcome"] for row in csv.DictReader(io.StringIO(out))] == ["ill", "well", ""]
     assert "note: 'ward' has none of the known categories in line 3" in err
     assert main(["report", "run"]) == 0
-    assert "run: warning: no privacy" in capsys.readouterr().out
+    assert "run: warning: not private" in capsys.readouterr().out
     page = Path("run/report.html").read_text(encoding="utf-8")
     for text in (
         "The model is useful",
