@@ -79,7 +79,7 @@ def hasten(self: Host, alarm: str) -> None:
 
 def on_deliver(self: EarlyEndings, now: float) -> None:
     """Sends the roster or timetable again to members that did not reply or were not ready."""
-    self._retries.on_beat(now)
+    self.delivery._retries.on_beat(now)
 
 
 def answer_by(self: RetryingMachine, now: float) -> float:

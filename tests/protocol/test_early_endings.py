@@ -12,7 +12,7 @@ from p2p_labeldp import events
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import timetable
-from p2p_labeldp.protocol.learner import early_endings
+from p2p_labeldp.protocol.learner import roster_delivery
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Begin, GetManifest, Refusal, RosterReply
 from p2p_labeldp.runtime.address import Address
@@ -169,7 +169,7 @@ def test_one_member_on_another_computer_keeps_the_room_for_lost_calls(
 @pytest.mark.medium
 @pytest.mark.parametrize("limit", [3, PEERS])
 def test_the_learner_limits_its_pending_messages_and_still_reaches_every_member(limit, monkeypatch):
-    monkeypatch.setattr(early_endings, "MAX_PENDING", limit)
+    monkeypatch.setattr(roster_delivery, "MAX_PENDING", limit)
     played = scene().play()
     for kind in "RosterReply", "Begin":
         send_times = [event.at for event in played.facts(events.Exchanged) if event.about == kind]

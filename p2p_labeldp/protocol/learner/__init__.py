@@ -4,6 +4,7 @@
     state.py            the states, and the messages that each one answers
     joining.py          lets peers join, and decides when that is over
     roster_signer.py    signs the roster of each cluster
+    cluster_phase.py    the states of each cluster from then on, and their transitions
     pools.py            has one of the next two for each cluster; ``cluster_pool`` has what they share
     certified_pool.py   fixes the pool and collects the votes, if the peers guard against a malicious learner
     ready_pool.py       fixes the pool of the ready members, if they trust the learner to be honest but curious
@@ -28,7 +29,9 @@ The other modules help those above. Until the rosters are signed:
 
 Afterwards:
 
-    early_endings.py    ends phases early, by sending the rosters and then a timetable
+    early_endings.py    ends phases early, with the next two
+    roster_delivery.py  sends the rosters, and then the timetable
+    timetable_choice.py decides whether there is a timetable, and with which deadlines
     roster_replies.py   what the members have answered to their rosters, for the result
     pool_choice.py      decides who is in a pool
     calling_pauses.py   slows down the polls of members that are still calling each other

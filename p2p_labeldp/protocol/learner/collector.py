@@ -142,6 +142,7 @@ class Collector(StateMachine):
             on_refusal=self._on_refusal,
             screen_roster_request=self._screen_roster_request,
         )
+        self._delivery = self._signer.early.delivery
         self._leavers = Leavers(machine=self, gone=self._joining.records.gone, on_change=self._note_leaver)
         self._pools = Pools(machine=self, manifest=opened.manifest, keys=keys)
         self._stragglers = Stragglers(self, deadlines=self._deadlines)
@@ -424,13 +425,13 @@ class Collector(StateMachine):
 
     def find_blocking_members(self, now: float) -> dict[int, list[bytes]]:
         """Returns the members for which each cluster waits, if that cluster has made no progress for a while."""
-        if self._signer.early.is_delivering(now):  # the last clusters of a large round have not even begun
+        if self._delivery.is_progressing(now):  # the last clusters of a large round have not even begun
             return {}
-        return self._pools.find_blocking_members(now, without_roster=self._signer.early.without_roster)
+        return self._pools.find_blocking_members(now, without_roster=self._delivery.without_roster)
 
     def foresee(self, cluster: int, now: float) -> Outlook:
         """Returns what a cluster of ``find_blocking_members`` will do if those members stay away."""
-        return self._pools.foresee(cluster, now, without_roster=self._signer.early.without_roster)
+        return self._pools.foresee(cluster, now, without_roster=self._delivery.without_roster)
 
     def foresee_end_of_joining(self) -> float | None:
         """Returns when the learner will go on without the expected peers that have not joined, if it knows that."""
@@ -451,10 +452,11 @@ class Collector(StateMachine):
     def summarize_replies(self) -> RosterReplies:
         """Returns what the members without a report have answered to their rosters."""
         unreported = self._cluster_of.keys() - self.reports.keys()
-        early = self._signer.early
-        withdrawn = self._gone if self._patience else early.refused  # without a grace period, nobody sends a notice
+        accepted = {member.peer_id for member in self._delivery.accepted}
+        # Without a grace period, nobody sends a notice that it leaves.
+        withdrawn = self._gone if self._patience else self._delivery.refused
         return RosterReplies(
-            accepted=frozenset(map(self.name_of, unreported & early.accepted)),
+            accepted=frozenset(map(self.name_of, unreported & accepted)),
             withdrawn=frozenset(map(self.name_of, unreported & withdrawn)),
             turned_away=frozenset(map(self.name_of, unreported & self._signer.turned_away)),
         )
@@ -533,5 +535,5 @@ class Collector(StateMachine):
         """Whether the round is far enough. Before the closing deadline, that needs a round with pools, in which the
         members of all clusters that are too small have got their roster."""
         if self.state is CollectorState.ROSTERED:
-            return bool(self._pools.by_cluster) and self._pools.uninformed <= self._signer.early.informed
+            return bool(self._pools.by_cluster) and self._pools.uninformed <= self._delivery.informed
         return self.state is CollectorState.ACCEPTING

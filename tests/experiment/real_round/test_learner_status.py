@@ -98,7 +98,7 @@ def test_it_offers_no_reports_so_far_if_there_are_none():
 
 def test_no_cluster_counts_as_waiting_while_members_still_take_their_rosters():
     learner = waiting_cluster().learner
-    learner._signer.early._news_at = 190.0  # as if a member of another cluster had just accepted its roster
+    learner._delivery.note_progress(190.0)  # as if a member of another cluster had just accepted its roster
     assert not learner.find_blocking_members(200.0)
     assert learner.find_blocking_members(230.0)
 
