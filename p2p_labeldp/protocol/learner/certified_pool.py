@@ -12,6 +12,7 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Pooled, Settled
 from p2p_labeldp.protocol import pool
+from p2p_labeldp.protocol.learner.cluster_phase import ClusterState, ClusterTransition
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool, Waiting, to_bitset
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.pool_choice import Choice, best_pool
@@ -40,7 +41,7 @@ class CertifiedPool(ClusterPool):
 
     def _take_poll(self, poll: GetPool, member: bytes, now: float) -> Refusal | None:
         """Also takes the member's vote, if the pool was fixed before this poll."""
-        awaits_votes = self.has_pool and not self.agreed
+        awaits_votes = self.phase.state is ClusterState.VOTING
         refusal = super()._take_poll(poll, member, now)
         if refusal is not None:
             return refusal
@@ -63,11 +64,13 @@ class CertifiedPool(ClusterPool):
             self._store(Certified(peer=self._out.name, at=now, cluster=cluster, endorsements=endorsements))
 
     def recall(self, event: Pooled | Certified | GaveUp) -> None:
-        if isinstance(event, Certified):
+        super().recall(event)
+        if isinstance(event, Pooled):
+            self.phase.go(ClusterTransition.POOL_PROPOSED)
+        elif isinstance(event, Certified):
+            self.phase.go(ClusterTransition.MAJORITY_VOTED)
             self._certificate = event.endorsements
             self._agreed_at = event.at
-        else:
-            super().recall(event)
 
     # -- missing members -------------------------------------------------------------------------------------------
 

@@ -3,7 +3,7 @@
 Members poll the learner again and again. At first each poll says whom the member has reached, and the learner collects
 these reachable sets, or *reaches*. At some point it fixes the pool, stores it, and puts it into every reply. This
 module has what both threat models share. What a reach means, and when the pool is final, is in ``certified_pool`` for a
-malicious learner and in ``ready_pool`` for an honest-but-curious one.
+malicious learner and in ``ready_pool`` for an honest-but-curious one. ``cluster_phase`` has the states.
 
 The difficult part is when to fix the pool. That is easy if nothing better can come, for example when all members have
 reached each other. But suppose that 19 of 20 members have reached each other, and the last one is silent. It may have
@@ -36,6 +36,7 @@ from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Pooled, Settled
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner.calling_pauses import CallingPauses
+from p2p_labeldp.protocol.learner.cluster_phase import ClusterPhase, ClusterState, ClusterTransition
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.outlook import Outlook, Prospect, longest_absence, stuck_from
 from p2p_labeldp.protocol.learner.pool_choice import Choice
@@ -94,11 +95,11 @@ class ClusterPool(ABC):
         self._choice_is_current = True
 
         # The agreement
+        self.phase = ClusterPhase()
         self._pool = b""
         self._pooled_at = -math.inf
         self._certificate: tuple[bytes, ...] = ()  # the votes that prove the agreement, if the members need any
-        self._agreed_at: float | None = None
-        self._is_given_up = False
+        self._agreed_at = 0.0
 
         # Sets of members
         self._present = 0  # have polled or finished
@@ -147,13 +148,15 @@ class ClusterPool(ABC):
     @property
     def agreed(self) -> bool:
         """Whether the pool is final, so that members may report."""
-        return self._agreed_at is not None
+        return self.phase.state in (ClusterState.REPORTING, ClusterState.OVERDUE)
 
     @property
     def done(self) -> bool:
         """Whether the learner expects nothing more from this cluster."""
-        outstanding = self._awaited & ~self._finished & ~self._leavers
-        return self._is_given_up or (self.agreed and not outstanding)
+        if self.phase.state is ClusterState.REPORTING:
+            outstanding = self._awaited & ~self._finished & ~self._leavers
+            return not outstanding
+        return self.phase.state in (ClusterState.OVERDUE, ClusterState.FAILED)
 
     @property
     def unfinished(self) -> int:
@@ -163,7 +166,7 @@ class ClusterPool(ABC):
     @property
     def news_at(self) -> float:
         """Time of the last progress. It is later while members poll slowly at the learner's request."""
-        return max(self._news_at, self.calling_pauses.excused_until, self.waiting.signed_at, self._agreed_at or 0.0)
+        return max(self._news_at, self.calling_pauses.excused_until, self.waiting.signed_at, self._agreed_at)
 
     @property
     def unfinished_members(self) -> list[bytes]:
@@ -228,7 +231,7 @@ class ClusterPool(ABC):
     def recall(self, event: Pooled | Certified | GaveUp) -> None:
         """Applies a stored event, now or after a restart."""
         if isinstance(event, GaveUp):
-            self._is_given_up = True
+            self.phase.go(ClusterTransition.GIVEN_UP)
         elif isinstance(event, Pooled):
             self._pool = event.pool
             self._pooled_at = event.at
@@ -240,7 +243,7 @@ class ClusterPool(ABC):
 
     def reply(self, poll: GetPool, member: bytes, now: float, *, pause: float) -> Message:
         """Takes the poll of a member, and returns as much of the agreement as there is."""
-        if self._is_given_up and not self.agreed:
+        if self.phase.state is ClusterState.FAILED:
             return Refusal("no_pool")
         refusal = self._take_poll(poll, member, now)
         if refusal is not None:
@@ -257,7 +260,7 @@ class ClusterPool(ABC):
             return self._out.refusal_with("malformed", f"GetPool.reach: {cause(exc)}")
         place = self._places[member]
         self._present |= 1 << place
-        if not self._pool:
+        if self.phase.state is ClusterState.CALLING:
             self._take_reach(place, reach, now)
         return None
 
@@ -292,7 +295,7 @@ class ClusterPool(ABC):
         self._store(Pooled(peer=self._out.name, at=now, cluster=self._roster.cluster, pool=bitmap))
 
     def tick(self, now: float, *, started: float, pause: float) -> None:
-        """Stops waiting for missing members when their time is over.
+        """Stops waiting for missing members when their time is over. Call it only while the cluster is not ``done``.
 
         ``started`` is the time of the learner's last start, at which it knew no reachable set. ``pause`` is the
         ``longest_pause``, by which the members' updates are delayed.
@@ -301,10 +304,11 @@ class ClusterPool(ABC):
         if times.patience:
             self._tick_patiently(now, news_at=max(self.news_at, started), pause=pause)
             return
-        if self._agreed_at is not None:
+        if self.phase.state is ClusterState.REPORTING:
             reports_due = max(times.for_most, self._agreed_at, started) + times.for_reports
-            self._is_given_up = now >= reports_due
-        if self._pool or now < times.for_all:
+            if now >= reports_due:
+                self.phase.go(ClusterTransition.GIVEN_UP)
+        if self.phase.state is not ClusterState.CALLING or now < times.for_all:
             return
 
         quiet_since = max(started, self._news_at) if now < times.latest else started
@@ -325,10 +329,10 @@ class ClusterPool(ABC):
 
         if now < times.for_all or quiet_seconds < self._quiet_timeout(news_at):
             return
-        if self.agreed:
+        if self.phase.state is ClusterState.REPORTING:
             if self._have_enough_ended() and quiet_seconds >= times.for_reports:
                 self._give_up(now)
-        elif not self._pool:
+        elif self.phase.state is ClusterState.CALLING:
             is_overdue = quiet_seconds >= waiting.gone_timeout(times.patience) and now >= times.for_most
             self._fix_pool_if_good_enough(now, is_overdue=is_overdue, pause=pause)
 

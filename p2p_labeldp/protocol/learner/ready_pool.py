@@ -9,6 +9,7 @@ learner waits.
 from dataclasses import replace
 
 from p2p_labeldp.events import Pooled
+from p2p_labeldp.protocol.learner.cluster_phase import ClusterTransition
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool, to_bitset
 from p2p_labeldp.protocol.learner.pool_choice import Choice
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -41,6 +42,7 @@ class ReadyPool(ClusterPool):
     def recall(self, event: Pooled | Certified | GaveUp) -> None:
         super().recall(event)
         if isinstance(event, Pooled):
+            self.phase.go(ClusterTransition.READY_POOL_FIXED)
             self._agreed_at = event.at
 
     def _can_agree(self, _since: float) -> bool:
