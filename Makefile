@@ -49,7 +49,7 @@ demo:  ## installs only the package, and runs one round with 455 peers
 docs: install  ## builds the manual and the API reference as one site, build/site/index.html; a broken link is an error
 	$(BIN)/sphinx-build --quiet --fail-on-warning --fresh-env --conf-dir docs --doctree-dir build/doctrees . build/site
 
-generated: install  ## writes the pages of docs/reference that list commands, keys and names, and the transcripts of rounds
+generated: install  ## writes the pages of docs/reference that list commands, keys and names, the pictures of states, and the transcripts of rounds
 	PYTHONPATH=docs $(BIN)/python -m generators
 	PYTHONPATH=tests $(BIN)/python -m support.rounds.transcribed_rounds
 

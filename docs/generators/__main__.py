@@ -1,18 +1,20 @@
-"""Writes the generated pages of ``docs/reference/``."""
+"""Writes the generated pages and pictures of the manual."""
 
 from pathlib import Path
 
-from generators import api, commands, configuration_keys, result_keys, study_keys
+from generators import api, commands, configuration_keys, phase_pictures, result_keys, study_keys
 
-FOLDER = Path(__file__).parents[1] / "reference"
-PAGES = {
-    "api.md": api.page,
-    "commands.md": commands.page,
-    "configuration.md": configuration_keys.page,
-    "result-keys.md": result_keys.page,
-    "study-keys.md": study_keys.page,
+FOLDER = Path(__file__).parents[1]
+FILES = {
+    "reference/api.md": api.page,
+    "reference/commands.md": commands.page,
+    "reference/configuration.md": configuration_keys.page,
+    "reference/result-keys.md": result_keys.page,
+    "reference/study-keys.md": study_keys.page,
+    "figures/cluster-states.svg": phase_pictures.cluster,
+    "figures/peer-states.svg": phase_pictures.peer,
 }
 
 if __name__ == "__main__":
-    for name, page in PAGES.items():
-        (FOLDER / name).write_text(page(), encoding="utf-8")
+    for name, generate in FILES.items():
+        (FOLDER / name).write_text(generate(), encoding="utf-8")

@@ -7,7 +7,7 @@ import msgspec
 import pytest
 from support.manual.pages import DOCUMENTS, ROOT, read_blocks, read_page
 
-from generators.__main__ import PAGES as GENERATED
+from generators.__main__ import FILES as GENERATED
 from p2p_labeldp import config
 
 
@@ -56,9 +56,9 @@ def test_quoted_lines_stand_in_their_file(name):
 
 
 @pytest.mark.parametrize("name", GENERATED)
-def test_generated_pages_are_current(name):
+def test_generated_pages_and_pictures_are_current(name):
     generate = GENERATED[name]
-    assert read_page(f"docs/reference/{name}") == generate(), "run `make generated`"
+    assert read_page(f"docs/{name}") == generate(), "run `make generated`"
 
 
 def test_the_page_of_configuration_keys_has_every_key():

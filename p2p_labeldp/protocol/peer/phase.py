@@ -13,6 +13,8 @@ In a round with a grace period (``runtime.waiting``), the states after JOINING c
 
 Under the rule of 0.2.0 (``legacy``), the states after COMMITTING end at the deadlines of the same name.
 
+``make generated`` draws the manual's picture from ``TRANSITIONS`` and the last column above.
+
 The label affects only the content of sealed answers. It does not affect whether or when a message is sent, or its
 length.
 """
