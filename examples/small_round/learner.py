@@ -11,6 +11,7 @@ guarantee depends on this program. docs/reference/protocol.md says what a learne
 
 A learner mostly answers requests. So each step says how a kind of request is answered from then on, and waits until the
 peers have got that far. A request whose step has not come yet is refused with "not_yet", and its sender repeats it.
+Each step has the number of the peer's step that it serves. Steps 5 to 8 are missing, because they need no learner.
 """
 
 import argparse
@@ -77,12 +78,12 @@ class Cluster:
 async def run_round(me: Party, public_features: Table, classes: tuple[str, ...]) -> Pipeline:
     """Runs one round with a peer for each row of ``public_features``, and returns the model."""
     round_keys = Keys(secrets.token_bytes(32))  # labels are sealed for this key, which is forgotten after the round
-    opened, state_ids = publish_manifest(me, public_features, classes, round_keys)  # for step 1 of the peers
-    records = await collect_records(me, opened, state_ids)  # for their steps 2 and 3
-    clusters = sign_rosters(me, opened, records, state_ids)  # 4; steps 5 to 8 do not need the learner
-    await choose_pools(me, clusters)  # 9
-    await collect_votes(me, clusters)  # 10
-    examples = await collect_reports(me, opened, clusters, round_keys)  # 11
+    opened, state_ids = publish_manifest(me, public_features, classes, round_keys)  # step 1
+    records = await collect_records(me, opened, state_ids)  # steps 2 and 3
+    clusters = sign_rosters(me, opened, records, state_ids)  # step 4
+    await choose_pools(me, clusters)  # step 9
+    await collect_votes(me, clusters)  # step 10
+    examples = await collect_reports(me, opened, clusters, round_keys)  # step 11
     return train(examples)
 
 
@@ -91,7 +92,8 @@ def publish_manifest(
 ) -> tuple[OpenedManifest, dict[bytes, bytes]]:
     """Step 1. The *manifest* fixes the settings. Its hash is the round's id, so peers with other settings cannot mix.
 
-    Also returns the state id of each peer, which is filled in as the peers ask for the manifest.
+    Also returns the state id of each peer, which is filled in as the peers ask for the manifest. The learner only
+    copies these ids into the rosters; the peer's step 5 says what they are for.
     """
     join, exchange, closing, end = (JOIN_SECONDS + step * STEP_SECONDS for step in range(4))
     settings = manifest.Manifest(
@@ -129,7 +131,7 @@ def publish_manifest(
 
 
 async def collect_records(me: Party, opened: OpenedManifest, state_ids: dict[bytes, bytes]) -> list[PeerEntry]:
-    """Step 2. Each peer joins with a signed *record* of its cluster, address and key. Joining ends when all have."""
+    """Steps 2 and 3. The learner waits until all peers have sent a signed *record* of cluster, address and key."""
     round_id, deadlines = opened.round_id, opened.manifest.deadlines
     records: dict[bytes, PeerEntry] = {}
     is_joining = True
@@ -167,7 +169,7 @@ async def collect_records(me: Party, opened: OpenedManifest, state_ids: dict[byt
 def sign_rosters(
     me: Party, opened: OpenedManifest, records: list[PeerEntry], state_ids: dict[bytes, bytes]
 ) -> list[Cluster]:
-    """Step 3. A *roster* lists the members of a cluster, and the flip probability that their number requires."""
+    """Step 4. A *roster* lists the members of a cluster, and the flip probability that their number requires."""
     clusters = []
     replies: dict[bytes, messages.RosterReply] = {}
     for number in range(opened.clustering.count):
@@ -203,7 +205,7 @@ def cluster_of(peer: bytes, named_digest: bytes, clusters: list[Cluster]) -> Clu
 
 
 async def choose_pools(me: Party, clusters: list[Cluster]) -> None:
-    """Step 4. The members call each other, and say who has answered. From that, the learner chooses each *pool*.
+    """Step 9. The members call each other, and say who has answered. From that, the learner chooses each *pool*.
 
     A peer stops calling when it gets a pool, so the replies have none until all members have reached each other. If
     some stay missing, the learner takes the pool that gives the most reports.
@@ -228,7 +230,7 @@ async def choose_pools(me: Party, clusters: list[Cluster]) -> None:
 
 
 async def collect_votes(me: Party, clusters: list[Cluster]) -> None:
-    """Step 5. The learner passes on the votes of a majority, which prove to each member that all have the same pool."""
+    """Step 10. The learner passes on the votes of a majority, which show each member that all have the same pool."""
 
     @me.answers(messages.GetPool)  # the peers go on polling, but now they get the pool, and send their vote
     def take_vote(poll: messages.GetPool, peer: bytes) -> messages.PoolReply:
@@ -246,7 +248,7 @@ async def collect_votes(me: Party, clusters: list[Cluster]) -> None:
 async def collect_reports(
     me: Party, opened: OpenedManifest, clusters: list[Cluster], round_keys: Keys
 ) -> list[report.AcceptedReport]:
-    """Step 6. A *report* has its sender's features, and the flipped label of a member that the learner cannot name."""
+    """Step 11. A *report* has its sender's features, and the flipped label of a member unknown to the learner."""
     reports: dict[bytes, messages.Report] = {}
     examples: dict[bytes, report.AcceptedReport] = {}
 
@@ -270,7 +272,7 @@ async def collect_reports(
 
 
 def train(examples: list[report.AcceptedReport]) -> Pipeline:
-    """Step 7. The reports are private already, so any model will do. With few of them, a strong penalty helps."""
+    """The round is over. Its reports are private, so any model will do. With few of them, a strong penalty helps."""
     labels = [example.label for example in examples]
     require(len(set(labels)) == 2, f"the {len(labels)} reports do not have both classes")
     model = make_pipeline(StandardScaler(), LogisticRegression(**l2_penalty(0.01), class_weight="balanced"))

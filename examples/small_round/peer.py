@@ -47,8 +47,7 @@ async def take_part(
     me: Party, learner: Address, features: tuple[float, ...], label: int, classes: tuple[str, ...], max_epsilon: float
 ) -> None:
     """Takes part in one round. ``label`` is an index into ``classes``. Raises ``Refused`` if the peer has to leave."""
-    # The roster repeats this id. So a peer that kept its keys but lost its memory would notice, and not vote twice.
-    state_id = secrets.token_bytes(messages.STATE_BYTES)
+    state_id = secrets.token_bytes(messages.STATE_BYTES)  # new at each start of this program; step 5 explains it
     opened = await fetch_manifest(me, learner, classes, state_id)
     await check_address(me, learner)
     gossip = await join(me, learner, opened, features)
@@ -143,7 +142,10 @@ def check_roster(
     """Step 5. The learner has chosen all of the roster, so the peer checks it before it uses its label."""
     size = len(roster.members)
     require(roster.adversary == "malicious", "the roster trusts the learner")
-    must_list = gossip.known_in_time()
+    must_list = gossip.known_in_time()  # the members that the learner must not leave out
+    # A peer that starts again with the same keys has forgotten what it did, and could vote twice in step 10. So each
+    # start has a random state id, which step 1 sends to the learner, and which the roster must repeat. A roster from
+    # before the restart has the old id, so the peer refuses it.
     roster_members.check_members(roster, me=me.id, state_id=state_id, known=gossip.records, must_list=must_list)
     check_guarantee(roster.roster, size, opened)  # the roster must give the epsilon that the manifest promises
     # The learner has chosen that promise too, so the peer also has a limit of its own.
