@@ -18,7 +18,7 @@ from functools import partial
 import numpy as np
 
 from p2p_labeldp.data.user_tables import divided_rows
-from p2p_labeldp.data.user_tables.choices import Choices, check_column, column_choices, columns_named
+from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, check_column, column_choices, columns_named
 from p2p_labeldp.data.user_tables.columns.choice_lists import list_columns
 from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.columns.decimal_signs import evident_signs
@@ -200,7 +200,7 @@ def _public_decimal(given: str | None, own: Rows, public: Rows) -> str | None:
 
 def _signs_in(public: Rows) -> set[str]:
     """Returns the decimal signs that the numbers of a table show. A list of choices is no number."""
-    lists = list_columns(public, public.names, decimal=None)
+    lists = list_columns(public, dict.fromkeys(public.names, ColumnChoice()), decimal=None)
     return evident_signs(public.column(name) for name in public.names if name not in lists)
 
 

@@ -21,7 +21,7 @@ from p2p_labeldp.data.user_tables.columns.category_columns import (
     MAX_CATEGORIES,
     category_column,
 )
-from p2p_labeldp.data.user_tables.columns.choice_lists import list_column, list_columns
+from p2p_labeldp.data.user_tables.columns.choice_lists import doubts_about_numbers, list_column, list_columns
 from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, Floats
 from p2p_labeldp.data.user_tables.columns.decimal_signs import decimal_signs
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
@@ -87,11 +87,10 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
     kept = columns_named(choices.keep, rows, "data.keep")
     choice_of_column = column_choices(choices.read, rows, absent=part)
     candidates = {name: cells for name, cells in zip(rows.names, rows.columns, strict=True) if name != label}
-    used = {name: cells for name, cells in candidates.items() if name not in left_out}
-    said_numbers = {name for name, choice in choice_of_column.items() if choice.kind == "number"}
-    lists = list_columns(rows, used, decimal=choices.decimal) - said_numbers
+    used = {name: choice_of_column.get(name, ColumnChoice()) for name in candidates if name not in left_out}
+    lists = list_columns(rows, used, decimal=choices.decimal)
     decimals, findings = decimal_signs(
-        {name: cells for name, cells in used.items() if name not in lists},
+        {name: candidates[name] for name in used if name not in lists},
         given=choices.decimal,
         separator=rows.separator,
     )
@@ -192,7 +191,10 @@ def _decide_by_content(column: Column, *, has_lists: bool) -> Decision:
     decision = decision or category_column(column)
     if decision.reading is None or column.keep or column.choice.kind is not None or EARLIER_RULES.get():
         return decision
-    if identifies_people(column, is_numeric=decision.summary.kind == "number"):
+    is_numeric = decision.summary.kind == "number"
+    if is_numeric:
+        decision.findings += doubts_about_numbers(column)
+    if identifies_people(column, is_numeric=is_numeric):
         keep = Wording(quoted(["--keep", column.name]), python="the type 'category' keeps it,")
         return column.left_out("it identifies people", hint=remedy(" (" + keep + " if its values may be public)"))
     return decision

@@ -6,6 +6,7 @@ Otherwise it stays a text, and the column becomes categories or gets a question.
 """
 
 import re
+import unicodedata
 from collections.abc import Collection, Mapping
 from itertools import pairwise
 
@@ -124,7 +125,8 @@ def _is_near(value: float, others: Collection[float]) -> bool:
 def _match(text: str) -> re.Match[str] | None:
     if len(text) > _LONGEST:
         return None
-    one_line = " ".join(text.replace("\n", " - ", 1).split())  # some programs put the number on a line of its own
+    narrow = unicodedata.normalize("NFKC", text)  # Chinese and Japanese texts have wide brackets
+    one_line = " ".join(narrow.replace("\n", " - ", 1).split())  # some programs put the number on a line of its own
     return next(filter(None, (form.fullmatch(one_line) for form in _NAMED_STEPS)), None)
 
 

@@ -14,6 +14,7 @@ from p2p_labeldp.data.user_tables.column_description import describe_allowed_val
 from p2p_labeldp.data.user_tables.columns import feature_columns
 from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, NumberColumn
 from p2p_labeldp.data.user_tables.columns.refusals import says_missing
+from p2p_labeldp.data.user_tables.files.csv_reader import parse
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import look_at, rows_of
 
@@ -26,6 +27,7 @@ NUMBERED_FORMS = {
     "words in brackets": ("{number} ({words})", "{number}"),
     "number in brackets": ("{words} ({number})", "{number}"),
     "number last": ("{words} {number}", "{number}"),
+    "wide brackets": ("{number}（{words}）", "{number}"),
     "two lines": ("{words}\n{number}", "{number}"),
     "all in brackets": ("({number}) {words}", "({number})"),
 }
@@ -140,6 +142,7 @@ def test_lists_of_choices_are_categories_or_left_out(tmp_path, between):
         (["1", "1,5", "2", "2,5", "3", "3,5", "4", "4,5", "5"], ",", "7"),
         (["1,55", "1,72", "1,8", "1,95"], ",", "7.5"),
         (["2,0", "2,5", "3,1"], ",", "7"),
+        ([*range(30), "12,5"], ",", "7.5"),
         (["900", "1,200", "2,450"], ",", "7.5"),
         (["900", "1 200", "2 450"], ";", "7"),
     ],
@@ -149,9 +152,24 @@ def test_decimal_commas_and_thousands_stay_numbers(tmp_path, answers, separator,
     assert isinstance(rules_of(first.table), NumberColumn)
 
 
+@pytest.mark.parametrize("answers", [["1", "2", "4", "2,1", "4,2"], ["01", "02", "03", "01,02", "02,03"]], ids=" ".join)
+def test_lists_can_have_any_order_and_leading_zeros(tmp_path, answers):
+    assert set(rules_of(written(tmp_path, repeated(answers)).table).categories) == set(answers)
+
+
+def test_doubtful_pairs_in_a_file_with_semicolons_get_a_note(tmp_path):
+    first = written(tmp_path, repeated(["1", "2", "4", "1,2", "2,4"]), ("csv", ";"))
+    assert isinstance(rules_of(first.table), NumberColumn)
+    assert any("can be a list of choices" in one.text for one in first.findings)
+
+
 def test_a_list_says_nothing_about_the_decimal_sign_of_other_columns(tmp_path):
     first = written(tmp_path, repeated(["1", "2", "2,5", "5"]), height=repeated(["1.853", "1.712"]))
     assert rules_of(first.table, "height").range == (1.712, 1.853)
+
+
+def test_a_single_column_of_grades_has_no_separator_that_speaks_for_lists():
+    assert look_at(parse(b"grade\n1,3\n2,7\n3"), label=None, choices=Choices()).columns[0].kind == "number"
 
 
 def test_a_data_frame_has_lists_too():
@@ -159,9 +177,10 @@ def test_a_data_frame_has_lists_too():
     assert look_at(rows_of(frame), label=None, choices=Choices()).columns[0].kind == "category"
 
 
-def test_the_user_can_say_that_lists_are_numbers(tmp_path):
+@pytest.mark.parametrize("read", ["x:number", "x:2,5=2,5"])
+def test_the_user_can_say_that_lists_are_numbers(tmp_path, read):
     first = written(tmp_path, repeated(["1", "2", "2,5", "5"]))
-    assert rules_of(first.again(Choices(read=("x:number",))).table).values(first.rows.column("x"), None)[2] == 2.5
+    assert first.again(Choices(read=(read,))).table.features[:4, 0].tolist() == [1, 2, 2.5, 5]
 
 
 @pytest.mark.parametrize(
