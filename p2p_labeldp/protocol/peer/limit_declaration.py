@@ -8,16 +8,17 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeAlias, TypeVar
 
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from p2p_labeldp.protocol.manifest import OpenedManifest
-    from p2p_labeldp.protocol.peer.limits import PeerLimits
     from p2p_labeldp.protocol.peer.offers import OfferedRoster, OfferedStudy, OfferedSum
 
 Offer = TypeVar("Offer")
+OwnLimits: TypeAlias = Any
+"""The ``PeerLimits`` of one peer. That class is built from this module, so it cannot be imported here."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,8 +32,8 @@ class Checked(Generic[Offer]):
         manifest: Checks the manifest, before the peer joins. A study has none.
     """
 
-    offer: Callable[[PeerLimits, Offer], str | None] | None = None
-    manifest: Callable[[PeerLimits, OpenedManifest], str | None] | None = None
+    offer: Callable[[OwnLimits, Offer], str | None] | None = None
+    manifest: Callable[[OwnLimits, OpenedManifest], str | None] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,11 +107,11 @@ class Limit:
         """Returns a field of a dataclass that has the limit's default, and carries this declaration."""
         return field(default=self.default, metadata={"limit": self})
 
-    def is_set_in(self, own: PeerLimits) -> bool:
+    def is_set_in(self, own: OwnLimits) -> bool:
         """Whether a peer has another value than the default."""
         return getattr(own, self.name) not in (None, self.default)
 
-    def check_value(self, own: PeerLimits) -> None:
+    def check_value(self, own: OwnLimits) -> None:
         """Raises ``ConfigurationError`` if a peer has a value that is not allowed."""
         value = getattr(own, self.name)
         if value is None and self.default is None:
@@ -118,7 +119,7 @@ class Limit:
         if self.allowed is not None and (problem := self.allowed(value)):
             raise ConfigurationError(problem, field=self.name)
 
-    def against_manifest(self, own: PeerLimits, opened: OpenedManifest) -> str | None:
+    def against_manifest(self, own: OwnLimits, opened: OpenedManifest) -> str | None:
         """Returns why this limit keeps a peer from joining a round of labels, or None if it does not."""
         is_masked_sum = opened.manifest.masking is not None
         treatment = self.masked_sums if is_masked_sum else self.resampling
@@ -131,7 +132,7 @@ class Limit:
 
 
 def against_offer(
-    treatment: Checked[Offer] | Refused | NotNeeded | CheckedElsewhere, own: PeerLimits, offer: Offer
+    treatment: Checked[Offer] | Refused | NotNeeded | CheckedElsewhere, own: OwnLimits, offer: Offer
 ) -> str | None:
     """Returns why a limit with this treatment makes a peer refuse an offer, or None if it does not."""
     if isinstance(treatment, Checked) and treatment.offer is not None:
