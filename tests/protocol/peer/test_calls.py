@@ -1,11 +1,15 @@
 """A peer makes one real call among dummy ones, treats all replies alike, and answers only within its roster."""
 
+from functools import partial
+
 import msgspec
 import pytest
+from support import instructions
 from support.inputs.damaged_bytes import altered
 from support.rounds.hand_driven_exchange import (
     answer_calls,
     channel_from,
+    expected_flipped_label,
     member_number,
     open_label,
     pool_bitmap,
@@ -54,6 +58,33 @@ def test_a_peer_that_selected_itself_calls_as_many_decoys_as_the_bound_for_collu
     answer_calls(driver)
     assert len(set(called_members(driver))) == 3  # log2(5), rounded up
     assert members_whose_label_is_wanted(driver) == []
+
+
+def instructions_of_a_reply(*, wanted, label=0):
+    """Returns what a peer executes from the arrival of a call to its reply."""
+    driver = committed_peer(label=label)
+    call = channel_from(2, driver).call(wanted=wanted)
+    executed = instructions.executed_by(partial(driver.machine.receive, call, keys(2).peer_id, driver.now))
+    assert "label_for_call" in {function for _, function, _ in executed}
+    return executed
+
+
+def test_a_peer_executes_the_same_instructions_for_a_real_and_a_dummy_call():
+    assert instructions_of_a_reply(wanted=True) == instructions_of_a_reply(wanted=False)
+
+
+def test_a_peer_executes_the_same_instructions_for_either_flipped_label():
+    label_by_flipped = {expected_flipped_label(label=label): label for label in (0, 1)}
+    with_zero, with_one = (instructions_of_a_reply(wanted=True, label=label_by_flipped[flipped]) for flipped in (0, 1))
+    assert with_zero == with_one
+
+
+def test_the_comparison_of_instructions_finds_a_branch_within_one_line(monkeypatch):
+    def label_for_call(flipped, wanted):
+        return flipped if wanted[0] & 1 else 0 * flipped
+
+    monkeypatch.setattr("p2p_labeldp.protocol.peer.resampling.label_for_call", label_for_call)
+    assert instructions_of_a_reply(wanted=True) != instructions_of_a_reply(wanted=False)
 
 
 INVALID_REPLIES = {

@@ -1,7 +1,17 @@
 """The conditions on a roster that depend on what this peer knows. ``test_roster.py`` has those of the roster alone."""
 
 import pytest
-from support.rounds.hand_driven_round import MEMBERS, committed_peer, peer_given_roster, roster, state_id
+from support.rounds.hand_driven_round import (
+    MEMBERS,
+    ROSTER_TIME,
+    committed_peer,
+    keys,
+    peer_awaiting_roster,
+    peer_given_roster,
+    record,
+    roster,
+    state_id,
+)
 from support.rounds.hand_driven_secrets import outbound_peer_that_selected
 
 from p2p_labeldp.events import Outcome, Reason
@@ -40,4 +50,24 @@ def test_a_roster_with_relayed_calls_has_a_maximum_size(monkeypatch, limit, stat
 def test_the_members_of_a_roster_must_agree_with_the_records_that_the_peer_knows(members, rejection):
     driver = peer_given_roster(roster(members))
     assert driver.rejections == [rejection]
+    assert driver.label_is_untouched
+
+
+def peer_that_struck_member_5():
+    """Returns a peer that knew all members in time, and has seen a conflicting record of member 5 only since then."""
+    driver = peer_awaiting_roster()
+    driver.push_records(record(5, port=7001), now=ROSTER_TIME)
+    assert driver.machine.directory.find(keys(5).peer_id) is None
+    return driver
+
+
+def test_a_roster_may_omit_a_member_that_signed_conflicting_records():
+    driver = peer_given_roster(roster((1, 2, 3, 4)), driver=peer_that_struck_member_5())
+    assert driver.machine.state is PeerState.EXCHANGING
+
+
+def test_a_struck_member_does_not_excuse_the_omission_of_an_honest_one():
+    driver = peer_given_roster(roster((1, 2, 3)), driver=peer_that_struck_member_5())
+    assert driver.rejections[-1:] == ["roster: a member that this peer knew in time is not in it"]
+    assert driver.end == (Outcome.REFUSED, Reason.ROSTER_MISMATCH)
     assert driver.label_is_untouched
