@@ -3,7 +3,8 @@
 from p2p_labeldp.reports.terminal.layout import Part, TextTable
 from p2p_labeldp.results import separation
 from p2p_labeldp.results.result import Result
-from p2p_labeldp.user_io.wording import shortened
+from p2p_labeldp.user_io.long_names import told_apart
+from p2p_labeldp.user_io.wording import printable
 
 MEANING = (
     "The labels reach the learner only by cluster, so the model sees a column's effect only as far as the clusters"
@@ -31,7 +32,8 @@ def in_full(result: Result) -> list[Part]:
     """Returns the ``answer`` and the figure of each column, for a terminal."""
     if not result.separation:
         return []
-    cells = [(shortened(name, _NAME_IN_A_CELL), *others) for name, *others in rows(result)]
+    names = told_apart(list(map(printable, result.separation)), _NAME_IN_A_CELL)
+    cells = [(name, *others) for name, (_, *others) in zip(names, rows(result), strict=True)]
     return [" ".join([*answer(result), MEANING]), TextTable(cells, HEADINGS, sides="<><")]
 
 

@@ -7,6 +7,7 @@ import sys
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 
+from p2p_labeldp.data.user_tables.printed_names import short_forms
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.remedies import Wording, Wordings, for_python, joined, worded, wordings_of
 from p2p_labeldp.user_io.wording import counted, printable
@@ -126,7 +127,7 @@ class ColumnSummary:
         if self.kind == "number":
             text = f"number, {self.minimum:.6g} to {self.maximum:.6g}"
         else:
-            words = [short(word, 30) for word in (self.categories or ())[:MOST_WORDS]]
+            words = short_forms((self.categories or ())[:MOST_WORDS], 30)
             shown = ("; " if any("," in word for word in words) else ", ").join(words)
             more = len(self.categories or ()) - MOST_WORDS
             text = f"{shown}{f' and {more} more' if more > 0 else ''}" or "to be settled"
@@ -221,7 +222,7 @@ def merged(findings: Sequence[Finding], kinds: Collection[str] = ROUTINE) -> lis
     if gaps:
         clauses.append(f"medians fill the gaps of {counted(gaps, 'column')}")
     if left_out:
-        names = ", ".join(repr(short(name, 30)) for name in left_out[:_MOST_NAMES])
+        names = ", ".join(map(repr, short_forms(left_out[:_MOST_NAMES], 30)))
         more = f" and {len(left_out) - _MOST_NAMES:,} more" if len(left_out) > _MOST_NAMES else ""
         clauses.append(f"left out {names}{more}")
     if others:

@@ -25,7 +25,7 @@ from p2p_labeldp.data.user_tables.columns.spellings import folded, normalised
 from p2p_labeldp.data.user_tables.files.header_evidence import evidence_of
 from p2p_labeldp.data.user_tables.files.table_layout import NO_HEADER, SAMPLE
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes, short, table_error
-from p2p_labeldp.data.user_tables.printed_names import class_places
+from p2p_labeldp.data.user_tables.printed_names import class_places, short_forms
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.user_io.remedies import Wording, remedy
@@ -67,9 +67,10 @@ def checked_name(label: str, rows: Rows) -> str:
 
 def about_value(label: str, rows: Rows) -> str:
     """Returns the part of an error that names the columns with this value; empty if there are none."""
-    holders = [repr(short(name, 60)) for name in rows.names if _rows_with(label, rows.column(name))]
+    holders = [name for name in rows.names if _rows_with(label, rows.column(name))]
     more = " and others" if holders[3:] else ""
-    return f" it is a value of {' and '.join(holders[:3])}{more}, so name its column;" if holders else ""
+    named = " and ".join(map(repr, short_forms(holders[:3], 60)))
+    return f" it is a value of {named}{more}, so name its column;" if holders else ""
 
 
 def refuse_row_as_names(rows: Rows, *, label: str) -> None:
