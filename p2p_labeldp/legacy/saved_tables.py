@@ -29,7 +29,7 @@ def keep_second_header(values: dict[str, Any], versions: Mapping[str, str]) -> N
     choices = _choices_in(data)
     with suppress(ConfigurationError):  # the repeat reports it
         rows = table_files.read(table, choices=choices, label=data.get("label"))
-        _, notes = without_second_header(rows, choices)
+        _, notes = without_second_header(rows, choices, has_label=True)
         if notes:
             data["keep"] = [*choices.keep, SECOND_HEADER]
 

@@ -18,6 +18,7 @@ from p2p_labeldp.data.user_tables import second_header, unused_readings, vector_
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.choices import (
     READ,
+    SECOND_HEADER,
     UNLABELLED_ROWS,
     Choices,
     ColumnChoice,
@@ -184,7 +185,9 @@ def look(path: str | Path, *, label: str | None = None, choices: Choices | None 
 def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
     """Examines a table that is already in memory; see ``look``."""
     chosen, hidden = chosen_rows(rows, choices)
-    chosen, about_header = second_header.without_second_header(chosen, choices)
+    chosen, about_header = second_header.without_second_header(chosen, choices, has_label=label is not None)
+    if label is None and SECOND_HEADER not in choices.keep:
+        about_header += second_header.about_frame(chosen)
     if len(chosen) == 1:
         raise table_error(f"the table has 1 row; {MIN_ROWS} or more are needed")
     notes = [*(Finding(text=note, saved=_LAYOUT, kind="layout") for note in rows.notes), *hidden, *about_header]

@@ -12,7 +12,7 @@ import re
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
+from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES, EARLIER_SURVEY_RULES
 
 FEW = 10  # with fewer distinct values, an identifier needs both: consecutive values, and a name like an id
 MIN_ROWS = 20  # with fewer rows, values are often all distinct by chance
@@ -31,6 +31,8 @@ PERSON_WORDS = (
     r"(patient|person|subj(ect)?|user|customer|client|member|participant|case|student|employee|pat|fall|mrn|ssn|svnr"
     r"|record|respondent|proband|teilnehmer|donor|individual|pseudonym)"
 )
+_NUMBER_OF_ROW = re.compile(rf"({PERSON_WORDS}|serial|running|entry|sample|study|studie|lfd|laufende).*{_NUMBER}")
+_NAME_OF_PEOPLE = re.compile(rf"{PERSON_WORDS}|name|code|sample|candidate|pupil")
 PLACE = re.compile(
     r"(^|_)(plz|zip)|post(al|leitzahl|_?code)|latitude|longitude|(breiten|l(ä|ae)ngen)grad|geo_?(hash|code|location)"
     r"|(^|_)(lat|lon|lng|latlon|latlng|gps|[ck]oord(s|inate[sn]?)?|easting|northing)\d*(_|$)|(^|_)long$"
@@ -49,22 +51,37 @@ def is_numbered(name: str) -> bool:
     return bool(_ROW.match(normalised) or _PERSON.search(normalised) or _NUMBERED.search(normalised))
 
 
-def is_identifier(name: str, values: npt.NDArray[np.float64], *, rows: int) -> bool:
+def names_people(name: str) -> bool:
+    """Returns whether a text is a usual name of the column that says whose row it is, such as ``id`` or ``student``."""
+    normalised = words(name)
+    return normalised != "no" and (is_numbered(name) or bool(_NAME_OF_PEOPLE.fullmatch(normalised)))
+
+
+def is_identifier(name: str, values: npt.NDArray[np.float64], *, rows: int, has_label: bool = True) -> bool:
     """Returns whether a numeric column of a table with so many ``rows`` is an identifier, by its name and values.
 
-    ``values`` are finite, and at least one. Repeated values do not matter.
+    ``values`` are finite, and at least one. Repeated values do not matter. Beside a label, the numbers of the rows can
+    give it away, so fewer consecutive numbers are enough there than in a learner's table.
     """
     values = np.unique(values)
     distinct = len(values)
     whole = _whole(values)
     consecutive = whole and distinct == rows and np.ptp(values) == rows - 1
     normalised = words(name)
-    if distinct < FEW:
+    if distinct < FEW and EARLIER_SURVEY_RULES.get():
         return bool(consecutive and (is_numbered(name) or _COUNTER.fullmatch(normalised) or EARLIER_RULES.get()))
+    can_be_scale = consecutive and rows < MIN_ROWS and not (has_label or EARLIER_SURVEY_RULES.get())
+    if distinct < FEW or can_be_scale:
+        return bool(consecutive and (_counts_rows(normalised) or EARLIER_RULES.get()))
     if consecutive or _ROW.match(normalised) or (whole and _PERSON.search(normalised)):
         return True
     # a count such as ``lymph_nodes_num`` has small, repeated values; an id such as ``study_num`` has not
     return bool(whole and _NUMBERED.search(normalised) and (2 * distinct > rows or values[0] >= rows))
+
+
+def _counts_rows(name: str) -> bool:
+    """Returns whether a name, as ``words`` gives it, numbers the rows. "Semester number" is a question instead."""
+    return bool(_ROW.match(name) or _PERSON.search(name) or _COUNTER.fullmatch(name) or _NUMBER_OF_ROW.fullmatch(name))
 
 
 def may_be_identifier(values: npt.NDArray[np.float64]) -> bool:

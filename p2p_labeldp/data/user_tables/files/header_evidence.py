@@ -8,19 +8,27 @@ text, such as people's names, a cell has no vote.
 Numbers are weak evidence, because columns can be named by masses, frequencies or the numbers of questions, and those
 often lie among the values. A word above a few classes that is none of them is strong evidence, and the name of a label
 is usually such a word. Beside a clear name like that, all numbers of the line have only one vote together.
+
+A label can also be named like one of its classes, as ``passed`` is above ``passed`` and ``failed``. The line then looks
+like that of a person whose class the user has given in place of the column, so it needs two other signs of a header.
 """
 
 import re
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 from itertools import pairwise
+from typing import TypeAlias
 
 from p2p_labeldp.data.user_tables.columns.column_readings import MISSING_NUMBERS, is_missing
+from p2p_labeldp.data.user_tables.columns.identifier_columns import names_people
 from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
+from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_SURVEY_RULES
 
+ENOUGH_ROWS = 20
+"""Fewer rows are often a list of the possible answers, in which a text that occurs once is nothing special."""
 _MOST_CELLS = 30  # numbers of a line that vote, and as many texts; a wide table has thousands
 _MOST = 0.8  # share of a column's cells that shows what the column holds
 _FEW_CLASSES = 20
@@ -29,14 +37,26 @@ _YEARS = range(1900, 2101)
 _DIGITS = re.compile(r"\d+")
 _DECIMALS = re.compile(r"[.,](\d+)")
 _NEGATION = re.compile(r"^(no[nt]?|un|never|nicht)[ _-]?")
+_NO_NAME = re.compile(r"yes|no|ja|nein|oui|non|true|false|[-\d.,]+|.")  # classes after which nobody names a column
+_ANSWER = re.compile(
+    r"(?i)(^|[ (<>])\d+($|[ )+:=-])"
+    r"|\b(none|no(?!\.| of)|not|never|nothing|zero|refus\w+|declined?|don.t|other|keine?|nie|nichts?)\b"
+)
+"""Answers in words to a question for a number: under 18, 1 - Not at all, none, prefer not to say."""
+_STEPS_OF_A_SCALE = range(11)
 
 
 class _Vote(Enum):
     NAME = auto()
     NAME_OF_NUMBERS = auto()
+    NEW_TEXT = auto()  # among too few rows to tell a name from a further category
     VALUE = auto()
     NUMBER = auto()
     VALUE_OR_NAME = auto()  # a number of a series, or 'smoker' in a column that otherwise has 'non-smoker' or nothing
+
+
+_Columns: TypeAlias = dict[int, Counter[str]]  # by the place of a cell, the number of rows of each text below it
+_Votes: TypeAlias = dict[int, _Vote | None]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -79,6 +99,10 @@ def evidence_of(line: Sequence[str], below: Sequence[Sequence[str]], *, label_pl
         place: _vote(line[place], column, in_series=is_series, has_gaps=column.total() < len(other_rows))
         for place, column in columns.items()
     }
+    class_place = _name_like_a_class(line, columns, vote_at) if len(other_rows) >= ENOUGH_ROWS else None
+    if class_place is not None:
+        vote_at[class_place] = _Vote.NAME
+    names_by_numbers = class_place is not None or _names_by_numbers(line, columns, vote_at, label_place)
     votes = Counter(vote_at.values())
     if not votes[_Vote.NAME_OF_NUMBERS] and _is_common_row(line, below):
         votes = Counter({_Vote.VALUE: len(filled)})
@@ -87,13 +111,12 @@ def evidence_of(line: Sequence[str], below: Sequence[Sequence[str]], *, label_pl
         votes[_Vote.NAME] += len(absent) > 1
 
     names = votes[_Vote.NAME] + votes[_Vote.NAME_OF_NUMBERS]
-    names_by_numbers = _names_by_numbers(line, columns, vote_at, label_place)
     # Without a clear name, the numbers themselves can show that they are names, as wavelengths or codes of genes do.
     are_codes = len({value for value in numbers.values() if value.is_integer()}) == len(numbers)
     are_sorted = len(numbers) > 2 and (min(steps) > 0 or max(steps) < 0)
     have_one_vote = names_by_numbers or are_codes or are_sorted
     values = votes[_Vote.VALUE] + (min(votes[_Vote.NUMBER], 1) if have_one_vote else votes[_Vote.NUMBER])
-    if not names:
+    if not names and (numbers or not votes[_Vote.NEW_TEXT]):
         values += votes[_Vote.VALUE_OR_NAME]
     has_words_for_numbers = votes[_Vote.NAME_OF_NUMBERS] > 0 and not votes[_Vote.NUMBER]
     possible = votes[_Vote.VALUE] + votes[_Vote.NUMBER] + votes[_Vote.VALUE_OR_NAME]
@@ -106,19 +129,68 @@ def evidence_of(line: Sequence[str], below: Sequence[Sequence[str]], *, label_pl
     )
 
 
-def _names_by_numbers(
-    line: Sequence[str], columns: dict[int, Counter[str]], vote_at: dict[int, _Vote | None], label_place: int | None
-) -> bool:
-    """Returns whether a line has numbers beside a clear name: a word above a few classes, numbers or codes."""
+def _clear_names(line: Sequence[str], columns: _Columns, vote_at: _Votes) -> list[str]:
+    """Returns the words of a line that stand above a few classes, numbers or codes, and are none of them."""
+    return [
+        line[place]
+        for place, column in columns.items()
+        if vote_at[place] in (_Vote.NAME, _Vote.NAME_OF_NUMBERS) and not number(line[place], "")
+        if are_few_classes(column) or all(map(_DIGITS.search, column))
+    ]
+
+
+def _names_by_numbers(line: Sequence[str], columns: _Columns, vote_at: _Votes, label_place: int | None) -> bool:
+    """Returns whether a line has numbers beside a clear name."""
     if label_place in columns and _is_value(line[label_place], columns[label_place], vote_at[label_place]):
         return False
     numbers = [place for place in columns if number(line[place], "")]
-    words = [place for place in columns.keys() - numbers if vote_at[place] in (_Vote.NAME, _Vote.NAME_OF_NUMBERS)]
-    clear_names = sum(are_few_classes(columns[place]) or all(map(_DIGITS.search, columns[place])) for place in words)
     # One word beside one or two numbers can well be a person with a rare class, if the numbers look like the others.
     may_be_person = len(numbers) <= 2 and not any(_has_more_decimals(line[place], columns[place]) for place in numbers)
     needed_names = 2 if may_be_person else 1
-    return bool(numbers) and clear_names >= needed_names
+    return bool(numbers) and len(_clear_names(line, columns, vote_at)) >= needed_names
+
+
+def _name_like_a_class(line: Sequence[str], columns: _Columns, vote_at: _Votes) -> int | None:
+    """Returns the place of the only word that is a value of its column, if the line is clearly a header anyway."""
+    places = [place for place, vote in vote_at.items() if vote is _Vote.VALUE]
+    if len(places) != 1 or _NO_NAME.fullmatch(normalised(line[places[0]])) or not are_few_classes(columns[places[0]]):
+        return None
+    return places[0] if _has_signs_of_header(line, columns, vote_at) else None
+
+
+def _has_signs_of_header(line: Sequence[str], columns: _Columns, vote_at: _Votes) -> bool:
+    """Returns whether a line with numbers differs from the rows by more than an unusual person does.
+
+    A person can have one unusual cell, or refuse several answers. So two different signs are needed, or one that no
+    person has: a name such as ``id`` above many values, or only numbers that are unlike their columns.
+    """
+    numbers = {place: form.value for place in sorted(columns) if (form := number(line[place], ""))}
+    if not numbers:
+        return False
+    if any(names_people(line[place]) and len(column) > _FEW_CLASSES for place, column in columns.items()):
+        return True
+    unlike = {
+        value
+        for place, value in numbers.items()
+        if vote_at[place] in (None, _Vote.NAME) or _has_more_decimals(line[place], columns[place])
+    }
+    are_years = all(vote_at[place] is _Vote.NAME for place in numbers)
+    if len(unlike) == len(numbers) >= (2 if are_years else 3):
+        return True
+    words = {word for word in _clear_names(line, columns, vote_at) if not _ANSWER.search(word)}
+    is_series = len(numbers) > 2 and all(second - first == 1 for first, second in pairwise(numbers.values()))
+    return len(words) + bool(unlike) + is_series >= 2
+
+
+def is_short(rows: int, enough: int = ENOUGH_ROWS) -> bool:
+    """Returns whether a table has too few rows to show what is usual in its columns."""
+    return rows < enough and not EARLIER_SURVEY_RULES.get()
+
+
+def can_be_answer(word: str, column: Iterable[str]) -> bool:
+    """Returns whether a word can be an answer in a column of numbers. Any word can name an end of a scale."""
+    values = [form.value for text in column if (form := number(text, ""))]
+    return bool(_ANSWER.search(word)) or all(value in _STEPS_OF_A_SCALE for value in values)
 
 
 def are_few_classes(column: Counter[str]) -> bool:
@@ -183,7 +255,9 @@ def _vote(cell: str, column: Counter[str], *, in_series: bool, has_gaps: bool) -
     if form_of(cell) in map(form_of, column):
         return _Vote.VALUE
     are_codes = sum(rows for text, rows in column.items() if _DIGITS.search(text)) > _MOST * column.total()
-    return _Vote.NAME if _are_categories(column) or (are_codes and not _DIGITS.search(cell)) else None
+    if _are_categories(column) or (are_codes and not _DIGITS.search(cell)):
+        return _Vote.NAME
+    return _Vote.NEW_TEXT if column.total() < ENOUGH_ROWS else None
 
 
 def _vote_of_number(value: float, low: float, high: float, *, in_series: bool) -> _Vote | None:

@@ -1,4 +1,9 @@
-"""Finds lines below the header that are not data: units, repeated headers, headings, footnotes and totals."""
+"""Finds lines below the header that are not data: units, repeated headers, headings, footnotes and totals.
+
+A learner's table can be a short list of the possible answers. Its first row then often has the low ends of all scales,
+its last row only one more category, and an "average" person has the average age. So in a short table, such a line is
+left out only if it cannot be an answer.
+"""
 
 from __future__ import annotations
 
@@ -18,11 +23,12 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
 )
 from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.columns.spellings import folded
+from p2p_labeldp.data.user_tables.files.header_evidence import can_be_answer, is_short
 
-TOTALS = frozenset({
-    *("total", "totals", "sum", "sums", "grand total", "mean", "means", "average", "averages", "median"),
-    *("gesamt", "summe", "insgesamt", "mittelwert", "durchschnitt", "somme", "moyenne", "suma", "promedio", "media"),
+_AVERAGES = frozenset({
+    *("mean", "means", "average", "averages", "median", "mittelwert", "durchschnitt", "moyenne", "promedio", "media"),
 })  # fmt: skip
+TOTALS = _AVERAGES | {"total", "totals", "sum", "sums", "grand total", "gesamt", "summe", "insgesamt", "somme", "suma"}
 _LAST = 10  # rows at the end that can be totals
 _SUMMARY = re.compile(
     r"(?i)((sub-?|grand )?totals?|(zwischen)?summe|gesamt)\b.*|.+ total"
@@ -30,6 +36,8 @@ _SUMMARY = re.compile(
 )
 """Texts that mark a row of totals anywhere, if they stand among ids or numbers."""
 _SAMPLE = 200  # rows that show what the first column holds
+_COMPARED = 50  # rows with which a line of words is compared
+_REMARK = re.compile(r"^[*#(]|:( |$)|(\S+ ){4}")  # unlike a category, it has a mark, a colon or five words
 
 
 def real_rows(
@@ -63,7 +71,7 @@ def real_rows(
         notes.append(f"line {_places(lines[remarks])} is left out: it has one text only, like a heading or footnote")
         is_data[remarks] = False
     for row in np.flatnonzero(is_data)[:2].tolist():
-        text = _words_for_numbers(columns, row, slice(row + 1, row + 51))
+        text = _words_for_numbers(columns, row, slice(row + 1, row + 1 + _COMPARED))
         if text is None:
             break
         notes.append(f"line {lines[row]} is left out: {text[:40]!r} belongs to a second header or to units")
@@ -75,7 +83,7 @@ def real_rows(
         if not (text := totals.get(row) or _total(columns, row, is_data & (np.arange(len(lines)) < marked[-1]))):
             break
         totals[row] = text
-    if last and not totals and _words_for_numbers(columns, last[0], slice(max(0, last[0] - 50), last[0])):
+    if last and not totals and _words_for_numbers(columns, last[0], slice(max(0, last[0] - _COMPARED), last[0])):
         notes.append(f"line {lines[last[0]]} is left out: it is below the table, and has texts in place of all numbers")
         is_data[last[0]] = False
     if rows := sorted(totals):
@@ -109,7 +117,9 @@ def _remarks(columns: list[Cells], filled: npt.NDArray[np.int64]) -> list[int]:
     for place, column in enumerate(columns):
         rows = below if place else alone
         once = rows[column.counts()[column.codes[rows]] == 1].tolist()
-        remark_rows += [row for row in once if not is_missing(column[row]) and number(column[row], "") is None]
+        texts = [row for row in once if not is_missing(column[row]) and number(column[row], "") is None]
+        can_be_category = is_short(len(column)) and not any(number(text, "") for text in column.texts)
+        remark_rows += [row for row in texts if not can_be_category or _REMARK.search(column[row])]
     return sorted(remark_rows)
 
 
@@ -144,7 +154,8 @@ def _words_for_numbers(columns: list[Cells], row: int, others: slice) -> str | N
         text = column[row]
         if number(text, "") is not None:
             return None
-        if not is_missing(text) and text.casefold() not in MISSING_NUMBERS:
+        is_answer = is_short(len(column), _COMPARED) and can_be_answer(text, sample)
+        if not (is_missing(text) or text.casefold() in MISSING_NUMBERS or is_answer):
             words.append(text)
     return words[0] if len(words) > 1 else None
 
@@ -159,12 +170,18 @@ def _total(columns: list[Cells], row: int, above: npt.NDArray[np.bool_]) -> str 
     """Returns the word that marks a row of totals; None for a person, whose fitness can be 'average' too.
 
     In a row of totals the word stands among numbers, or a column that is always filled is empty, or the numbers add up.
+    Among few rows, a person's numbers are often the means too.
     """
     marked = total_word(columns, row)
     agree = []
     if marked is None or not above.any():
         return None
     leads = marked is next(column for column in columns if column[row])
+    are_few = is_short(int(above.sum()))
+    other_cells = [column[row] for column in columns if column is not marked and not is_missing(column[row])]
+    if are_few and not all(number(cell, "") for cell in other_cells):
+        return None
+    is_average = folded(marked[row]).rstrip(":") in _AVERAGES
     for column in columns:
         values = NumberColumn(name="", decimal="").values(column)[column.codes]
         known = values[above & np.isfinite(values)]
@@ -172,5 +189,6 @@ def _total(columns: list[Cells], row: int, above: npt.NDArray[np.bool_]) -> str 
         if lacks or (column is marked and 2 * len(known) > above.sum()):
             return marked[row]
         if len(known) and np.isfinite(values[row]):
-            agree.append(np.isclose(values[row], [known.sum(), known.mean(), np.median(known)], 0.01, 0.05).any())
-    return marked[row] if 2 * sum(agree) > len(agree) else None
+            summaries = [known.sum()] if are_few else [known.sum(), known.mean(), np.median(known)]
+            agree.append(np.isclose(values[row], summaries, 0.01, 0.05).any())
+    return marked[row] if 2 * sum(agree) > len(agree) and not (are_few and is_average) else None

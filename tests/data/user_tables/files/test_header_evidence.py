@@ -24,6 +24,7 @@ VALUES = {
     "smoker": ["smoker", "non-smoker"],
     "married": ["married", "single"],
     "tea": ["tea", ""],
+    "passed": ["passed", "failed"],
 }
 SLIPS = [  # the columns, the first row, and the value that is given as the label
     ("code,age,fever,ill", "KX-1,65,yes,yes", "yes"),
@@ -197,3 +198,43 @@ def test_a_rare_class_below_other_rows_is_no_header(write):
     columns = "weight,weight,weight,ill"
     path = write("before,during,after,ill", *rows_of(columns, 3), "70.5,61.2,88.1,perhaps", *rows_of(columns))
     assert "a value of 'ill'" in refusal(user_tables.look, path, "perhaps")
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(
+    ("header", "columns"),
+    [
+        ("code,86.3,52.1,75.9,passed", "code,weight,weight,weight,passed"),
+        ("student,1,2,passed", "person,score,score,passed"),
+        ("age,1,2,3,passed", "age,score,score,score,passed"),
+        ("age,1.8,1.9,1.10,passed", "age,score,score,score,passed"),
+        ("age,ward,86.3,52.1,75.9,passed", "age,ward,weight,weight,weight,passed"),
+        ("1.1,1.2,2.1,passed", "score,score,score,passed"),
+        ("1,2,3,passed", "weight,weight,weight,passed"),
+        ("2023,2024,passed", "weight,weight,passed"),
+    ],
+)
+def test_numbers_are_names_beside_a_label_that_is_named_like_its_class(write, header, columns):
+    names = header.split(",")
+    for titles in ([], [",".join(f"Part {letter}" for letter in "ABCDEFGH"[: len(names)])]):
+        path = write(*titles, header, *rows_of(columns))
+        rows = user_tables.look(path, label="passed").rows
+        assert (rows.names, len(rows)) == (names, 60)
+        assert read_privately(path, label="passed").protected.names == names
+
+
+@pytest.mark.parametrize(
+    "first",
+    [
+        "north,65,1,4,2,passed",
+        "east,pending,1,4,2,passed",
+        "east,pending,pending,4,2,passed",
+        "north,refused,1,4,2,passed",
+        "east,999,998,4,2,passed",
+        "east,,1,2,3,passed",
+    ],
+)
+def test_an_unusual_person_is_no_header_if_the_label_is_given_as_such_a_class(write, first):
+    path = write("ward,age,a,b,c,result", first, *rows_of("ward,age,score,score,score,passed"))
+    for read in (user_tables.look, read_privately):
+        assert "the columns are ward" in refusal(read, path, "passed")
