@@ -26,6 +26,7 @@ CATEGORIES = {
     "Do you cycle?": ["Yes", "No"],
     "religion": ["other", "Christian", "Muslim"],
     "diet": ["other", "vegan", "mixed"],
+    "login": ["yes", "no"],
     "stage": ["IIIA", "IIIB", "IV"],
     "Study year": ["Year 1", "Year 2", "Year 3"],
     "start": ["2025-04-01", "2025-10-01"],
@@ -47,7 +48,7 @@ def invented_table(seed):
     draw = random.Random(seed)
     count = draw.randint(3, 9)
     table = {}
-    for name in draw.sample(list(ANSWERS), draw.randint(2, 4)):
+    for name in draw.sample(list(ANSWERS), draw.randint(1, 4)):
         answers = list(ANSWERS[name][:count])
         repeated = answers[draw.randint(0, 1) :]
         further = [draw.choice(repeated) for _ in range(count - len(answers))]
@@ -124,6 +125,13 @@ def test_rare_categories_in_the_first_of_many_rows_stay_with_a_note(look_at_line
     look = look_at_lines("gender,faculty / diverse,law" + " / female,medicine / male,physics" * 15)
     assert len(look.rows) == 31
     assert look.findings[0].text.startswith("the first row is read as a person")
+
+
+@pytest.mark.parametrize("name", ["age", "Age group", "Age in years"])
+@pytest.mark.parametrize("bands", ["under 18 / 18 to 29 / 30 to 49 / 50 or more", "18 - 29 / 30 - 49 / 50 - 64"])
+def test_a_single_column_of_bands_is_not_divided_at_its_spaces(look_at_lines, name, bands):
+    rows = look_at_lines(f"{name} / {bands}").rows
+    assert (rows.names, list(rows.columns[0])) == ([name], bands.split(" / "))
 
 
 IMPORT_IDS = '"{""ImportId"":""QID1""}","{""ImportId"":""QID2""}"'

@@ -13,6 +13,8 @@ from itertools import compress
 from p2p_labeldp.data.user_tables.columns.category_columns import MAX_CATEGORIES
 from p2p_labeldp.data.user_tables.columns.decisions import Column
 from p2p_labeldp.data.user_tables.columns.identifier_columns import words
+from p2p_labeldp.data.user_tables.columns.spellings import ABBREVIATIONS, folded
+from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_SURVEY_RULES
 
 _LONGEST_TEXT = 300  # of a cell, only this much is searched
 _CONTACT = re.compile(
@@ -62,6 +64,8 @@ def identifies_people(column: Column, *, is_numeric: bool) -> bool:
     texts = [column.choice.texts.get(text, text) for text in compress(column.cells.texts, column.present)]
     if is_numeric:
         return names_personal_number(column.name) and all(map(_LONG_NUMBER.fullmatch, texts))
+    if all(folded(text) in ABBREVIATIONS for text in texts) and not EARLIER_SURVEY_RULES.get():  # such as yes and no
+        return False
     if _PERSONAL_NAME.fullmatch(words(column.name)):
         return True
     if names_personal_number(column.name) and _most([bool(re.search(r"\d{3}", text)) for text in texts]):

@@ -35,7 +35,7 @@ from statistics import mode
 import numpy as np
 
 from p2p_labeldp.data.user_tables.columns.number_formats import number
-from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
+from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES, EARLIER_SURVEY_RULES
 from p2p_labeldp.data.user_tables.files.encodings import encoding_of, text_of
 from p2p_labeldp.data.user_tables.files.records import Body, Part, Record, check_size
 from p2p_labeldp.data.user_tables.files.table_layout import (
@@ -56,6 +56,7 @@ SEPARATORS = {",": "comma", ";": "semicolon", "\t": "tab", "|": "bar"}
 _PART = 500  # records that are parsed at once
 _REGULAR_SHARE = 0.9  # of the lines of a table, more than this have the same number of fields
 _MAX_CELL = 1 << 20
+_JOINING_WORDS = frozenset({"to", "or", "and", "-", "–", "bis", "oder", "und"})  # as in "18 to 29" and "65 or more"
 _CONTENT = re.compile(r'[^\s,;|"]')  # spreadsheets save empty rows as separators and quotes
 
 
@@ -186,6 +187,9 @@ def _words_form_columns(records: list[Record]) -> bool:
     rows = [record for record in records[1:] if len(record) == width]
     varying_columns = sum(len(set(column)) > 1 for column in zip(*rows, strict=True))
     if width < 2 or (varying_columns < 2 and len(rows) > 1):
+        return False
+    phrases = sum(width in (3, 4) and row[1] in _JOINING_WORDS for row in rows)
+    if 2 * phrases > len(rows) and not EARLIER_SURVEY_RULES.get():
         return False
     if all(len(record) == width for record in records):
         return True

@@ -50,7 +50,9 @@ def real_rows(
     if special := {folded(name) for name in classes if is_missing(name) or folded(name) in TOTALS}:
         columns = [_as_classes(column, special, {folded(name) for name in classes}) for column in columns]
     filled = np.zeros(len(lines), dtype=np.int64)
-    repeated = np.ones(len(lines), dtype=np.bool_)
+    # In a single column 'smoker', the same word is an answer.
+    can_be_answers = len(columns) == 1 and _is_short_list_of_texts(columns[0])
+    repeated = np.full(len(lines), not can_be_answers)
     written = np.zeros(len(lines), dtype=np.bool_)
     for column, name in zip(columns, names, strict=True):
         filled += ~missing_texts(column)[column.codes]
@@ -103,6 +105,10 @@ def _as_classes(column: Cells, special: set[str], classes: set[str]) -> Cells:
     return Cells([f"class {text}" if folded(text) in special else text for text in column.texts], column.codes)
 
 
+def _is_short_list_of_texts(column: Cells) -> bool:
+    return is_short(len(column)) and not any(number(text, "") for text in column.texts)
+
+
 def _places(lines: npt.NDArray[np.int64]) -> str:
     return ", ".join(map(str, lines[:5].tolist())) + (", ..." if len(lines) > 5 else "")
 
@@ -118,7 +124,7 @@ def _remarks(columns: list[Cells], filled: npt.NDArray[np.int64]) -> list[int]:
         rows = below if place else alone
         once = rows[column.counts()[column.codes[rows]] == 1].tolist()
         texts = [row for row in once if not is_missing(column[row]) and number(column[row], "") is None]
-        can_be_category = is_short(len(column)) and not any(number(text, "") for text in column.texts)
+        can_be_category = _is_short_list_of_texts(column)
         remark_rows += [row for row in texts if not can_be_category or _REMARK.search(column[row])]
     return sorted(remark_rows)
 
