@@ -17,6 +17,7 @@ from p2p_labeldp.results.leading_score import Score
 COSTS = {"round_seconds": "duration ({clock} seconds)", "messages_per_peer": "messages for each peer"}
 _AFTER_SCORES = {
     "reported_share": "share of the peers that reported",
+    sweep_table.FLIPS: "mean flip probability",
     **COSTS,
     "epsilon": "ε against the learner\n(smaller is more private)",
     "delta": "δ (smaller is more private)",
@@ -153,7 +154,9 @@ def _would_mislead(record: Record, point: Record, name: str) -> bool:
 
 def _has_panel(record: Record, name: str) -> bool:
     values = values_of([point for point in record["means"] if not _would_mislead(record, point, name)], name)
-    must_vary = name in GUARANTEES or (name == "reported_share" and record["engine"] == "population")
+    must_vary = name in (*GUARANTEES, sweep_table.FLIPS) or (
+        name == "reported_share" and record["engine"] == "population"
+    )
     has_infinity = name == "epsilon" and math.inf in values_of(record["means"], name)
     varies = bool(values) and (max(values) > 1.01 * min(values) or has_infinity)
     return sweep_table.is_shown(record, name) and (varies or not must_vary)

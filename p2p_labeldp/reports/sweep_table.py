@@ -14,9 +14,11 @@ from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.user_io.wording import rounded_up
 
 WIDTH = 80
+FLIPS = "mean_flip_probability"
 _GAP = 2
 _FURTHER_COLUMNS: dict[str, tuple[str, Callable[[float], str]]] = {
     "reported_share": ("reported", "{:.1%}".format),
+    FLIPS: ("flips", "{:.1%}".format),
     "round_seconds": ("seconds", "{:,.0f}".format),
     "messages_per_peer": ("messages", "{:,.0f}".format),
     "epsilon": ("epsilon", rounded_up),
@@ -28,7 +30,12 @@ _Column = list[str]
 
 
 def is_shown(record: Record, name: str) -> bool:
-    """Returns whether any point has this figure. An epsilon that only repeats its varied target does not count."""
+    """Returns whether any point has this figure. An epsilon that only repeats its varied target does not count.
+
+    The flips are the price of the tolerated loss, so they are shown only where that is varied.
+    """
+    if name == FLIPS and "mechanism.tolerated_loss" not in record["varied"]:
+        return False
     points = [point for point in record["means"] if point[name] is not None]
     return any(name != "epsilon" or point[name] != point.get(EPSILON.key) for point in points)
 

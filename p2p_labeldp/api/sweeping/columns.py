@@ -1,6 +1,7 @@
 """The columns of ``runs.csv``. One table gives its header and its rows, and docs/reference/files.md explains them."""
 
 from collections.abc import Callable, Mapping
+from statistics import fmean
 from typing import Any
 
 from p2p_labeldp.experiment import Run
@@ -20,6 +21,12 @@ def _delta(run: Run) -> float | None:
 def _is_proved(run: Run) -> bool | None:
     claims = privacy_answer.decided(run.result)
     return None if claims.learner is None else not (claims.outside_proof or run.result.claim)
+
+
+def _mean_flip_probability(run: Run) -> float | None:
+    clusters = run.result.clusters
+    flips = [cluster.flip_probability for cluster in clusters if cluster.flip_probability is not None]
+    return fmean(flips, weights=[cluster.size for cluster in clusters]) if flips else None
 
 
 COLUMNS: dict[str, Callable[[Run], Any] | None] = {
@@ -44,6 +51,7 @@ COLUMNS: dict[str, Callable[[Run], Any] | None] = {
     "error": None,
     "auc_non_private": lambda run: run.result.accuracy.auc_non_private,
     "private": None,
+    "mean_flip_probability": _mean_flip_probability,
 }
 """The columns after the varied settings, each with the function that reads its cell from a finished run.
 

@@ -13,7 +13,15 @@ from p2p_labeldp.reports import sweep_answer, sweep_plot
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.user_io.remedies import for_python
 
-_AVERAGED_COLUMNS = ("accuracy", "auc", "round_seconds", "accuracy_non_private", "accuracy_majority", "auc_non_private")
+_AVERAGED_COLUMNS = (
+    "accuracy",
+    "auc",
+    "round_seconds",
+    "accuracy_non_private",
+    "accuracy_majority",
+    "auc_non_private",
+    "mean_flip_probability",
+)
 
 
 @dataclass(frozen=True, repr=False)

@@ -152,3 +152,13 @@ def test_the_points_are_named_or_counted(chosen, words):
     points = [{"a": a, "b": b} for a in varied["a"] for b in varied["b"]]
     some = [point for point in points if chosen(*point.values())]
     assert sweep_answer.where({"varied": varied, "means": points}, some) == words
+
+
+@pytest.mark.medium
+def test_a_varied_tolerated_loss_shows_its_price_in_flips():
+    done = sweep("iris", vary={"mechanism.tolerated_loss": [0.05, 0.5]}, **IN_PYTHON)
+    few, many = (point["mean_flip_probability"] for point in done.means)
+    assert few < many
+    assert re.search(rf"flips.*\n.* {few:.1%} .*\n.* {many:.1%} ", repr(done))
+    assert any("flip probability" in axes.get_ylabel() for axes in done.figure().axes)
+    assert "flips" not in repr(sweep("iris", vary={"epsilon": [1, 2]}, **IN_PYTHON))
