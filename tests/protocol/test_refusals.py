@@ -324,4 +324,7 @@ def test_every_refusal_message_is_compared():
 
     patterns = {pattern for module in REFUSING_MODULES for pattern in refusal_patterns(module)}
     assert len(patterns) > 20
-    assert {pattern for pattern in patterns if not has_a_scenario(pattern)} == UNREACHABLE_IN_A_ROUND
+    without_scenario = {pattern for pattern in patterns if not has_a_scenario(pattern)}
+    assert without_scenario == UNREACHABLE_IN_A_ROUND, (
+        "add a round that gives each new refusal to SCENARIOS in this file"
+    )
