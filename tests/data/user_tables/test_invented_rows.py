@@ -46,7 +46,7 @@ ANSWERS = {**CATEGORIES, **NUMBERS}
 def invented_table(seed):
     """Lists each answer once, in their order or not. Further rows repeat answers, often not the first one."""
     draw = random.Random(seed)
-    count = draw.randint(3, 9)
+    count = draw.randint(3, 10)
     table = {}
     for name in draw.sample(list(ANSWERS), draw.randint(1, 4)):
         answers = list(ANSWERS[name][:count])
@@ -132,6 +132,11 @@ def test_rare_categories_in_the_first_of_many_rows_stay_with_a_note(look_at_line
 def test_a_single_column_of_bands_is_not_divided_at_its_spaces(look_at_lines, name, bands):
     rows = look_at_lines(f"{name} / {bands}").rows
     assert (rows.names, list(rows.columns[0])) == ([name], bands.split(" / "))
+
+
+def test_a_gap_among_three_rows_raises_no_question(look_at_lines):
+    look = look_at_lines("gender,faculty / female,law / male,arts / ,physics")
+    assert not look.questions
 
 
 IMPORT_IDS = '"{""ImportId"":""QID1""}","{""ImportId"":""QID2""}"'

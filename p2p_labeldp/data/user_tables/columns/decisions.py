@@ -33,16 +33,27 @@ class Column:
     """One column of ``rows`` under examination, with the user's options for it and its number of missing values.
 
     ``decimal`` is its decimal sign; empty if that differs from text to text. ``choice`` has its ``--read`` options, and
-    ``keep`` says whether ``--keep`` names it.
+    ``keep`` says whether ``--keep`` names it. ``has_label`` is false for a learner's table.
     """
 
-    def __init__(self, name: str, cells: Cells, rows: Rows, *, decimal: str, choice: ColumnChoice, keep: bool) -> None:
+    def __init__(
+        self,
+        name: str,
+        cells: Cells,
+        rows: Rows,
+        *,
+        decimal: str,
+        choice: ColumnChoice,
+        keep: bool,
+        has_label: bool = True,
+    ) -> None:
         self.name = name
         self.cells = cells
         self.rows = rows
         self.decimal = decimal
         self.choice = choice
         self.keep = keep
+        self.has_label = has_label
         self.counts = cells.counts()
         self.present: Mask = ~missing_texts(cells, choice.texts)
         self.missing = len(cells) - int(self.counts[self.present].sum())

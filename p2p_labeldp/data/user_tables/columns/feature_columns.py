@@ -28,6 +28,7 @@ from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.columns.number_columns import number_column
 from p2p_labeldp.data.user_tables.disclosure.personal_columns import identifies_people
 from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES, EARLIER_SURVEY_RULES
+from p2p_labeldp.data.user_tables.files.header_evidence import is_short
 from p2p_labeldp.data.user_tables.files.records import check_features
 from p2p_labeldp.data.user_tables.files.table_layout import ROW_NAMES
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable, quoted, table_error
@@ -100,7 +101,8 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
     result = Features(findings=findings)
     for name, cells in candidates.items():
         choice = _with_signs(cells, choice_of_column.get(name, ColumnChoice()))
-        column = Column(name, cells, rows, decimal=decimals.get(name, "."), choice=choice, keep=name in kept)
+        decimal = decimals.get(name, ".")
+        column = Column(name, cells, rows, decimal=decimal, choice=choice, keep=name in kept, has_label=bool(label))
         if name in left_out:
             result.summaries.append(column.summary("left out", why="as asked"))
             continue
@@ -181,7 +183,8 @@ def _decide_by_content(column: Column, *, has_lists: bool) -> Decision:
         return column.left_out("it is empty", hint=hint)
     if column.present.sum() == 1 and not column.missing:
         return column.left_out("it never changes")
-    if column.missing > MAX_MISSING * len(column.cells) and not column.keep:
+    is_list_of_answers = not column.has_label and is_short(len(column.cells))  # a question can have fewer than another
+    if column.missing > MAX_MISSING * len(column.cells) and not (column.keep or is_list_of_answers):
         why = f"empty in {column.missing / len(column.cells):.0%} of the rows"
         question = column.note(why, "--leave-out", column.name, open=True, kind="mostly empty")
         return Decision(summary=column.summary("left out", why=why), findings=[question])

@@ -79,7 +79,7 @@ def _numbers(column: Column, reading: NumberColumn, values: Floats, unusual: _Fo
         return column.left_out("it is empty")
     unit = min((form.unit for form in unusual.values() if form and form.unit), default="")
     if not column.keep and not unit:
-        if is_identifier(name, distinct, rows=rows):
+        if is_identifier(name, distinct, rows=rows, has_label=column.has_label):
             keep = Wording(quoted(["--keep", name]), python="an array as X keeps it,")
             return column.left_out("an identifier", hint=remedy(" (" + keep + " if it is not one)"))
         if len(distinct) == rows - column.missing and may_be_identifier(distinct):
