@@ -24,9 +24,9 @@ def _is_proved(run: Run) -> bool | None:
 
 
 def _mean_flip_probability(run: Run) -> float | None:
-    clusters = run.result.clusters
-    flips = [cluster.flip_probability for cluster in clusters if cluster.flip_probability is not None]
-    return fmean(flips, weights=[cluster.size for cluster in clusters]) if flips else None
+    flipping = [cluster for cluster in run.result.clusters if cluster.flip_probability is not None]
+    flips = [cluster.flip_probability or 0.0 for cluster in flipping]
+    return fmean(flips, weights=[cluster.size for cluster in flipping]) if flipping else None
 
 
 COLUMNS: dict[str, Callable[[Run], Any] | None] = {
