@@ -174,9 +174,18 @@ def verdict_of(
         commonest=names[commonest],
         interval=interval,
         advice=[],
-        plain_advice=plain_words(other_mechanisms()),
+        plain_advice=_plain_advice_on_mechanisms(),
         risk=risk,
     ).advising([] if usefulness is Usefulness.USEFUL else _advice(rows, flip, len(names), alternatives))
+
+
+def _plain_advice_on_mechanisms() -> dict[str, str]:
+    plain = plain_words(other_mechanisms())
+    # legacy: the advice is a key that programs may look up, and was released without its last clause
+    released = "--mechanism uniform_rr --engine population fits if epsilon must hold whatever all others do"
+    if words := plain.get(f"{released}; it is for simulations only"):
+        plain[released] = words
+    return plain
 
 
 def with_given_groups(verdict: Verdict) -> Verdict:

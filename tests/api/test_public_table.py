@@ -74,7 +74,7 @@ def test_a_wide_table_whose_names_alone_fit_a_message_is_still_described():
         ([[np.inf]], "infinite"),
         ([[np.nan, 1]], "'x0' has no value"),
         ([1, 2], r"\(n, d\) is needed"),
-        (WORDS.assign(age=[1, None, None, None, 2, 3]), "'age' is empty in 50%"),
+        (pd.concat([WORDS.assign(age=[1, None, None, None, 2, 3])] * 4, ignore_index=True), "'age' is empty in 50%"),
     ],
 )
 async def test_a_table_that_cannot_be_used_is_refused_with_a_remedy(features, words):

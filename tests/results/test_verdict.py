@@ -216,3 +216,9 @@ def test_a_model_whose_interval_is_above_the_constant_is_not_called_no_better():
     verdict = of_counts([40, 40, 3, 3], [27, 27, 0, 0])
     assert verdict.interval[0] > verdict.constant_accuracy
     assert verdict.usefulness is Usefulness.HARDLY
+
+
+def test_the_released_key_of_the_advice_on_flipping_alone_stays():
+    verdict = judged(0.5, 0.0, rows=600)
+    released = "--mechanism uniform_rr --engine population fits if epsilon must hold whatever all others do"
+    assert "for simulations only" in verdict.plain_advice[released]
