@@ -181,11 +181,9 @@ def verdict_of(
 
 def _plain_advice_on_mechanisms() -> dict[str, str]:
     plain = plain_words(other_mechanisms())
-    # legacy: the advice is a key that programs may look up, and was released without its last clause
-    released = "--mechanism uniform_rr --engine population fits if epsilon must hold whatever all others do"
-    if words := plain.get(f"{released}; it is for simulations only"):
-        plain[released] = words
-    return plain
+    # legacy: each advice is a key that programs may look up, and this one was released without its last clause
+    released = {text.partition("; ")[0]: words for text, words in plain.items() if "uniform_rr" in text}
+    return plain | released
 
 
 def with_given_groups(verdict: Verdict) -> Verdict:
