@@ -104,6 +104,7 @@ OTHER_MECHANISMS = st.sampled_from(
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(3600)  # 300 examples can exceed the usual limit for a test that hangs, on a busy computer
 @settings(max_examples=depth.choose(usual=8, full=300))
 @given(
     data=st.sampled_from(DATA),
