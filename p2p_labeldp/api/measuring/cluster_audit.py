@@ -297,7 +297,7 @@ class ClusterAudit:
             nonlocal done
             done += rounds
             self.on_rounds(rounds)
-            self.progress(f"{done:,} of {total:,} rounds done")
+            self.progress(f"{done:,} of {total:,} rounds")
 
         return drawn
 

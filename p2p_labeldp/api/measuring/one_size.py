@@ -187,7 +187,7 @@ def _accuracy(settings: MeasureSettings, size: int, flip: float | None, show: Ca
 
     def prepare(seed: int) -> experiment.PreparedRun:
         nonlocal image_clusters
-        show(f"training the models, run {next(run_numbers)} of {model_quality.ACCURACY_ROUNDS}")
+        show(f"training, run {next(run_numbers)} of {model_quality.ACCURACY_ROUNDS}")
         known = None if image_clusters is None else _reordered(image_clusters, image_order(peers, seed))
         prepared = experiment.prepare(
             sized, engine=suggested_run.ENGINE, seed=seed, table=table, kind=kind, clustered=known

@@ -53,7 +53,7 @@ def test_the_runs_of_an_image_set_share_their_clusters_and_are_counted(tiny, mon
     shown = []
     row = one_size.measure(settings("mnist", trials=20), 8, progress=shown.append)
     assert fit.call_count == 1
-    assert shown[-2:] == [f"size 8: training the models, run {number} of 2" for number in (1, 2)]
+    assert shown[-2:] == [f"size 8: training, run {number} of 2" for number in (1, 2)]
 
     monkeypatch.setattr(one_size, "IMAGE_SETS", ())
     assert one_size.measure(settings("mnist", trials=20), 8) == row
