@@ -4,6 +4,8 @@ import dataclasses
 from collections.abc import Collection
 from typing import Any
 
+import msgspec
+
 _MOST_ITEMS = 12
 _MOST_CHARACTERS = 160
 
@@ -17,7 +19,9 @@ def brief_repr(record: Any) -> str:
 
 
 def _is_unset(value: object) -> bool:
-    return value is None or (isinstance(value, str | list | tuple | dict) and not value)
+    if isinstance(value, str | list | tuple | dict):
+        return not value
+    return value is None or value is msgspec.UNSET
 
 
 def _in_brief(value: Any) -> str:

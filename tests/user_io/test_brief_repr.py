@@ -6,6 +6,8 @@ import numpy as np
 import pytest
 
 from p2p_labeldp import load, run
+from p2p_labeldp.data.user_tables import TableReading
+from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.user_io.brief_repr import brief_repr
 
 
@@ -25,6 +27,18 @@ def test_small_values_are_printed_large_ones_described_and_unset_ones_left_out()
         "    names=('a', 'b'),",
         "    peers=<list of length 1,000>,",
         "    labels=<array of shape (3, 2)>,",
+        ")",
+    ]
+
+
+def test_the_reading_of_a_wide_table_only_counts_its_columns():
+    columns = tuple(NumberColumn(name=f"gene {number}", decimal=".") for number in range(100))
+    assert repr(TableReading(label="ill", classes=("no", "yes"), columns=columns)).splitlines() == [
+        "TableReading(",
+        "    label='ill',",
+        "    classes=('no', 'yes'),",
+        "    columns=<tuple of length 100>,",
+        "    version=1,",
         ")",
     ]
 

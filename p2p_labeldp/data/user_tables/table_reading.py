@@ -34,6 +34,7 @@ from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.files.records import check_features
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, table_error
 from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.user_io.brief_repr import brief_repr
 from p2p_labeldp.user_io.remedies import plainly
 
 _AMBIGUOUS = (
@@ -72,6 +73,9 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
     columns: tuple[ColumnReading, ...]
     version: int = 1
     header: dict[str, str] | msgspec.UnsetType = msgspec.UNSET
+
+    def __repr__(self) -> str:
+        return brief_repr(self)
 
     @classmethod
     def of(cls, rows: Rows, *, label: str, classes: tuple[str, ...], columns: Sequence[ColumnReading]) -> TableReading:
