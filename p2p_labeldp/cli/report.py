@@ -12,7 +12,8 @@ import typer
 from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.reports.terminal import layout
-from p2p_labeldp.user_io.wording import shortened
+from p2p_labeldp.user_io.long_names import told_apart
+from p2p_labeldp.user_io.wording import printable, shortened
 
 if TYPE_CHECKING:
     from p2p_labeldp.reports.result_warnings import Caution
@@ -95,9 +96,14 @@ def _of_labels(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution
         for directory, run in zip(directories, runs, strict=True)
     ]
     warnings = [(run.name, one) for run in runs for one in result_warnings.due(run.result)]
-    rows = [[shortened(cell, _WIDEST_CELL) for cell in row] for row in run_differences.rows(runs)]
+    rows = [_shortened_row(*row) for row in run_differences.rows(runs)]
     table = layout.TextTable(rows, ("", *(run.name for run in runs)))
     return page.render(runs, measured), warnings, [table] if len(runs) > 1 else []
+
+
+def _shortened_row(name: str, *cells: str) -> list[str]:
+    """Shortens long values so that they still show how the runs differ."""
+    return [shortened(name, _WIDEST_CELL), *told_apart(list(map(printable, cells)), _WIDEST_CELL)]
 
 
 def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution]], list[layout.Part]]:

@@ -74,7 +74,7 @@ def _in_short(some: Sequence[Any], values: Sequence[Any]) -> str:
         low, high = min(some), max(some)
         if sum(low <= value <= high for value in values) == len(some):
             return f"{text_of(low)} to {text_of(high)}"
-    return " or ".join(map(text_of, some)) if len(some) <= _MOST_LISTED else ""
+    return " or ".join(text_of(value, values) for value in some) if len(some) <= _MOST_LISTED else ""
 
 
 def _advice(record: Record, entries: Sequence[Record], *, verbose: bool) -> Iterator[str]:
@@ -82,8 +82,13 @@ def _advice(record: Record, entries: Sequence[Record], *, verbose: bool) -> Iter
         remedy = f"; {entry['remedy']}" if entry["remedy"] else ""
         yield f"{where(record, entry['points'])}, {entry['problem']}{remedy}."
         if verbose and 1 < len(entry["points"]) < len(record["means"]) and len(record["varied"]) > 1:
-            listed = ("(" + ", ".join(map(text_of, point.values())) + ")" for point in entry["points"])
+            listed = (_values_at(record, point) for point in entry["points"])
             yield f"These points are {', '.join(listed)}."
+
+
+def _values_at(record: Record, point: Record) -> str:
+    texts = (text_of(value, record["varied"][key]) for key, value in point.items())
+    return f"({', '.join(texts)})"
 
 
 def _span(values: Sequence[Any]) -> str:

@@ -1,9 +1,11 @@
 """What the table and the figure of a sweep call a setting and its values. The names are those of docs/glossary.md."""
 
 import re
+from collections.abc import Sequence
 from typing import Any
 
-from p2p_labeldp.user_io.wording import shortened
+from p2p_labeldp.user_io.long_names import told_apart
+from p2p_labeldp.user_io.wording import printable, shortened
 
 _LONGEST_VALUE = 28
 _NAMES = {
@@ -61,9 +63,28 @@ def figure_name_of(key: str) -> str:
     return _IN_FIGURES.get(key) or name_of(key) + unit
 
 
-def text_of(value: Any) -> str:
-    """Returns a setting's value as one short line. Of a long path, the end is kept."""
+def text_of(value: Any, among: Sequence[Any] = ()) -> str:
+    """Returns a setting's value as one short line.
+
+    Of a long path, the end is kept. If that does not tell apart the values ``among`` which it is varied, the line shows
+    where it differs from them instead.
+    """
+    text = _in_full(value)
+    if len(text) <= _LONGEST_VALUE:
+        return text
+    texts = list(dict.fromkeys(map(_in_full, [*among, value])))
+    if len(set(map(_end_of, texts))) == len(texts):
+        return _end_of(text)
+    return told_apart(texts, _LONGEST_VALUE)[texts.index(text)]
+
+
+def _in_full(value: Any) -> str:
     if value is None:  # the word "none", which gives it, is also the name of the mechanism without privacy
         return "default"
-    text = f"{value:.10g}" if isinstance(value, float) else value if isinstance(value, str) else str(value).lower()
+    if isinstance(value, str):
+        return printable(value)
+    return f"{value:.10g}" if isinstance(value, float) else printable(str(value).lower())
+
+
+def _end_of(text: str) -> str:
     return shortened(text[::-1], _LONGEST_VALUE)[::-1]

@@ -76,14 +76,15 @@ def _count_of_lines(record: Record) -> int:
 
 
 def _lines(record: Record) -> list[Line]:
-    _, *others = record["varied"]
+    varied = record["varied"]
+    _, *others = varied
     is_private = math.inf not in values_of(record["means"], "local_epsilon")
     only_label = "with privacy" if is_private else "simulated rounds"
     count = _count_of_lines(record)
     lines = []
     for index in range(min(count, _MOST_LINES)):
         points = record["means"][index::count]
-        settings = (f"{_name_and_meaning(key)[0]} = {text_of(points[0][key])}" for key in others)
+        settings = (f"{_name_and_meaning(key)[0]} = {text_of(points[0][key], varied[key])}" for key in others)
         lines.append(Line(points, ", ".join(settings) or only_label, _style(record, index)))
     return lines
 
@@ -179,7 +180,7 @@ def _set_horizontal_axis(axes: Any, key: str, values: Sequence[Any]) -> Any:
     """Names the axis and its values, and returns the place of each. Values such as 10, 20, 40, 80 get a log scale."""
     name = figure_name_of(key)
     axes.set_xlabel(name if len(name) <= _LONGEST_AXIS_NAME else name.replace(" (", "\n("))
-    texts = list(map(text_of, values))
+    texts = [text_of(value, values) for value in values]
     if not _are_numbers(values):
         slant = {"rotation": 25, "ha": "right"} if len(texts) * max(map(len, texts)) > 28 else {}
         axes.set_xticks(range(len(texts)), texts, **slant)

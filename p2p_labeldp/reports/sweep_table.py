@@ -42,7 +42,8 @@ def is_shown(record: Record, name: str) -> bool:
 
 def table(record: Record, points: Sequence[Record], *, verbose: bool) -> tuple[layout.TextTable, bool]:
     """Returns the table of some points, and whether it has all columns. Only with ``verbose`` can it be too wide."""
-    settings = [[name_of(key), *(text_of(point[key]) for point in points)] for key in record["varied"]]
+    varied = record["varied"]
+    settings = [[name_of(key), *(text_of(point[key], varied[key]) for point in points)] for key in varied]
     if any(point["epsilon_proved"] is False for point in points):
         settings.append(["", *("*" * (point["epsilon_proved"] is False) for point in points)])
     scores = [_score_column(record, points, score) for score in sweep_scores.shown(record)]

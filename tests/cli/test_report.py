@@ -71,6 +71,16 @@ def test_several_runs_are_compared(kept, tmp_path, capsys):
 
 
 @pytest.mark.slow
+def test_long_values_that_differ_only_at_their_end_are_told_apart(one, capsys, monkeypatch):
+    question = "Which of these have you used in the last year? "
+    row = "data.label", question + "[Bicycle]", question + "[Tram]"
+    monkeypatch.setattr("p2p_labeldp.reports.run_differences.rows", lambda _runs: [row])
+    _, out, _ = asked(capsys, one, shutil.copytree(one, one.with_name("other")), "--out", one / "both.html")
+    assert "[Bicycle]" in out
+    assert "[Tram]" in out
+
+
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
 def test_bounds_measured_for_the_same_configuration_are_shown(one, capsys):
     measure = ["measure", "breast-cancer", *FEW, "--sizes", "8", "--trials", "2000", "--steps", "0", "--out", str(one)]

@@ -125,3 +125,16 @@ def test_every_setting_has_a_name_of_its_own_in_words():
     for names in ([name_of(key) for key in keys], [figure_name_of(key) for key in keys]):
         assert len(set(names)) == len(keys)
         assert [name for name in names if re.search("[._]", name)] == []
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("varied_first", [True, False])
+def test_long_paths_with_the_same_end_are_told_apart(varied_first):
+    paths = {"topology.path": [f"{city}/contacts-of-the-second-survey/graph.txt" for city in ("graz", "linz")]}
+    varied = paths | {LEAVING: [0.1]} if varied_first else {LEAVING: [0.1]} | paths
+    done = sweep_of(varied, [GOOD], [LUCKY])
+    figure = done.figure()
+    in_figure = [text.get_text() for text in figure.findobj(lambda part: hasattr(part, "get_text"))]
+    for city in ("graz", "linz"):
+        assert f"{city}/contacts" in repr(done)
+        assert any(f"{city}/contacts" in text for text in in_figure)
