@@ -97,7 +97,7 @@ def _has_other_clusters(saved: SavedResult, sizes: list[int]) -> bool:
 def _warn(resolved: Resolved, saved: SavedResult, difference: str, *, depends_on_timing: bool = False) -> None:
     version = saved.versions.get("p2p_labeldp", __version__)
     causes = [] if resolved.config.data.csv is None else ["the table has changed"]
-    if version not in ("0.10.0", "0.11.0", "0.12.0", __version__):  # these compute the same
+    if version not in ("0.10.0", "0.11.0", "0.12.0", "0.13.0", __version__):  # these compute the same
         causes.append(f"version {version[:20]!r} computed it differently")
     if depends_on_timing:
         causes.append("other messages were lost")

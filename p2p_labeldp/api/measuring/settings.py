@@ -220,7 +220,9 @@ class MeasureSettings:
     def accepts_audit_of(self, row: Row) -> bool:
         """Returns whether the version and the trials of a saved row are good enough for these settings."""
         # Version 0.10.0 computed the same from arrays, by default with ``TRIALS``. It checked less of real peers.
-        if row.version not in ("0.11.0", "0.12.0", __version__) and (row.version != "0.10.0" or self.has_peers):
+        if row.version not in ("0.11.0", "0.12.0", "0.13.0", __version__) and (
+            row.version != "0.10.0" or self.has_peers
+        ):
             return False
         has_full_trials = self.trials is None and row.trials == TRIALS
         return has_full_trials or row.trials == self.trials_at(row.cluster_size)
