@@ -242,6 +242,8 @@ async def open_round(
                 if envelope is None:  # the settings of a round that has begun can no longer change
                     due = await asyncio.to_thread(release_check.check, prepared)
                     array_warnings.warn(map(for_python, due))
+                    if prepared.division_note:
+                        mixed_columns.log(for_python(prepared.division_note))
                     assert isinstance(public, PublicRound)
                     if mixing := await asyncio.to_thread(public_round.about_mixing, public, table.rows):
                         mixed_columns.log(mixing)

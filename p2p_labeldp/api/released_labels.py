@@ -36,6 +36,7 @@ from p2p_labeldp.config.conflicts import flip_with_epsilon
 from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
 from p2p_labeldp.data import kmeans_clusters, sized_clusters
+from p2p_labeldp.data.copies import Division
 from p2p_labeldp.data.labels import MAX_CLASSES
 from p2p_labeldp.data.user_tables import vector_advice
 from p2p_labeldp.engines import population
@@ -43,8 +44,8 @@ from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import PUBLIC_SEED, central_release, early_warnings, mixed_columns
 from p2p_labeldp.experiment.suggested_clusters import count_for
-from p2p_labeldp.mechanisms import kinds, no_privacy
-from p2p_labeldp.mechanisms.kinds import RESAMPLING
+from p2p_labeldp.mechanisms import kinds, masked_counts, no_privacy
+from p2p_labeldp.mechanisms.kinds import RESAMPLING, Kind
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
 from p2p_labeldp.results import central_mechanisms, epsilon_scale
 from p2p_labeldp.user_io.remedies import for_python
@@ -246,7 +247,7 @@ def release_labels(
     if groups is None and cluster_size is not None:
         check_one_of(cluster_size, clusters, count_name="clusters")
         check_minimum(cluster_size, minimum_size if is_given(minimum_size) else 0)
-        cluster = _clusters_of_size(_features(X, labels.size), cluster_size)
+        cluster = _clusters_of_size(_features(X, labels.size), cluster_size, kind, seed)
     elif groups is None:
         size_floor = min(check_count(minimum_size, "minimum_size"), labels.size)
         if minimum_size > max(labels.size, MINIMUM_SIZE):  # below the default, the warning about delta says it
@@ -430,11 +431,13 @@ def _assign_clusters(features: Floats, count: int, minimum_size: int, seed: int 
     return fitted.assign(features)
 
 
-def _clusters_of_size(features: Floats, size: int) -> Ids:
-    """Returns each row's cluster, among clusters of ``size`` rows or a few more."""
+def _clusters_of_size(features: Floats, size: int, kind: Kind, seed: int | None) -> Ids:
+    """Returns each row's cluster, among clusters of ``size`` rows or a few more. They are those of ``simulate``."""
     check_count(size, "cluster_size", least=2)
+    is_one_sum = kind.key == masked_counts.KIND.key and masked_counts.is_one_group(None, len(features))
+    division = None if is_one_sum else Division(size=size, peers=len(features), seed=seed)
     with renaming_field({"features": "X"}):
-        return sized_clusters.clustered(features, size=size).clusters
+        return sized_clusters.clustered(features, size=size, division=division).clusters
 
 
 def _one_each(name: str, given: Any, rows: int) -> Any:

@@ -20,7 +20,7 @@ from p2p_labeldp.cli.usage.compare import CompareOptions
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.epsilon_list import with_epsilon
 from p2p_labeldp.config.origins import with_value
-from p2p_labeldp.experiment import cluster_remarks, default_count, fitted_clusters
+from p2p_labeldp.experiment import cluster_remarks, default_count, division, fitted_clusters
 from p2p_labeldp.mechanisms import no_privacy
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.reports import plots
@@ -106,7 +106,10 @@ def _say_if_clusters_are_larger(source: data_source.Subject, data_dir: str | Non
         split = experiment.split_of(config, seed=source.seed, data_directory=data_dir)
         features = split.train_features
         seed = experiment.PUBLIC_SEED if source.seed is None else source.seed
-        clustered = fitted_clusters.fit(features, config.clusters, split.label_space.classes, seed=seed)
+        of_size = division.of_given_size(config, rows=len(features), peers=division.Peers.SIMULATED, seed=source.seed)
+        clustered = fitted_clusters.fit(
+            features, config.clusters, split.label_space.classes, seed=seed, division=of_size
+        )
     sizes = np.bincount(clustered.clusters).tolist()
     if remark := cluster_remarks.remark(config, sizes, features, count_is_given=count_is_given):
         layout.say(f"note: {remark}")

@@ -118,11 +118,16 @@ class _Division:
         return self.missing, float(self.sizes @ self.sizes)
 
 
-def search(table: Table, most_centres: int) -> Centres:
-    """Returns centres whose clusters have the size, apart from rounding errors and some that were given up."""
+def search(table: Table, most_centres: int, *, separates_full_points: bool = False) -> Centres:
+    """Returns centres whose clusters have the size, apart from rounding errors and some that were given up.
+
+    A *full* point has enough equal rows for a cluster. With ``separates_full_points``, their clusters are not among
+    those that are left out. Each would mix two answers to a survey, and give no other cluster a member to spare.
+    """
     effort = _QUICK if len(table.points) > _MANY_POINTS else _THOROUGH
     possible = int(table.weights.sum()) // table.size
-    count = min(possible - int(effort.left_out * possible), count_without_dividing(table))
+    certain = int((table.weights >= table.size).sum()) if separates_full_points else 0
+    count = min(possible - int(effort.left_out * (possible - certain)), count_without_dividing(table))
     parts = equal_parts(table.points, table.weights, count)
     table = table.select(np.concatenate(parts))  # neighbours now follow each other
     lengths = np.array([len(part) for part in parts])

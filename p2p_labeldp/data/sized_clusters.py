@@ -5,11 +5,12 @@ delta, while the large ones cost accuracy and calls. It would be easy to deal th
 tells a peer its cluster: it takes that of the nearest centre in the manifest. So we need centres whose *cells*, the
 rows that are nearest to them, have the right sizes. ``centre_search`` finds them from the public features alone.
 
-No cluster ends below the size. But equal rows always share a cluster, so many of them can force a larger one. Every
-centre begins as the mean of several rows, so the manifest lists no single row.
+No cluster ends below the size. Equal rows always lie in the same cell, so many of them force a larger one. If they fill
+two clusters or more, the large cells are divided into ``copies``. Every centre begins as the mean of several rows, so
+the manifest lists no single row.
 
-Nothing here is random, or depends on the order of the rows beyond rounding. But another processor can round differently
-and then end with other centres, so whoever needs the same clusters must be given the centres.
+The centres are not random, and depend on the order of the rows only by rounding. But another processor can round
+differently and then end with other centres, so whoever needs the same clusters must be given the centres.
 """
 
 from __future__ import annotations
@@ -17,9 +18,10 @@ from __future__ import annotations
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data import centre_search, clustering, feature_scaling, kmeans_clusters
+from p2p_labeldp.data import centre_search, clustering, copies, feature_scaling, kmeans_clusters
 from p2p_labeldp.data.centre_search import Table
-from p2p_labeldp.data.clustering import Clustered, Clustering, Floats, Ids
+from p2p_labeldp.data.clustering import Clustered, Clustering, Floats
+from p2p_labeldp.data.copies import Division
 from p2p_labeldp.errors import ConfigurationError
 
 _TYPICAL_ROWS = 500  # that give the origin and the unit of the search
@@ -29,12 +31,17 @@ _KEPT_CLUSTERS = 0.75
 
 
 def clustered(
-    features: npt.ArrayLike, *, size: int, most_centres: int | None = None, rescale: bool = True
+    features: npt.ArrayLike,
+    *,
+    size: int,
+    most_centres: int | None = None,
+    rescale: bool = True,
+    division: Division | None = None,
 ) -> Clustered:
     """Returns clusters of ``size`` rows or a few more, for public features of shape (n, d).
 
     Further centres are added only as long as there are at most ``most_centres`` in all. ``rescale`` is as for
-    ``kmeans_clusters.clustered``.
+    ``kmeans_clusters.clustered``. Without a ``division``, equal rows always share a cluster.
 
     Raises:
         ConfigurationError: There are fewer rows than one cluster needs, or features that are not finite numbers.
@@ -44,10 +51,19 @@ def clustered(
         raise ConfigurationError(
             f"{size} given; it must be from 1 to {len(rows)}, the number of rows", field="clusters.size"
         )
+    if division is None or not division.is_needed_for(rows):
+        return _cells(rows, size=size, most_centres=most_centres, rescale=rescale, separates_full_points=False)
+    cells = _cells(rows, size=size, most_centres=most_centres, rescale=rescale, separates_full_points=True)
+    return division.applied(cells, most_centres=most_centres)
+
+
+def _cells(
+    rows: Floats, *, size: int, most_centres: int | None, rescale: bool, separates_full_points: bool
+) -> Clustered:
     mean, scale = feature_scaling.mean_and_scale(rows, rescale=rescale)
     table, origin, unit = _joined_rows(clustering.standardise(rows, mean, scale), size)
     with kmeans_clusters.thread_pools().limit(limits=1):  # the number of threads could change the rounding
-        centres = centre_search.search(table, most_centres or len(rows))
+        centres = centre_search.search(table, most_centres or len(rows), separates_full_points=separates_full_points)
 
     # The search has only estimated the distances. A peer computes them exactly, and that decides.
     while True:
@@ -72,12 +88,12 @@ def kept(earlier: Clustering, features: Floats, *, size: int, rescale: bool = Tr
 
 
 def _joined_rows(rows: Floats, size: int) -> tuple[Table, Floats, float]:
-    """Joins equal rows. They count for at most one cluster, because they cannot be divided among several.
+    """Joins equal rows. They count for at most one cluster, because no centres can divide them among several.
 
     Also returns the origin and the unit of the points, which follow the typical rows. One extreme value squeezes all
     other standardised values together, and single precision could otherwise not tell them apart.
     """
-    first, repeats = distinct_rows(rows)
+    first, repeats = copies.distinct_rows(rows)
     sample = rows[first[:: 1 + len(first) // _TYPICAL_ROWS]]
     origin = np.median(sample, axis=0)
     unit = max(float(np.median(np.linalg.norm(sample - origin, axis=1))), 1e-30)
@@ -87,13 +103,3 @@ def _joined_rows(rows: Floats, size: int) -> tuple[Table, Floats, float]:
     points /= unit
     points.clip(-_FARTHEST, _FARTHEST, out=points)
     return Table(points, np.minimum(repeats, size).astype(np.float64), size), origin, unit
-
-
-def distinct_rows(rows: Floats) -> tuple[Ids, Ids]:
-    """Returns the index of one of each set of equal standardised rows, and how many rows each set has.
-
-    Sorting whole rows is slow, so each gets one number as a key. The order of the result is that of these keys.
-    """
-    keys = np.einsum("ij,j->i", rows, np.cos(np.arange(1, rows.shape[1] + 1)))
-    _, first, repeats = np.unique(keys, return_index=True, return_counts=True)
-    return first, repeats

@@ -46,7 +46,7 @@ class Plan:
         minimum_size: Size below which clusters are merged; None unless delta depends on it.
         guarantee: What the limits of the peers guarantee in a round of labels, whichever rosters the learner signs.
         remark: Why the clusters are much larger than the user asked for, if they are.
-        equal_size: A ``clusters.size`` that would save calls without a larger delta; None if there is none.
+        equal_size: A ``clusters.size`` that would save calls; None if there is none.
         mixing: The note on the columns that the clusters mix, if there are any.
         about_margin: How closely the round will show the share of each class, unless a warning says so.
     """

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 import random
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 
 import numpy as np
@@ -20,6 +20,7 @@ from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data import copies
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.data.topology import through_seeds
@@ -38,14 +39,16 @@ from p2p_labeldp.experiment import (
     PreparedRun,
     cluster_remarks,
     config_checks,
+    division,
     fitted_clusters,
     mixed_columns,
     planned_margin,
-    prepare,
+    preparation,
     release_check,
     stronger_noise,
     suggested_clusters,
 )
+from p2p_labeldp.experiment.division import Peers
 from p2p_labeldp.experiment.real_round import public_round, tolerated_colluders
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.randomness import Secret, secure
@@ -107,7 +110,8 @@ def make(
     times, longest = timing.choose(prepared, effort.calls, shards=len(hosts), cores=cores, shards_return=shards_return)
     fixed_settings = (*times, *_trust_settings(colluders, enrolled_by))
     # Another processor could find other clusters of a given size, so the learner gets these ones.
-    in_image = chosen.data.name in SOURCES and chosen.topology.path is None and chosen.clusters.size is None
+    has_size = chosen.clusters.size is not None or bool(prepared.division_note)
+    in_image = chosen.data.name in SOURCES and chosen.topology.path is None and not has_size
     warnings = _warnings(prepared, resolved, sizes, colluders)
     margin = planned_margin.announcement(prepared)
     smallest = int(prepared.sizes.min())
@@ -128,7 +132,7 @@ def make(
         fixed_count=chosen.clusters.count if has_fixed_count and chosen.clusters.size is None else None,
         minimum_size=chosen.clusters.minimum_size if chosen.resamples else None,
         guarantee=peer_limits.guarantee_of(limits),
-        remark=str(cluster_remarks.of_round(prepared, count_is_given=count_is_given)),
+        remark=str(prepared.division_note or cluster_remarks.of_round(prepared, count_is_given=count_is_given)),
         equal_size=suggested_clusters.size_to_save_calls(prepared.config, prepared.split, smallest),
         mixing=mixed_columns.of_round(prepared),
     )
@@ -140,7 +144,7 @@ def _prepare_round(chosen: Config, peers: int, examples: Sequence[ShardContent] 
     config_checks.check_deployable(chosen)
     if peers > config_checks.MAX_PROCESSES:  # that limit is for local runs; here a container is one process
         chosen = with_value(chosen, "network.peers_per_process", peers)
-    prepared = public_round.prepare_deployed(chosen)
+    prepared = public_round.prepare_deployed(chosen, origin=Peers.DEPLOYED)
     if examples is not None and chosen.clusters.size is not None:
         prepared = _with_clusters_of(examples, prepared, chosen.clusters.size)
     smallest = int(prepared.sizes.min())
@@ -157,9 +161,11 @@ def _with_clusters_of(examples: Sequence[ShardContent], prepared: PreparedRun, s
     classes = split.label_space.classes
     check_examples(examples, classes=classes, dimension=split.train_features.shape[1])
     rows = np.array(sorted(example.features for example in examples))  # the order of the files could follow the labels
+    config = prepared.config
+    of_size = division.of_given_size(config, rows=len(rows), peers=Peers.DEPLOYED, seed=None)
     with renaming_field({"features": "--examples"}):
-        clustered = fitted_clusters.of_size(rows, size, classes, rescale=not prepared.config.clusters.pixels)
-    return prepare(prepared.config, engine="processes", seed=None, clustered=clustered)
+        clustered = fitted_clusters.of_size(rows, size, classes, rescale=not config.clusters.pixels, division=of_size)
+    return preparation.prepare_for(Peers.DEPLOYED, config, engine="processes", seed=None, clustered=clustered)
 
 
 def _shuffle_examples(prepared: PreparedRun, examples: Sequence[ShardContent] | None) -> list[ShardContent]:
@@ -179,7 +185,25 @@ def _shuffle_examples(prepared: PreparedRun, examples: Sequence[ShardContent] | 
 def _assign_clusters(prepared: PreparedRun, examples: Sequence[ShardContent]) -> list[int]:
     with renaming_field({"features": "--examples"}):
         clustering = Clustering.from_payload(prepared.parameters.clustering)
-        return list(map(int, clustering.assign([example.features for example in examples])))
+        originals = clustering.assign([example.features for example in examples])
+    return list(map(int, copies.dealt(clustering, originals, seed=None)))
+
+
+def _keys_for(prepared: PreparedRun, clusters: Sequence[int]) -> list[str]:
+    """Draws a key for each peer, whose id names the copy that the peer has been dealt. So the copies are even."""
+    original_of = copies.originals(Clustering.from_payload(prepared.parameters.clustering)).tolist()
+    copies_of: defaultdict[int, list[int]] = defaultdict(list)
+    for cluster, original in enumerate(original_of):
+        copies_of[original].append(cluster)
+
+    spare_keys: defaultdict[int, list[str]] = defaultdict(list)  # by the copy that they name
+    keys = []
+    for cluster in clusters:
+        while not spare_keys[cluster]:
+            key = secure().to_hex()
+            spare_keys[copies.for_peer(copies_of[original_of[cluster]], id_of(key))].append(key)
+        keys.append(spare_keys[cluster].pop())
+    return keys
 
 
 def _tolerated_losses(prepared: PreparedRun, sizes: tuple[int, ...], colluders: int) -> ShardLosses:
@@ -211,9 +235,9 @@ def _deal_to_shards(
     limits: ShardLimits,
 ) -> tuple[tuple[Shard, ...], bytes]:
     """Returns the shards with each peer's key, address and first contacts, and the id of the key that enrolled them."""
-    keys = [secure().to_hex() for _ in clusters]
+    keys = _keys_for(prepared, clusters)
     # The peers are dealt to the shards in turn, one cluster after the other. So each shard gets the same number of a
-    # cluster's members, up to one. Clusters depend on features only, and the order within a cluster stays random.
+    # cluster's members, up to one. No cluster depends on a label, and the order within a cluster stays random.
     dealt = sorted(range(len(clusters)), key=clusters.__getitem__)
     addresses = {
         i: Address(id_of(keys[i]), hosts[turn % len(hosts)], FIRST_PORT + turn // len(hosts))

@@ -3,8 +3,9 @@
 from collections.abc import Sequence
 
 from p2p_labeldp.config import Config
-from p2p_labeldp.data import clustering, feature_scaling, sized_clusters
+from p2p_labeldp.data import copies
 from p2p_labeldp.data.clustering import Floats
+from p2p_labeldp.experiment.division import CHANCE_MARGIN
 from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
 from p2p_labeldp.user_io.remedies import Wording
 
@@ -46,14 +47,13 @@ def about_size(size: int, sizes: Sequence[int], features: Floats) -> str:
     if mean_size <= _MUCH_LARGER * equal_size:
         return ""
     problem = f"a peer's cluster has {mean_size:,.0f} members on average instead of {size:,}"
-    standardised = clustering.standardise(features, *feature_scaling.mean_and_scale(features))
-    _, repeats = sized_clusters.distinct_rows(standardised)
-    if repeats.max() == len(features):
-        return f"{problem}, because all rows are equal, and equal rows always share a cluster"
+    _, repeats = copies.distinct_rows(features)
+    if repeats.max() >= 2 * size and max(sizes) >= repeats.max():
+        return f"{problem}, because dividing equal rows would only add noise to a single masked sum"
     most_rows_repeat = len(repeats) <= len(features) / 2
     can_fill_half_a_cluster = repeats.max() >= max(size / 2, 2)
     if most_rows_repeat or can_fill_half_a_cluster:
-        return f"{problem}, because up to {repeats.max():,} rows are equal, and equal rows always share a cluster"
+        return f"{problem}, because equal rows are divided only if they fill two clusters"
     return f"{problem}, because no centres were found that divide these rows more evenly"
 
 
@@ -66,4 +66,18 @@ def about_sample(size: int, sizes: Sequence[int], *, rows: int, peers: int) -> s
     )
     if mean_size > _MUCH_LARGER * size:
         text += "; smaller ones would need more rows, or would too often end below clusters.minimum_size"
+    return text
+
+
+def about_copies(size: int, sizes: Sequence[int], *, minimum_size: int) -> str:
+    """Says which ``sizes`` to expect, if independent peers with equal features divide themselves among copies."""
+    mean_size = sum(sizes) / len(sizes)
+    text = (
+        f"peers with equal features are divided by chance, so the {len(sizes):,} clusters will have about"
+        f" {mean_size:,.0f} members each, and some can have fewer than {size:,}"
+    )
+    if size < CHANCE_MARGIN * minimum_size:
+        text += "; smaller ones would too often end below clusters.minimum_size"
+    elif mean_size >= 2 * size:
+        text += "; the centres of more clusters would not fit into the manifest"
     return text

@@ -1,6 +1,7 @@
 """Checks that refuse an impossible configuration before anything starts."""
 
 import math
+from collections.abc import Sequence
 
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config, Updates, unused_keys
@@ -20,7 +21,7 @@ from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
-from p2p_labeldp.protocol import letters, manifest_size
+from p2p_labeldp.protocol import letters, manifest_size, roster
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.results import central_mechanisms
@@ -77,19 +78,6 @@ def check_discovery(config: Config, *, quorum: bool) -> None:
         )
 
 
-def check_mail(config: Config, sizes: list[int]) -> None:
-    """Refuses relaying (``exchange.mail``) if the rows or the expected peers make a cluster too large for it."""
-    quorum = config.exchange.quorum
-    largest = max(sizes) if not quorum else math.ceil(quorum * max(sizes) / max(sum(sizes), 1))
-    if config.exchange.mail and largest > letters.MAX_MEMBERS:
-        advice = "raise clusters.count" if config.clusters.size is None else "lower clusters.size"
-        raise ConfigurationError(
-            f"{config.exchange.mail} given, which allows clusters of at most {letters.MAX_MEMBERS} members, but one"
-            f" will have {largest}; {advice}",
-            field="exchange.mail",
-        )
-
-
 def check_manifest(count: int, split: Split, engine: str) -> None:
     """Refuses more clusters than fit into a manifest, if the engine has peers that receive one."""
     if table.named(engine).has_peers:
@@ -112,18 +100,22 @@ def check_cluster_size(config: Config, peers: int) -> None:
         )
 
 
-def check_largest_cluster(config: Config, members: int) -> None:
-    """Refuses a cluster that is too large for real peers."""
-    if members <= MAX_CLUSTER_SIZE:
-        return
-    clusters = config.clusters
-    key, advice = ("count", "more clusters") if clusters.size is None else ("size", "a smaller size")
-    raise ConfigurationError(
-        f"{getattr(clusters, key)} gives a cluster of {members} peers; real peers allow at most {MAX_CLUSTER_SIZE}; use"
-        f" {advice}, or simulate it on the population engine",
-        field=f"clusters.{key}",
-        code=TOO_LARGE_FOR_PEERS,
-    )
+def check_largest_cluster(config: Config, sizes: Sequence[int], *, has_peers: bool, remedy: str) -> None:
+    """Refuses a cluster that is too large for real peers, for a quorum certificate or for relaying."""
+    largest = max(sizes)
+    if has_peers and largest > MAX_CLUSTER_SIZE:
+        key = "count" if config.clusters.size is None else "size"
+        problem = f"{getattr(config.clusters, key)} gives a cluster of {largest} peers; real peers allow at most"
+        raise ConfigurationError(
+            f"{problem} {MAX_CLUSTER_SIZE}; " + remedy + ", or simulate it on the population engine",
+            field=f"clusters.{key}",
+            code=TOO_LARGE_FOR_PEERS,
+        )
+    roster.check_size(largest, config.exchange.adversary, remedy=remedy)
+    expected = math.ceil((config.exchange.quorum or sum(sizes)) * largest / sum(sizes))
+    if config.exchange.mail and expected > letters.MAX_MEMBERS:
+        problem = f"{config.exchange.mail} given, which allows clusters of at most {letters.MAX_MEMBERS} members"
+        raise ConfigurationError(f"{problem}, but one will have {expected}; " + remedy, field="exchange.mail")
 
 
 def majority_notes(config: Config) -> list[str]:

@@ -59,9 +59,13 @@ def is_suggested(
         return True
     try:  # some limits, such as that of a cluster's size, show only when the clusters are fitted
         if engine is None:
-            public_round.prepare_deployed(config)
+            prepared = public_round.prepare_deployed(config)
         else:
-            preparation.prepare(config, engine=engine, seed=resolved.seed, kind=kind, split=split, table=table)
+            prepared = preparation.prepare(
+                config, engine=engine, seed=resolved.seed, kind=kind, split=split, table=table
+            )
+        if prepared.division_note:  # more clusters can make that unnecessary
+            return True
     except ConfigurationError as exc:
         if not (can_fall_back and exc.code == TOO_LARGE_FOR_PEERS):
             return True

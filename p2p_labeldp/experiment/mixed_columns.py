@@ -13,7 +13,7 @@ from functools import lru_cache
 
 import numpy as np
 
-from p2p_labeldp.data import user_tables
+from p2p_labeldp.data import copies, user_tables
 from p2p_labeldp.data.clustering import Clustering, Floats, Ids
 from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, NumberColumn
 from p2p_labeldp.experiment.configured_data import PUBLIC_SEED
@@ -67,7 +67,7 @@ def of_public_table(rows: Floats, fitted: Clustering, columns: Sequence[ColumnRe
     Clusters that were fitted to a few rows separate these rows perfectly, but not the people who will join. So they are
     tried on people who combine the table's values freely. That names too many columns if real answers are related.
     """
-    if len(rows) >= _MIN_ROWS_PER_CLUSTER * fitted.count:
+    if len(rows) >= _MIN_ROWS_PER_CLUSTER * copies.count_originals(fitted):
         return of_rows(rows, fitted.assign(rows), columns)
     people = invent_people(rows, columns)
     names = separation.mixed(separation.of_columns(people, fitted.assign(people), columns))

@@ -39,7 +39,7 @@ def announcement(prepared: PreparedRun) -> Announcement:
         return Announcement()
     points = counted(max(round(100 * margin), 1), "percentage point")
     within = f"within about {points} if {peers:,} peers report"
-    if len(prepared.sizes) == 1 and prepared.config.resamples:
+    if prepared.has_one_centre and prepared.config.resamples:
         only_shares = "with one cluster, the model cannot use the features. You will learn only the share of each class"
         return Announcement(warning=f"{only_shares}, {within}")
     return Announcement(

@@ -7,12 +7,15 @@ released, or the accuracy of a seeded run, which is known before anything is pri
 
 from collections.abc import Callable
 
+import numpy as np
+
 from p2p_labeldp._version import __version__
 from p2p_labeldp.config import Config, from_mapping
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.saved_runs import SavedResult
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError, warn_caller
+from p2p_labeldp.experiment import fitted_clusters
 from p2p_labeldp.experiment.configured_data import PUBLIC_SEED, own_table, split_of
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.results import saved_model
@@ -68,7 +71,21 @@ def before_round(resolved: Resolved, prepared: PreparedRun) -> None:
     if peers != saved.peers:
         _warn(resolved, saved, f"there are {peers:,} peers, but the saved run had {saved.peers:,}")
     elif _has_other_clusters(saved, prepared.sizes.tolist()):
-        _warn(resolved, saved, "the clusters differ from those of the saved run")
+        difference = "the clusters differ from those of the saved run"
+        if _has_undivided_clusters(saved, prepared):
+            warn_caller([f"{difference}, because its version did not divide equal rows"], UserWarning)
+        else:
+            _warn(resolved, saved, difference)
+
+
+def _has_undivided_clusters(saved: SavedResult, prepared: PreparedRun) -> bool:
+    """Returns whether the saved run has the clusters that versions up to 0.13.0 gave today's rows."""
+    if prepared.local_round.clusters is None:
+        return False
+    split = prepared.split
+    classes = split.label_space.classes
+    undivided = fitted_clusters.fit(split.train_features, prepared.config.clusters, classes, seed=prepared.public_seed)
+    return not _has_other_clusters(saved, np.bincount(undivided.clusters).tolist())
 
 
 def after_round(resolved: Resolved, result: Result) -> None:

@@ -23,7 +23,7 @@ def explain_verdict(verdict: Verdict, prepared: PreparedRun) -> Verdict:
 
 def _advise_more_clusters(prepared: PreparedRun) -> str:
     """Advises settings that have been tried on the features, because merging can leave one cluster again."""
-    if len(prepared.sizes) > 1:
+    if not prepared.has_one_centre:
         return "a model needs reports from several clusters, so more of their members must take part"
     if prepared.split.train_groups is not None:
         return "give several groups, or leave out groups"

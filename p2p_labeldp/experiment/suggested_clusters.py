@@ -119,11 +119,12 @@ def count_for(
     elif num_classes > 2:
         members = max(MIN_MEMBERS, MEMBERS_AT_EPSILON_1 / math.sqrt(target_epsilon))
         count = max(count, min(CLUSTERS_PER_CLASS * num_classes, int(rows / members)))
-    count = max(count, min(int(rows / _called_members(num_classes, target_epsilon)), most_to_save_calls))
+    count = max(count, min(int(rows / called_members(num_classes, target_epsilon)), most_to_save_calls))
     return max(1, min(count, rows // minimum_size, count if most is None else most))
 
 
-def _called_members(num_classes: int, target_epsilon: float) -> float:
+def called_members(num_classes: int, target_epsilon: float) -> float:
+    """Returns the size to which clusters can shrink at this epsilon, if each peer calls all members."""
     epsilon = min(target_epsilon, 1.0)
     return CALLED_MEMBERS / (math.sqrt(epsilon) if num_classes == 2 else epsilon)
 
@@ -131,15 +132,18 @@ def _called_members(num_classes: int, target_epsilon: float) -> float:
 def size_to_save_calls(config: Config, split: Split, smallest_cluster: int) -> int | None:
     """Suggests a ``clusters.size`` in place of uneven clusters, if each peer calls all members.
 
-    It is never below the ``smallest_cluster``, so that delta does not grow.
+    It is not below the ``smallest_cluster``, so that delta does not grow. But if even that cluster could be divided, as
+    in a survey with few answers, only a larger delta can save the calls.
     """
     if config.clusters.size is not None or not config.resamples or config.exchange.adversary != "malicious":
         return None
     rows, features = split.train_features.shape
     classes = split.label_space.classes
-    for_epsilon = _called_members(len(classes), config.mechanism.target_epsilon or 1.0) / CALLED_MEMBERS
-    smallest_that_fits = manifest_size.smallest_size(rows, features, classes)
-    return max(round(EQUAL_MEMBERS * for_epsilon), smallest_cluster, smallest_that_fits)
+    called = called_members(len(classes), config.mechanism.target_epsilon or 1.0)
+    least = max(manifest_size.smallest_size(rows, features, classes), config.clusters.minimum_size)
+    if smallest_cluster >= 2 * called:
+        return max(round(called), least, config.policy.minimum_size)
+    return max(round(EQUAL_MEMBERS * called / CALLED_MEMBERS), smallest_cluster, least)
 
 
 def max_clusters_for_engine(engine: str, split: Split, file_bytes: int | None = None) -> int | None:

@@ -301,7 +301,7 @@ def held_out_verdict(
         return None
     alternatives = [] if is_deployed else other_mechanisms(prepared.kind.key, partial(_keys_refused_with, prepared))
     verdict = _judged(prepared, model, flip=max(flips.values(), default=0.0), alternatives=alternatives)
-    if prepared.kind.key == kinds.RESAMPLING and len(np.unique(noisy.clusters)) == 1:
+    if prepared.kind.key == kinds.RESAMPLING and (len(np.unique(noisy.clusters)) == 1 or prepared.has_one_centre):
         return single_cluster.explain_verdict(verdict, prepared)
     ignores_clusters = isinstance(prepared.mechanism, UniformRR | NoPrivacy | MaskedFeatureSums)
     return verdict if split.train_groups is None or ignores_clusters else with_given_groups(verdict)

@@ -103,8 +103,9 @@ class Group:
         """Checks that the network protocol for masked sums can run with this group, and returns the group."""
         if self.size > MAX_GROUP:
             raise ConfigurationError(
-                f"a group has {self.size} members, but a masked sum allows at most {MAX_GROUP} peers; use smaller "
-                "clusters with one group each, or simulate it on the population engine",
+                f"a group has {self.size} members, but a masked sum allows at most {MAX_GROUP} peers; use one group"
+                f" for each cluster and a cluster size of at most {MAX_GROUP // 2}, or simulate it on the population"
+                " engine",
                 field="one_group",
                 code=TOO_LARGE_FOR_PEERS,
             )
@@ -189,7 +190,7 @@ class MaskedCounts:
 
     def is_one_group(self, peers: int) -> bool:
         """Returns whether this many peers compute one masked sum together, instead of one per cluster."""
-        return peers <= MAX_GROUP if self.one_group is None else self.one_group
+        return is_one_group(self.one_group, peers)
 
     def group(self, size: int) -> Group:
         """Returns the thresholds for a group of ``size`` members."""
@@ -319,6 +320,11 @@ def groups_for_peers(*, least_size: int, tolerated_loss: float, colluding_share:
         with suppress(ConfigurationError):
             groups.append(Group(size, tolerated_loss, colluding_share, colluders).for_peers())
     return groups
+
+
+def is_one_group(setting: bool | None, peers: int) -> bool:
+    """Returns whether so many peers compute one masked sum together, given the ``setting`` of ``one_group``."""
+    return peers <= MAX_GROUP if setting is None else setting
 
 
 def colluders_among(members: int, share: float) -> int:

@@ -21,7 +21,7 @@ from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.polling_peer import PollingPeer
-from p2p_labeldp.protocol.peer import restart
+from p2p_labeldp.protocol.peer import own_cluster, restart
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import MERGEABLE, NOWHERE, Address
@@ -64,8 +64,7 @@ def opened(
     secret_or_id.check_secret_is_not_an_id(
         secret, [policy.enrolment_key, *(party.peer_id for party in (learner, *contacts))]
     )
-    # A merged roster is larger, and so flips less. A peer that might refuse it would endanger the other members' pool.
-    needs_its_flips = policy.local_epsilon is not None or bool(policy.colluders) or label_budget is not None
+    needs_its_flips = own_cluster.needs_its_flips(policy, has_budget=label_budget is not None)
     host, port = place or (NOWHERE if needs_its_flips else MERGEABLE)
     randomness = Secret(secret)
     keys = Keys(randomness.identity())

@@ -58,6 +58,7 @@ class PeerSetup:
         on_no_manifest: Gets the reason, in place of the log, if the learner sends no manifest for some seconds.
         on_silence: Gets True, in place of the log, if the learner of an outbound-only peer stops answering during the
             round, and False if it answers again.
+        copy: The cluster that a local run has dealt it, if that is one of several copies.
     """
 
     keys: KeyRing
@@ -82,6 +83,7 @@ class PeerSetup:
     is_attended: bool = False
     on_no_manifest: Callable[[str], None] | None = None
     on_silence: Callable[[bool], None] | None = None
+    copy: int | None = None
     _start_id: bytes = field(default_factory=lambda: os.urandom(STATE_BYTES), compare=False, repr=False)
 
     @property
@@ -305,6 +307,7 @@ class PeerSetup:
             fan_out=fan_out,
             once=self.once,
             is_attended=self.is_attended,
+            copy=self.copy,
         )
 
 

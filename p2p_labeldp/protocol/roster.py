@@ -172,12 +172,11 @@ def make(
     return envelope, plan
 
 
-def check_size(size: int, adversary: Adversary | None) -> None:
+def check_size(size: int, adversary: Adversary | None, *, remedy: str = "use smaller clusters") -> None:
     """Raises ``ConfigurationError`` if the quorum certificate of so many members would not fit in a message."""
     if adversary == "malicious" and size > MAX_CERTIFIABLE_SIZE:
         raise ConfigurationError(
-            f"'malicious' allows clusters of at most {MAX_CERTIFIABLE_SIZE} members, but one has {size};"
-            " use more clusters",
+            f"'malicious' allows clusters of at most {MAX_CERTIFIABLE_SIZE} members, but one has {size}; " + remedy,
             field="exchange.adversary",
         )
 

@@ -20,6 +20,7 @@ in bulk for all peers:
     CURATOR            number 0: seed of a curator's mechanism for all labels;          no
                        1: noise of a model that a curator trains
     PROBES             seed of the generator that chooses which members to probe        no
+    COPIES             word 0: the order in which equal rows are dealt to clusters      yes
 
 A peer has four words. A fifth would be the first word of the next peer, so requesting it raises an error. In the stream
 SHARES, a peer has as many words as it needs, rounded up to a multiple of four.
@@ -59,6 +60,7 @@ class Stream(IntEnum):
     ATTACK = 7
     CURATOR = 8
     PROBES = 9
+    COPIES = 10
     LABELS = 1 << 32  # + round
     UPDATES = 1 << 33  # + round
     CENTRAL = 1 << 34  # + round

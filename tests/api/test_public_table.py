@@ -99,8 +99,8 @@ async def test_a_round_with_words_and_gaps_takes_rows_of_its_frame_and_a_person_
 
 
 async def test_a_round_is_prepared_once(monkeypatch):
-    counted = Mock(wraps=preparation.prepare)
-    monkeypatch.setattr(preparation, "prepare", counted)
+    counted = Mock(wraps=preparation.prepare_for)
+    monkeypatch.setattr(preparation, "prepare_for", counted)
     with warnings.catch_warnings(action="ignore"):
         async with open_round([[age] for age in range(40, 60)], classes=[0, 1], epsilon=1.0, listen="127.0.0.1:0"):
             assert counted.call_count == 1

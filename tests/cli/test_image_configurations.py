@@ -58,7 +58,7 @@ def test_pixels_keep_their_scale_and_a_resumed_learner_keeps_such_clusters(setti
     prepared = experiment.prepare(chosen, engine="population", seed=0)
     signed = Clustering.from_payload(prepared.study.terms.clustering)
     assert (signed.scale == 1).all()
-    assert fitted_clusters.kept(signed, prepared.split.train_features, chosen.clusters) is not None
+    assert fitted_clusters.kept(signed, prepared.split.train_features, chosen.clusters, peers=len(prepared.clusters))
 
 
 @pytest.mark.usefixtures("images")

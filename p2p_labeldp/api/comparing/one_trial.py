@@ -22,7 +22,7 @@ from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.datasets.split import Split, constant_accuracy, require_held_out
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment import PreparedRun, config_checks, run_round, shared_work, training
+from p2p_labeldp.experiment import PreparedRun, config_checks, mixed_columns, run_round, shared_work, training
 from p2p_labeldp.learning import convergence, erm
 from p2p_labeldp.learning.dp_sgd import DPSGD
 from p2p_labeldp.learning.terms import Floats
@@ -31,6 +31,7 @@ from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.randomness import Stream
 from p2p_labeldp.results import central_mechanisms, risk_figures, round_guarantees
 from p2p_labeldp.results.result import ClusterResult, NoisyReports
+from p2p_labeldp.user_io.remedies import plainly
 
 _TRAINER = 1
 """Index of DP-SGD's generator in the curator's random stream, so that it shares no values with other mechanisms."""
@@ -92,6 +93,8 @@ def run(
         for config in configs:
             trial = experiment.prepare(config, engine="population", **data.of_trial(number))
             require_held_out(trial.split, by="a comparison")
+            if trial.division_note:
+                mixed_columns.log(plainly(trial.division_note))
             results.append(_score_mechanisms(trial, own, _score_baselines(trial)))
             if on_epsilon is not None:
                 on_epsilon()

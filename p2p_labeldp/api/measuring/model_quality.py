@@ -60,7 +60,7 @@ def measured(
             model = training.fit(prepared, noisy)
             trials.append((_scores(prepared.split, model), training.non_private_scores(prepared, _scores)))
             constants.append(constant_accuracy(prepared.split.test_labels))
-            if len(prepared.sizes) == 1:
+            if prepared.has_one_centre:
                 single_cluster_runs += 1
     fields: dict[str, Any] = {"runs_without_model": runs_without_model}
     fields["accuracy_cluster_size"] = float(np.median(sizes))

@@ -78,7 +78,7 @@ def with_new_accuracy(settings: MeasureSettings, row: Row, progress: Callable[[s
     """Returns a saved row with its own audit, and with the models that these settings give."""
     size = row.cluster_size
     record = _of_models(settings, size, row.flip_probability, lambda text: progress(f"size {size}: {text}"))
-    renewed = msgspec.structs.replace(row, **{name: record.get(name) for name in OF_MODELS})
+    renewed = msgspec.structs.replace(row, version=__version__, **{name: record.get(name) for name in OF_MODELS})
     return colluder.completed(settings, renewed)
 
 

@@ -174,7 +174,7 @@ def about_clusters(row: Row) -> str | None:
         effect = "" if row.flip_probability is None else ", whose reported labels are independent of the features"
         return f"{row.single_cluster_runs} of the {model_quality.ACCURACY_ROUNDS} runs had a single cluster{effect}"
     if median > _MOST_OF_EQUAL_PARTS * row.cluster_size:
-        return "the rows could not be divided further; equal rows always share a cluster"
+        return "the rows could not be divided further, because too many are equal"
     return None
 
 

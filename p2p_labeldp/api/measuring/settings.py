@@ -23,6 +23,7 @@ from p2p_labeldp.auditing.lower_bound import CONFIDENCE
 from p2p_labeldp.config import Config, tolerated_loss, unused_keys
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import datasets
+from p2p_labeldp.data.copies import Division
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.engines.peer_source import MAX_PEERS, PEERS, NetworkSource
@@ -37,6 +38,7 @@ POPULATION = "population"
 TRIALS = 1_000_000
 _SMALL_SIZE = 64  # up to here, it takes all trials to notice that one round in 512 reports the true labels
 _AUDITED_LABELS = 32 * TRIALS  # of each larger size; the cost, and the power against a wrong flip rate, follow them
+_SAME_AUDITS = ("0.11.0", "0.12.0", "0.13.0", __version__)
 _LEAST_TRIALS = 20_000  # a fault that affects only a few rounds needs rounds, however many labels they have
 
 
@@ -220,18 +222,22 @@ class MeasureSettings:
     def accepts_audit_of(self, row: Row) -> bool:
         """Returns whether the version and the trials of a saved row are good enough for these settings."""
         # Version 0.10.0 computed the same from arrays, by default with ``TRIALS``. It checked less of real peers.
-        if row.version not in ("0.11.0", "0.12.0", "0.13.0", __version__) and (
-            row.version != "0.10.0" or self.has_peers
-        ):
+        if row.version not in _SAME_AUDITS and (row.version != "0.10.0" or self.has_peers):
             return False
         has_full_trials = self.trials is None and row.trials == TRIALS
         return has_full_trials or row.trials == self.trials_at(row.cluster_size)
 
     def accepts_accuracy_of(self, row: Row) -> bool:
         """Returns whether the accuracy of a saved row comes from the rounds that its suggested run plays."""
+        if row.version != __version__ and self._divides_equal_rows(row.cluster_size):  # earlier versions did not
+            return False
         if row.runs_without_model is None:  # versions before 0.12.0 trained with the flips and the pool of the audit
             return self.fixed_epsilon is None and not self.config.conditions.leaving
         return row.tolerated_loss == self.tolerated_loss_at(row.cluster_size)
+
+    def _divides_equal_rows(self, size: int) -> bool:
+        table = self.table
+        return table is not None and Division(size=size, peers=len(table), seed=self.seed).is_needed_for(table.features)
 
     def small_clusters_at(self, size: int) -> int:
         """Returns how many small clusters of real peers run after the trials of this size."""

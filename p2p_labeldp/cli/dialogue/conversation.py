@@ -24,6 +24,7 @@ from p2p_labeldp.cli.dialogue.preview import Organiser, ask_organiser, parse_org
 from p2p_labeldp.cli.dialogue.quoting import quote
 from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
 from p2p_labeldp.cli.usage.peer import PeerOptions
+from p2p_labeldp.data import copies
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.data.user_tables import column_description
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage, PeerUnreachable
@@ -169,7 +170,8 @@ class _Interview:
             terminal.require("leave", "to leave that round for good, or press Enter to stop")
         label_id = earlier_answers.choose_label_id(terminal, folder)
         signed_enrolment = enrolment.obtain(terminal, folder, opened.manifest.enrolment_key)
-        answers = public_answers.ask_all(terminal, columns, has_one_cluster=opened.clustering.count == 1)
+        has_one_cluster = copies.count_originals(opened.clustering) == 1
+        answers = public_answers.ask_all(terminal, columns, has_one_cluster=has_one_cluster)
         name = earlier_answers.ask_name(terminal)
         private_answer.ask_consent(terminal, opened.manifest, answers)
         label = private_answer.ask_label(terminal, opened.manifest.classes)

@@ -209,11 +209,13 @@ class CommandSource:
         return not (parameters.quorum or is_chosen) and parameters.deadlines.join < _SECONDS_BY_HAND
 
     def announce(self, prepared: PreparedRun, say: _Say) -> None:
-        """Says which columns the round makes public, and which noise it has if the user gave two kinds."""
+        """Says which columns the round makes public, and where its clusters or its noise are not as given."""
         if prepared.columns is not None:
             is_listed = self.subject is not None and self.subject.own  # by `feature_order`
             way_to_all = "all features are listed above" if is_listed else "result.json will list all"
             say(f"note: {column_roles.line(prepared.columns, way_to_all)}")
+        if prepared.division_note:
+            say(f"note: {prepared.division_note}")
         for warning in protection.noise_warnings(self.resolved, prepared.config):
             say(f"warning: {warning}")
 

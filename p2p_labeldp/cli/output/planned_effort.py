@@ -26,25 +26,42 @@ def summary(plan: Plan, *, cores: float) -> str:
 
 def about_clusters(plan: Plan, *, cores: float) -> str:
     """Says if equal clusters would save many minutes on so many ``cores``, and otherwise returns the plan's remark."""
-    if plan.equal_size is None:
+    saved_seconds = _seconds_saved_by_size(plan, cores)
+    if plan.equal_size is None or saved_seconds < _WORTH_SAVING_SECONDS:
         return plan.remark
+    cost = "can cost some accuracy, above all for a rare label"
+    if plan.equal_size < plan.smallest_cluster:
+        cost = f"raises their delta to 1/{plan.equal_size**2:,}"
+    return (
+        f"the clusters have up to {max(plan.cluster_sizes):,} members; {_size_option(plan)} would save roughly"
+        f" {_rough_time(saved_seconds)}, but {cost}"
+    )
+
+
+def _seconds_saved_by_size(plan: Plan, cores: float) -> float:
+    if plan.equal_size is None:
+        return 0.0
     members = plan.peers / max(plan.peers // plan.equal_size, 1)
     saved_calls = plan.effort.calls - plan.peers * _ABOVE_EQUAL_PARTS * (members - 1)
-    saved_seconds = duration.CALL_SECONDS * saved_calls / min(cores, len(plan.shards))
-    if saved_seconds < _WORTH_SAVING_SECONDS:
-        return plan.remark
+    return duration.CALL_SECONDS * saved_calls / min(cores, len(plan.shards))
+
+
+def _size_option(plan: Plan) -> str:
     instead = "" if plan.fixed_count is None else " in place of the number of clusters"
-    return (
-        f"the clusters have up to {max(plan.cluster_sizes):,} members; --cluster-size {plan.equal_size}{instead} would"
-        f" save roughly {_rough_time(saved_seconds)}, but can cost some accuracy, above all for a rare label"
-    )
+    return f"--cluster-size {plan.equal_size}{instead}"
+
+
+def _size_is_enough(plan: Plan, cores: float) -> bool:
+    """Returns whether a long round would no longer be long with clusters of the suggested size."""
+    return plan.seconds_on(cores) - _seconds_saved_by_size(plan, cores) <= LONG_SECONDS
 
 
 def warning_for_compose(plan: Plan, *, cores: float, memory_mib: int | None) -> str | None:
     """Returns the warning for a round that is too long or too large for one computer, or None."""
     seconds = plan.seconds_on(cores)
     problems = []
-    if memory_mib is not None and plan.total_mib > memory_mib:
+    fits_into_memory = memory_mib is None or plan.total_mib <= memory_mib
+    if not fits_into_memory:
         problems.append(
             f"does not fit into the {memory_mib:,} MiB of memory that are available, so containers can be killed after"
             " labels are spent"
@@ -54,6 +71,8 @@ def warning_for_compose(plan: Plan, *, cores: float, memory_mib: int | None) -> 
     if not problems:
         return None
     remedies = [_fewer_peers(plan, seconds=seconds, memory_mib=memory_mib)]
+    if fits_into_memory and _size_is_enough(plan, cores):
+        remedies = [f"use {_size_option(plan)}"]
     if seconds > LONG_SECONDS and len(plan.shards) < int(cores):
         remedies.append(f"use all cores with --shards {int(cores)}")
     remedies.append("or spread more shards over several computers with Kubernetes (`deploy k8s`)")
@@ -65,9 +84,11 @@ def warning_for_kubernetes(plan: Plan) -> str | None:
     seconds = plan.seconds_on(math.inf)
     if seconds <= LONG_SECONDS:
         return None
-    fewer_peers = _fewer_peers(plan, seconds=seconds, memory_mib=None)
+    remedy = _fewer_peers(plan, seconds=seconds, memory_mib=None)
+    if _size_is_enough(plan, math.inf):
+        remedy = f"use {_size_option(plan)}"
     time = _rough_time(seconds)
-    return f"this round takes roughly {time} even with a core for each shard; {fewer_peers}, or raise --shards"
+    return f"this round takes roughly {time} even with a core for each shard; {remedy}, or raise --shards"
 
 
 def _fewer_peers(plan: Plan, *, seconds: float, memory_mib: int | None) -> str:

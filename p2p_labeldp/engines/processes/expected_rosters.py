@@ -39,7 +39,10 @@ def expected_rosters(study: LocalRound) -> ExpectedRosters | None:
     parameters = study.parameters
     if parameters.target_epsilon is None or parameters.masking is not None:
         return None
-    counts = np.bincount(Clustering.from_payload(parameters.clustering).assign(study.features))
+    clusters = study.clusters
+    if clusters is None:
+        clusters = Clustering.from_payload(parameters.clustering).assign(study.features)
+    counts = np.bincount(clusters)
     sizes = sorted({int(count) for count in counts if count >= max(2, parameters.minimum_size)})
     roster.plan_together(sizes, parameters)
     return ExpectedRosters(parameters.target_epsilon, tuple(roster.plan_for(size, parameters) for size in sizes))

@@ -18,6 +18,7 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.config.origins import Origin
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data import copies
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.experiment import default_count, stronger_noise
@@ -87,7 +88,7 @@ def with_signed_clusters(source: RoundSource, planned: _Labels, signed: Manifest
     """
     if signed is None or isinstance(planned, Config) or signed.clustering == planned.clustering:
         return planned
-    count = len(signed.clustering["centroids"])
+    count = len(copies.removed(Clustering.from_payload(signed.clustering)).centroids)
     has_other_count = count != len(planned.clustering["centroids"])
     is_suggested = default_count.is_suggested(source.resolved, engine=None)
     takes_count = has_other_count and is_suggested and _has_same_table(planned, signed)

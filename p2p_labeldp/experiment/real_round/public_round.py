@@ -8,7 +8,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
@@ -20,7 +20,7 @@ from p2p_labeldp import config as configs
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.changes import parsed
 from p2p_labeldp.config.origins import with_value
-from p2p_labeldp.data import datasets, kmeans_clusters, sized_clusters, user_tables
+from p2p_labeldp.data import copies, datasets, kmeans_clusters, sized_clusters, user_tables
 from p2p_labeldp.data.clustering import Clustered, Clustering
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.datasets.bundled import SOURCES
@@ -36,11 +36,13 @@ from p2p_labeldp.experiment import (
     cluster_remarks,
     config_checks,
     configured_data,
+    division,
     fitted_clusters,
     mixed_columns,
     preparation,
     suggested_clusters,
 )
+from p2p_labeldp.experiment.division import Peers
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.real_round import low_turnout
 from p2p_labeldp.protocol import manifest_size
@@ -52,9 +54,6 @@ NO_ROWS_REMEDY = "for a questionnaire, add a few invented rows that have the ext
 """The remedy for a table without rows."""
 _MIN_PHASE_SECONDS = {"join": 60.0, "exchange": 30.0, "closing": 20.0, "report": 20.0}
 """Shortest default of each phase. The defaults of a local run leave no time to start peers, or for a slow network."""
-_SAMPLE_SIZE_MARGIN = (
-    1.5  # on the minimum size of a cluster if the rows are only a sample, because its number of peers varies
-)
 _MAX_CLUSTER_ROWS = 10**7  # of a cluster in a file; bounds the memory that the file can ask for
 
 
@@ -114,7 +113,9 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         if name in SOURCES and self.config.data.test_share:  # the learner can then test its model
             split = configured_data.split_of(self.config, seed=None)
         config = preparation.with_deployed_adversary(self.config)
-        local = preparation.prepare(config, engine="processes", seed=None, split=split, clustered=known)
+        local = preparation.prepare_for(
+            Peers.INDEPENDENT, config, engine="processes", seed=None, split=split, clustered=known
+        )
         unset = [phase for phase in _MIN_PHASE_SECONDS if getattr(self.config.exchange.deadlines, phase) is None]
         longer: dict[str, Any] = {phase: max(getattr(local.pace, phase), _MIN_PHASE_SECONDS[phase]) for phase in unset}
         pace = replace(local.pace, **longer)
@@ -193,7 +194,8 @@ def of_table(
     """
     rows, reading = read_features(config, say=say, label=label)
     public_round = of_features(config, rows, reading, suggest=suggest, signed=signed)
-    if single_rows := Clustering.from_payload(public_round.clustering).single_row_centres(rows):
+    fitted = Clustering.from_payload(public_round.clustering)
+    if single_rows := fitted.single_row_centres(rows):
         say(
             f"note: the public centres of the clusters repeat {counted(single_rows, 'whole row')} of the table; if its"
             " rows are not public, use invented ones or fewer clusters"
@@ -208,11 +210,14 @@ def of_table(
     size = config.clusters.size
     sizes = public_round.sizes
     notes = []
-    if rows_are_sample and size is not None:
+    is_divided = size is not None and copies.exist(fitted)
+    if size is not None and is_divided:
+        notes.append(cluster_remarks.about_copies(size, sizes, minimum_size=minimum_size))
+    elif size is not None and rows_are_sample:
         notes.append(cluster_remarks.about_sample(size, sizes, rows=len(rows), peers=expected_peers))
     else:
         notes.append(cluster_remarks.remark(config, sizes, rows, count_is_given=not suggest))
-    if not rows_are_sample:
+    if not rows_are_sample and not is_divided:  # copies have a margin, and are merged
         merges = bool(config.exchange.mail)
         notes.append(low_turnout.note(sizes, minimum_size, sizes_with if size is None else None, merges=merges))
     notes.append(about_mixing(public_round, rows))
@@ -341,7 +346,7 @@ def of_features(
     minimum_rows = minimum_size
     rows_are_sample = peers != len(rows)
     if rows_are_sample:
-        minimum_rows = min(math.ceil(_SAMPLE_SIZE_MARGIN * minimum_size * len(rows) / peers), len(rows))
+        minimum_rows = min(math.ceil(division.CHANCE_MARGIN * minimum_size * len(rows) / peers), len(rows))
     if suggest:
         usual = suggested_clusters.count_for(
             peers,
@@ -356,20 +361,26 @@ def of_features(
         )
         config = with_value(config, "clusters.count", min(usual, len(rows) // minimum_rows))
     rows = rows[np.lexsort(rows.T)]  # tables are often sorted by their label, and the centres would depend on that
-    if config.clusters.size is None:
+    whole = None if signed is None else copies.removed(signed)
+    size = config.clusters.size
+    if size is None:
         manifest_size.check_count(min(config.clusters.count, len(rows)), rows.shape[1], reading.classes)
         count = config.clusters.count
-        kept = None if signed is None else kmeans_clusters.kept(signed, rows, count=count, minimum_size=minimum_rows)
-        clustered = kept or kmeans_clusters.clustered(
-            rows, count=count, minimum_size=minimum_rows, seed=configured_data.PUBLIC_SEED
+        kept = None if whole is None else kmeans_clusters.kept(whole, rows, count=count, minimum_size=minimum_rows)
+        fit = partial(
+            kmeans_clusters.clustered, rows, count=count, minimum_size=minimum_rows, seed=configured_data.PUBLIC_SEED
         )
     else:
-        size_in_rows = max(math.ceil(config.clusters.size * len(rows) / peers), minimum_rows)
+        size_in_rows = max(math.ceil(size * len(rows) / peers), minimum_rows)
         if len(rows) // size_in_rows > manifest_size.max_clusters(rows.shape[1], reading.classes):
-            manifest_size.check_size(config.clusters.size, peers, rows.shape[1], reading.classes)
-        kept = None if signed is None else sized_clusters.kept(signed, rows, size=size_in_rows)
-        clustered = kept or fitted_clusters.of_size(rows, size_in_rows, reading.classes)
-    sizes = np.ceil(np.bincount(clustered.clusters) * peers / len(rows)).astype(np.int64)
+            manifest_size.check_size(size, peers, rows.shape[1], reading.classes)
+        kept = None if whole is None else sized_clusters.kept(whole, rows, size=size_in_rows)
+        of_size = division.of_given_size(config, rows=len(rows), peers=Peers.INDEPENDENT, seed=None)
+        fit = partial(fitted_clusters.of_size, rows, size_in_rows, reading.classes, division=of_size)
+    if signed is not None:
+        kept = fitted_clusters.with_signed_copies(signed, kept, size=size, peers=peers)
+    clustered = kept or fit()
+    sizes = copies.expected_sizes(clustered, peers)
     return PublicRound(
         config=_without_data(config),
         reading=reading,
@@ -392,7 +403,11 @@ def _without_data(config: Config) -> Config:
 
 
 def prepare_deployed(
-    source: Config | PublicRound, *, seed: int | None = None, signed: Clustering | None = None
+    source: Config | PublicRound,
+    *,
+    seed: int | None = None,
+    signed: Clustering | None = None,
+    origin: Peers = Peers.INDEPENDENT,
 ) -> PreparedRun:
     """Prepares a round of real parties. ``seed`` is for the split of a configuration's data.
 
@@ -406,8 +421,8 @@ def prepare_deployed(
     kept = None
     if signed is not None:
         features = configured_data.split_of(config, seed=seed).train_features
-        kept = fitted_clusters.kept(signed, features, config.clusters)
-    return preparation.prepare(config, engine="processes", seed=seed, clustered=kept)
+        kept = fitted_clusters.kept(signed, features, config.clusters, peers=config.exchange.quorum or len(features))
+    return preparation.prepare_for(origin, config, engine="processes", seed=seed, clustered=kept)
 
 
 def _without_limit_on_processes(config: Config) -> Config:

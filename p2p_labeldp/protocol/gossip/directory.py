@@ -44,14 +44,17 @@ FAR = 1  # random peers that a reply names; without these, parts of a cluster fi
 CONTACTS_PER_CLUSTER = 8  # enough that one of them still runs, and few enough for many clusters
 MAX_CONTACT_CLUSTERS = 1024
 MAX_ELSEWHERE = 4096  # remembered signers of records of other clusters; honest peers do not send such records
+ALLOWS_COPIES = 1 << 31
+"""The ``ordinal`` of a deployed peer that also accepts a roster with the members of other copies of its cluster.
+Earlier versions only sort by that field, so the record can say this without a new one."""
 
 
 class PeerRecord(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
     """Address and encryption key of a peer in this round. Its id derives from the key that signs the record.
 
     ``sequence`` is larger in each new record of a peer. ``expires`` is the end of the record's validity, in seconds
-    since the round opened. ``ordinal`` is the peer's index in a local run, and 0 in a deployment. ``enrolment`` is only
-    checked in rounds that need one.
+    since the round opened. ``ordinal`` is the peer's index in a local run, and in a deployment 0 or
+    ``ALLOWS_COPIES``. ``enrolment`` is only checked in rounds that need one.
     """
 
     round_id: Hash
@@ -68,6 +71,11 @@ class PeerRecord(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fi
     def is_mergeable(self) -> bool:
         """Whether the peer accepts a roster with members of other clusters (``learner.merging``)."""
         return (self.host, self.port) == MERGEABLE
+
+    @property
+    def allows_copies(self) -> bool:
+        """Whether the peer accepts a roster with members of other copies of its cluster, even if they have ports."""
+        return self.ordinal == ALLOWS_COPIES
 
     def sort_key(self, peer_id: bytes) -> tuple[int, bytes]:
         """Returns the key by which members are sorted in a roster."""
@@ -158,6 +166,8 @@ class Directory:
         self._enrolment_key = enrolment_key
         self._own_key = b""
         self.is_mergeable = False  # as the peer's own record says
+        self.other_copies: frozenset[int] = frozenset()  # of its cluster, if its record allows them
+        self._member_clusters = frozenset({cluster})  # whose records it takes
         self._signers_in_other_clusters: set[bytes] = set()  # signers of records of other clusters
 
     def add_own(self, envelope: bytes) -> None:
@@ -166,6 +176,19 @@ class Directory:
         self._own_key = own.content.sealing_key
         self.is_mergeable = own.content.is_mergeable
         self.mates.add(own)
+
+    @property
+    def accepts_union(self) -> bool:
+        """Whether the peer's record lets the learner merge its cluster with others."""
+        return self.is_mergeable or bool(self.other_copies)
+
+    def note_roster(self, cluster: int) -> None:
+        """From now on takes the records of the other copies too, if the roster for ``cluster`` is a merged one.
+
+        It must not take them earlier. It would then insist on members that an honest learner lists elsewhere.
+        """
+        if cluster >= self.clusters:
+            self._member_clusters |= self.other_copies
 
     def has_another_own_key(self, envelopes: tuple[bytes, ...]) -> bool:
         """Whether one of these records is the peer's own, but names another key for its calls than it has now."""
@@ -194,7 +217,7 @@ class Directory:
                     continue
                 if not (self.is_mergeable and entry.content.is_mergeable):
                     self._check_one_cluster(entry)
-                    if entry.content.cluster != self.cluster:
+                    if entry.content.cluster not in self._member_clusters:
                         raise MalformedMessage("the record is for another cluster")
                 new_count += self.mates.add(entry)
             except ProtocolError as exc:
@@ -207,7 +230,8 @@ class Directory:
         if entry.content.cluster == self.cluster:
             contradicts = signer in self._signers_in_other_clusters
         else:
-            contradicts = signer in self.mates
+            known = self.mates.get(signer)
+            contradicts = known is not None and known.content.cluster != entry.content.cluster
             if len(self._signers_in_other_clusters) < MAX_ELSEWHERE:
                 self._signers_in_other_clusters.add(signer)
         if contradicts:

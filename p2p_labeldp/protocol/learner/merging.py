@@ -4,19 +4,27 @@ The clusters are fitted before anybody joins. If only 120 of 300 expected people
 round's minimum size, and their members would refuse the roster. So the learner joins small clusters with their nearest
 neighbours to *unions*, and signs one roster for each union:
 
-1. Only a peer whose signed record allows it is moved (``PeerRecord.is_mergeable``). The others stay in their cluster.
-2. The small clusters are merged among themselves. Only if they are too few for one roster do they join large clusters,
-   because a larger roster flips less, and so raises the local epsilon of members that could have reported anyway.
-3. Nothing is merged if a single roster would remain. A model learns from the differences between rosters, so the
+1. A small copy of a divided cluster (``data.copies``) is first merged with other copies. Their members have the same
+   features, so that costs no accuracy, and keeps a survey's answers apart. The members of a copy move together, and
+   only if the signed records of all allow it (``PeerRecord.allows_copies``). They can have ports.
+2. Beyond its copies, only an outbound-only peer whose record allows it is moved (``PeerRecord.is_mergeable``). The
+   others stay in their cluster.
+3. These small clusters are merged among themselves. Only if they are too few for one roster do they join large
+   clusters, because a larger roster flips less, and so raises the local epsilon of members that could have reported
+   anyway.
+4. They are not merged if a single roster would remain. A model learns from the differences between rosters, so the
    members would spend their labels on a model that ignores the features.
 
 All this follows from public records, before any peer has flipped its label. The guarantee holds for any roster that the
 learner chooses, and each member checks it as usual.
 """
 
-from collections.abc import Mapping, Sequence
+import heapq
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from p2p_labeldp.data import copies
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.protocol.gossip.directory import PeerEntry
 from p2p_labeldp.protocol.letters import MAX_MEMBERS
@@ -56,6 +64,53 @@ def group_with_advice(listed: Mapping[int, Sequence[PeerEntry]], clustering: Clu
 
 def group(listed: Mapping[int, Sequence[PeerEntry]], clustering: Clustering, minimum_size: int) -> Grouping:
     """Divides the peers into rosters. ``listed`` has the records of each cluster."""
+    joined = _with_merged_copies(listed, clustering, minimum_size)
+    grouping = _group_with_neighbours(joined, clustering, minimum_size)
+    moved = {member for members in grouping.unions for member in members}
+    grown = [entries for cluster, entries in joined.items() if len(entries) > len(listed[cluster])]
+    of_copies = [[entry.signer for entry in entries] for entries in grown if len(entries) >= minimum_size]
+    return replace(grouping, unions=[*filter(moved.isdisjoint, of_copies), *grouping.unions])
+
+
+def _with_merged_copies(
+    listed: Mapping[int, Sequence[PeerEntry]], clustering: Clustering, minimum_size: int
+) -> Mapping[int, Sequence[PeerEntry]]:
+    """Moves the members of each small copy to another copy of the same cluster."""
+    original_of = copies.originals(clustering).tolist()
+    copies_of: defaultdict[int, list[int]] = defaultdict(list)
+    for cluster in listed:
+        copies_of[original_of[cluster]].append(cluster)
+    joined = {cluster: list(entries) for cluster, entries in listed.items()}
+    for siblings in copies_of.values():
+        _merge_copies(joined, siblings, minimum_size, is_willing=lambda entry: entry.content.allows_copies)
+        # Outbound-only peers of earlier versions cannot say that, but accept each other and all who are like them.
+        _merge_copies(joined, siblings, minimum_size, is_willing=lambda entry: entry.content.is_mergeable)
+    return joined
+
+
+def _merge_copies(
+    joined: dict[int, list[PeerEntry]],
+    siblings: Sequence[int],
+    minimum_size: int,
+    *,
+    is_willing: Callable[[PeerEntry], bool],
+) -> None:
+    """Merges the two smallest of the willing ``siblings`` until none is too small. It changes ``joined``."""
+    by_size = [(len(joined[copy]), copy) for copy in siblings if joined[copy] and all(map(is_willing, joined[copy]))]
+    heapq.heapify(by_size)
+    while len(by_size) > 1 and by_size[0][0] < minimum_size:
+        small_size, small = heapq.heappop(by_size)
+        other_size, other = heapq.heappop(by_size)
+        if small_size + other_size > MAX_MEMBERS:
+            return
+        joined[other] += joined[small]
+        joined[small] = []
+        heapq.heappush(by_size, (small_size + other_size, other))
+
+
+def _group_with_neighbours(
+    listed: Mapping[int, Sequence[PeerEntry]], clustering: Clustering, minimum_size: int
+) -> Grouping:
     movable = _movable_members(listed, minimum_size)
     unmerged_sizes = _usable_sizes(listed, [], minimum_size)
     movable_counts = {cluster: len(members) for cluster, members in movable.items()}

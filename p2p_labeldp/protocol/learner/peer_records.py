@@ -17,8 +17,10 @@ class PeerRecords:
 
     In a round with relaying (``mail``), the records of outbound-only peers are kept apart. Nobody can gossip with such
     a peer, so ``of``, ``members`` and iterating leave them out, and the learner's gossip need not know of them.
-    ``listed`` and all other methods cover both kinds. When joining ends, some of these peers can be moved to a union
-    (``merging``), which counts as a further cluster.
+    ``listed`` and all other methods cover both kinds.
+
+    When joining ends, some peers can be moved to a union (``merging``), which counts as a further cluster. Only the
+    methods that cover both kinds know of unions, because gossip is over by then.
     """
 
     def __init__(self, *, mail: bool = False) -> None:
@@ -32,7 +34,7 @@ class PeerRecords:
         self.union_of: dict[bytes, int] = {}
 
     def unite(self, union: int, members: Sequence[bytes]) -> None:
-        """Moves these outbound-only members to the new cluster ``union``."""
+        """Moves these members to the new cluster ``union``."""
         self._unions[union] = members
         self.union_of.update(dict.fromkeys(members, union))
 
@@ -64,12 +66,15 @@ class PeerRecords:
     def without_port(self, cluster: int) -> list[PeerEntry]:
         """Returns the records of a cluster's outbound-only members, in the order of their arrival."""
         if cluster in self._unions:
-            entries = [self.get(member, cluster) for member in self._unions[cluster]]
-            return [entry for entry in entries if entry is not None]
+            return [entry for entry in self._of_union(cluster) if not has_port(entry.content.host)]
         if self._without_port is None:
             return []
         records = self._without_port.of(cluster) or ()
         return [entry for entry in records if entry.signer not in self.union_of and entry.signer not in self.left_out]
+
+    def _of_union(self, union: int) -> list[PeerEntry]:
+        entries = [self.get(member, union) for member in self._unions[union]]
+        return [entry for entry in entries if entry is not None]
 
     def ids_without_port(self) -> set[bytes]:
         """Returns the ids of the outbound-only members in all clusters."""
@@ -85,7 +90,9 @@ class PeerRecords:
         If they are too many for relaying, the last outbound-only ones are left out. Members that accept connections
         must stay, because the others know them from gossip and would refuse the roster.
         """
-        with_port = list(self.of(cluster) or ())
+        if cluster in self._unions:
+            return self._of_union(cluster)
+        with_port = [entry for entry in self.of(cluster) or () if entry.signer not in self.union_of]
         room = max(MAX_MEMBERS - len(with_port), 0)
         return with_port + self.without_port(cluster)[:room]
 
@@ -95,11 +102,10 @@ class PeerRecords:
 
     def get(self, peer_id: bytes, cluster: int) -> PeerEntry | None:
         """Returns the record of a member of this cluster, or None."""
-        if self._without_port is not None and self._without_port.has(peer_id):
-            is_in_union = self.union_of.get(peer_id) == cluster
-            own_cluster = self._without_port._first_cluster_of[peer_id] if is_in_union else cluster
-            return self._without_port.get(peer_id, own_cluster)
-        records = self.of(cluster)
+        kept_in = self._without_port if self._without_port is not None and self._without_port.has(peer_id) else self
+        if self.union_of.get(peer_id) == cluster:
+            cluster = kept_in._first_cluster_of.get(peer_id, cluster)
+        records = kept_in.of(cluster)
         return None if records is None else records.get(peer_id)
 
     def has_room_for(self, entry: PeerEntry) -> bool:
@@ -110,7 +116,10 @@ class PeerRecords:
 
     def proofs(self, cluster: int) -> tuple[bytes, ...]:
         """Returns pairs of conflicting records, which prove that their excluded signers have equivocated."""
-        return self._proofs.get(cluster, ())
+        if cluster not in self._unions:
+            return self._proofs.get(cluster, ())
+        merged = sorted({entry.content.cluster for entry in self._of_union(cluster)})
+        return tuple(envelope for part in merged for envelope in self.proofs(part))[: 2 * MAX_PROOFS]
 
     def has(self, peer_id: bytes) -> bool:
         """Whether there was a record of this peer, even if the peer is excluded now."""

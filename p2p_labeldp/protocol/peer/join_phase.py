@@ -179,7 +179,7 @@ class JoinPhase:
                 keys=context.keys,
                 opened=context.opened,
                 cluster=context.cluster,
-                or_union=self._peer.directory.is_mergeable,
+                or_union=self._peer.directory.accepts_union,
             )
         except ProtocolError as exc:
             self._peer.reject(cause(exc), now)
@@ -189,6 +189,7 @@ class JoinPhase:
             about = "roster: it has a key that this peer erased when it left the round, so nobody could open its calls"
             self._peer.refuse(Reason.ROSTER_MISMATCH, about, now)
             return
+        self._peer.directory.note_roster(self._pending.cluster)
         self._gossip.take_records((*reply.proofs, *reply.records), now)
         self._try_to_commit(now)
         if self._phase.state is PeerState.COMMITTING:
