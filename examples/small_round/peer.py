@@ -28,6 +28,7 @@ from gossip import Gossip
 from signed_http import RETRY_SECONDS, Party, Refused, require
 
 from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.data import copies
 from p2p_labeldp.errors import LabelDPError, ProtocolError
 from p2p_labeldp.mechanisms.randomized_response import flip, flip_threshold
 from p2p_labeldp.protocol import messages, pool, report, roster_members
@@ -112,7 +113,8 @@ async def check_address(me: Party, learner: Address) -> None:
 
 async def join(me: Party, learner: Address, opened: OpenedManifest, features: tuple[float, ...]) -> Gossip:
     """Step 3. The members of a cluster find each other by gossip, so they notice if the learner leaves one out."""
-    cluster = int(opened.clustering.assign(features)[0])  # it depends only on the public features
+    possible = copies.of_row(opened.clustering, features)  # a single cluster, unless many peers have equal features
+    cluster = copies.for_peer(possible, me.address.peer_id)
     gossip = Gossip(me, opened, cluster)  # signs the peer's record, and answers the gossip of others from now on
     if opened.manifest.quorum:  # the number of expected peers; without it, the learner asks for the records
         await me.ask(learner, gossip.push((gossip.own_record,)), messages.Done)

@@ -78,11 +78,11 @@ def distinct_rows(rows: Floats) -> tuple[Ids, Ids]:
 
 
 def of_row(clustering: Clustering, features: npt.ArrayLike) -> list[int]:
-    """Returns the clusters to which one row can belong, in rising order. Without copies, there is exactly one."""
+    """Returns the clusters to which one row can belong, in the order of their centres. The original is first."""
     row = standardise(as_feature_rows(features, clustering.dimension), clustering.mean, clustering.scale)
     nearest = clustering.centroids[nearest_centroids(row, clustering.centroids)[0]]
     is_equal = (clustering.centroids == nearest).all(axis=1)
-    return sorted(set(clustering.cluster_of_centroid[is_equal].tolist()))
+    return list(dict.fromkeys(clustering.cluster_of_centroid[is_equal].tolist()))
 
 
 def for_peer(copies: Sequence[int], peer_id: bytes) -> int:

@@ -9,6 +9,7 @@ import random
 from collections import Counter
 from dataclasses import replace
 from functools import partial
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -18,6 +19,7 @@ from support.rounds.small_round import CLASSES, FEATURES, FOLDER, LABELS, load_p
 from p2p_labeldp import open_round, take_part
 from p2p_labeldp.cli import main
 from p2p_labeldp.crypto import Keys
+from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.errors import AuthenticationFailed, PrivacyError, RosterMismatch
 from p2p_labeldp.protocol import messages, pool, report, roster
 from p2p_labeldp.runtime.address import Address
@@ -95,6 +97,17 @@ async def test_small_peers_report_to_the_small_learner_long_before_the_join_dead
     assert small.got == examples_with(LABELS)
     assert model.predict(FEATURES).tolist() == list(LABELS)
     assert asyncio.get_running_loop().time() - began < small.learner.JOIN_SECONDS / 2
+
+
+def test_a_small_peer_takes_the_copy_that_its_id_names(small):
+    centres = [[0.0], [1.0], *[[1.0]] * 50]
+    clustering = Clustering(mean=[0.0], scale=[1.0], centroids=centres, cluster_of_centroid=range(52))
+    opened = SimpleNamespace(clustering=clustering, manifest=SimpleNamespace(quorum=0))
+    me = SimpleNamespace(address=Address((51 * 1000 + 7).to_bytes(32), "peer", 1))
+    small.peer.Gossip = lambda _me, _opened, cluster: cluster
+    with pytest.raises(StopIteration) as returned:  # it sends nothing in a round without a quorum
+        small.peer.join(me, None, opened, (1.0,)).send(None)
+    assert returned.value.value == 8
 
 
 @pytest.mark.slow

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 from contextlib import ExitStack
 from pathlib import Path
+from unittest.mock import patch
 
 import numpy as np
 import pytest
@@ -15,6 +16,8 @@ from support.network.free_ports import free_ports
 
 from p2p_labeldp import open_round
 from p2p_labeldp.cli.app import main
+from p2p_labeldp.data import copies
+from p2p_labeldp.protocol.learner.peer_records import PeerRecords
 
 pytestmark = pytest.mark.slow
 
@@ -119,3 +122,30 @@ async def test_it_reports_in_a_merged_roster(node, tmp_path):
                 result = (await learner.result()).result
     assert result.outcomes == {"reported": 6}
     assert result.clusters[-1].id == 3
+
+
+@pytest.mark.processes
+@pytest.mark.filterwarnings("ignore:anyone can join", "ignore:delta will be")
+async def test_it_takes_the_copy_that_its_id_names(node, tmp_path):
+    example = tmp_path / "example.json"
+    example.write_text(json.dumps({"features": [1.0], "label": "no"}))
+    common = {"classes": ["no", "yes"], "epsilon": 1, "listen": "127.0.0.1:0", "settings": {"exchange.mail": 600}}
+    named = []
+    note_record = PeerRecords.add
+
+    def add(records, entry):
+        named.append((entry.signer, entry.content.cluster))
+        return note_record(records, entry)
+
+    with ExitStack() as running, patch.object(PeerRecords, "add", add):
+        async with open_round([[0.0], [1.0]], peers=8000, cluster_size=40, **common) as learner:
+            for _ in range(6):
+                command = [node, PROGRAMS / "peer.mjs", example, learner.address, "none", "1"]
+                process = running.enter_context(subprocess.Popen(command))  # noqa: ASYNC220
+                running.callback(process.kill)
+            async with asyncio.timeout(PATIENCE):
+                while len(learner.joined) < 6:  # noqa: ASYNC110  there is no event for it
+                    await asyncio.sleep(0.1)
+    [possible] = [of_row for of_row in ([0, *range(2, 101)], [1, *range(101, 200)]) if named[0][1] in of_row]
+    assert len(set(named)) == 6
+    assert all(cluster == copies.for_peer(possible, peer_id) for peer_id, cluster in named)

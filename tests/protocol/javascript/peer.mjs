@@ -173,7 +173,10 @@ async function join() {
   if (clustering.mean.length !== example.features.length) end("refused: the number of features", 3);
   const point = example.features.map((value, i) => (value - clustering.mean[i]) / clustering.scale[i]);
   const distances = clustering.centroids.map((centroid) => centroid.reduce((sum, c, i) => sum + (c - point[i]) ** 2, 0));
-  const cluster = clustering.cluster_of_centroid[distances.indexOf(Math.min(...distances))];
+  const nearest = clustering.centroids[distances.indexOf(Math.min(...distances))];
+  const equal = clustering.cluster_of_centroid.filter((_, c) => clustering.centroids[c].every((value, i) => value === nearest[i]));
+  const copies = [...new Set(equal)];
+  const cluster = copies[Number(BigInt(`0x${peer.id.toString("hex")}`) % BigInt(copies.length))];
   Object.assign(peer, { manifest, cluster, mergeable: !listens, roundId: sha256(signed) });
   if (now() > deadlines.join - 2 * manifest.gossip_period) end("late", 3);
   const patience = manifest.nonce.subarray(0, 8).toString() === "patience" ? manifest.nonce.readUInt32BE(8) : 0;

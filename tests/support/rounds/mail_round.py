@@ -5,12 +5,15 @@ Its peers are deployed ones on the in-memory network, with real keys and encoded
 
 import hashlib
 import random
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Iterator
+from itertools import count, islice
 from typing import Any, Self
 
 from msgspec.structs import replace
 
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data import copies
+from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Away, Ended, Flipped
 from p2p_labeldp.network.peer_setup import PeerSetup
@@ -40,6 +43,10 @@ from support.rounds.round_setup import CLASSES, LEARNER, LEARNER_ADDRESS, cluste
 
 HOUR = 3600
 ENROLMENT_KEYS = Keys(b"o" * 32)
+
+
+def _all_keys() -> Iterator[Keys]:
+    return (Keys(hashlib.sha256(b"%d" % number).digest()) for number in count())
 
 
 class Choices:
@@ -86,8 +93,7 @@ class MailRound(RecordedRound):
         join: float = 600.0,
         **terms: Any,
     ) -> None:
-        unsorted_keys = (Keys(hashlib.sha256(b"%d" % number).digest()) for number in range(size))
-        self.keys = sorted(unsorted_keys, key=lambda keys: keys.peer_id)
+        self.keys = self._make_keys(size)
         super().__init__([keys.peer_id for keys in self.keys])
         self.size = size
         self.without_port = size if without_port is None else without_port
@@ -129,6 +135,9 @@ class MailRound(RecordedRound):
         self.network = VirtualNetwork(rng=random.Random(seed), watcher=self, traced=False)
         self.network.taps.append(self._carry)
         self.start(THE_LEARNER)
+
+    def _make_keys(self, size: int) -> list[Keys]:
+        return sorted(islice(_all_keys(), size), key=lambda keys: keys.peer_id)
 
     def has_port(self, party: Party) -> bool:
         return party is THE_LEARNER or party >= self.without_port
@@ -346,3 +355,34 @@ class SparseRound(MailRound):
             if len(homes) >= self.terms.minimum_size:
                 rosters.append("".join(homes))
         return sorted(rosters)
+
+
+class DividedRound(SparseRound):
+    """A round with two answers, each of which has three copies: the clusters 0, 2 and 3, and 1, 4 and 5.
+
+    Args:
+        homes: One digit for each peer, which is the copy that its id names.
+        limited: Peers with a limit on their local epsilon, which therefore do not agree to a merged roster.
+    """
+
+    ANSWERS = (0, 1, 0, 0, 1, 1)
+
+    def __init__(self, homes: str, *, limited: Collection[int] = (), **terms: Any) -> None:
+        self.limited = limited
+        centres = [[float(answer)] for answer in self.ANSWERS]
+        self._clustering = Clustering(mean=[0.0], scale=[1.0], centroids=centres, cluster_of_centroid=range(6))
+        defaults = {"clustering": self._clustering.to_payload(), "quorum": len(homes)}
+        super().__init__(homes, old=limited, **defaults | terms)
+
+    def _make_keys(self, size: int) -> list[Keys]:
+        candidates = _all_keys()
+        chosen = []
+        for home in map(int, self.homes):
+            possible = copies.of_row(self._clustering, [self.ANSWERS[home]])
+            chosen.append(next(keys for keys in candidates if copies.for_peer(possible, keys.peer_id) == home))
+        return chosen
+
+    def setup(self, peer: int, **changes: Any) -> PeerSetup:
+        example = Example(features=(float(self.ANSWERS[int(self.homes[peer])]),), label=self.labels[peer])
+        policy = Policy(local_epsilon=9.0 if peer in self.limited else None)
+        return MailRound.setup(self, peer, example=example, policy=policy, **changes)
