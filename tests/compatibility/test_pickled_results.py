@@ -2,8 +2,8 @@
 
 ``pickles.zip`` was written from invented rows and bundled data sets: in ``stored-0.4.0/`` by commit e5d9c479, in
 ``stored-0.7.0/`` by 36fca79b, in ``stored-0.8.0/`` by 6f36965f, in ``stored-0.9.0/`` by 18a044dd, in
-``stored-0.10.0/`` by 45e922a0, in ``stored-0.11.0/`` by c332e496, and in ``stored-0.12.0/`` by cc590bff. Never
-regenerate them.
+``stored-0.10.0/`` by 45e922a0, in ``stored-0.11.0/`` by c332e496, in ``stored-0.12.0/`` by cc590bff, and in
+``stored-0.13.0/`` by 4cc65644. Never regenerate them.
 
     NAME.pickle         what the function or method NAME returned; a suffix says how it was called
     predictions.json    for each model, some rows and what it predicted for them
@@ -34,7 +34,7 @@ from p2p_labeldp.events import Ended, Left
 
 ARCHIVES = {
     version: zipfile.Path(io.BytesIO((Path(__file__).parent / f"stored-{version}/pickles.zip").read_bytes()))
-    for version in ("0.4.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0")
+    for version in ("0.4.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0")
 }
 PREDICTIONS = {version: json.loads((files / "predictions.json").read_bytes()) for version, files in ARCHIVES.items()}
 RESULTS = [
@@ -114,3 +114,13 @@ def test_a_run_with_one_cluster_keeps_the_shares_of_its_classes():
     for same in [run, *copies_of(run)]:
         shares = [(one.label, round(one.share, 3), one.interval) for one in same.result.shares]
         assert shares == [("0", 0.474, (0.375, 0.575)), ("1", 0.526, (0.425, 0.625))]
+
+
+@pytest.mark.medium
+def test_a_simulated_survey_keeps_its_columns_its_pools_and_the_shares_of_each_answer():
+    simulated = unpickled("0.13.0", "simulate-survey")
+    for same in [simulated, *copies_of(simulated)]:
+        result = same.result
+        shares = [(one.value, one.members, round(one.shares[1].share, 3)) for one in result.shares_by_value]
+        assert shares == [("bike", 92, 0.225), ("bus", 34, 0.565), ("car", 34, 0.855)]
+        assert (result.columns.public, result.separation, result.pools) == (["travel"], {"travel": 1.0}, [92, 34, 34])
