@@ -290,7 +290,7 @@ def _virtual_cost(peers: int) -> real_crowd.Cost:
 def scale(numbers: list[int], measure: Callable[[int], real_crowd.Cost]) -> bool:
     costs, all_report = [], True
     for peers in numbers:
-        reports, seconds, memory = measure(peers)
+        reports, seconds, memory, *_ = measure(peers)
         costs.append((seconds, memory))
         all_report &= reports == peers
         needs = f"the learner needs {seconds:.2f} s of CPU time and {memory / 1e6:.1f} MB"

@@ -1,4 +1,4 @@
-"""Runs the command ``learner`` with a crowd of peers without a port on loopback, for ``no_open_port.py crowd``.
+"""Runs the command ``learner`` with a crowd of peers on loopback, for ``no_open_port.py`` and ``divided_clusters.py``.
 
 The learner has its state file, and trains its model. The peers are calls of ``take_part`` in this process, each with
 its own key and connections. They arrive one after the other, and stay online.
@@ -6,6 +6,7 @@ its own key and connections. They arrive one after the other, and stay online.
 
 import argparse
 import asyncio
+import json
 import os
 import resource
 import socket
@@ -13,7 +14,9 @@ import subprocess
 import sys
 import tempfile
 import warnings
+from collections.abc import Sequence
 from contextlib import chdir
+from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
@@ -25,18 +28,19 @@ ARRIVAL_SECONDS, LONGEST_SECONDS = 60.0, 1200.0
 
 
 class Cost(NamedTuple):
-    """The reports of a round, and the learner's CPU seconds and largest memory in bytes."""
+    """The reports of a round, the learner's CPU seconds and largest memory in bytes, and its ``result.json``."""
 
     reports: int
     seconds: float
     memory: int
+    result: dict | None = None
 
 
-async def _reports(rows: np.ndarray, learner: str) -> int:
+async def _reports(rows: np.ndarray, learner: str, listen: str | None) -> int:
     async def reports(peer: int) -> bool:
         await asyncio.sleep(peer * ARRIVAL_SECONDS / len(rows))
         label, key = int(rows[peer, 0] > 0), f"keys/{peer}/key"
-        end = await take_part(rows[peer], label, classes=[0, 1], key=key, learner=learner, max_epsilon=1)
+        end = await take_part(rows[peer], label, classes=[0, 1], key=key, learner=learner, listen=listen, max_epsilon=1)
         return end.outcome == "reported"
 
     async with asyncio.timeout(LONGEST_SECONDS):
@@ -44,29 +48,39 @@ async def _reports(rows: np.ndarray, learner: str) -> int:
 
 
 def play(peers: int) -> Cost:
-    """Runs one round in a temporary directory."""
+    """Runs one round of peers without a port, whose six features the learner has."""
     rows = np.random.default_rng(0).normal(size=(peers, 6)).round(3)
+    return play_rows(rows, learner_rows=rows)
+
+
+def play_rows(
+    rows: np.ndarray, *, learner_rows: np.ndarray, options: Sequence[str] = (), has_ports: bool = False
+) -> Cost:
+    """Runs a round with a peer for each of the ``rows``, in a temporary directory. ``options`` go to the learner."""
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with tempfile.TemporaryDirectory() as folder, chdir(folder), warnings.catch_warnings(action="ignore"):
         os.environ["XDG_STATE_HOME"] = folder
-        np.savetxt("features.csv", rows, fmt="%.3f", delimiter=",", header="a,b,c,d,e,f", comments="")
+        header = ",".join(f"x{feature}" for feature in range(rows.shape[1]))
+        np.savetxt("features.csv", learner_rows, fmt="%.3f", delimiter=",", header=header, comments="")
         with socket.create_server(("127.0.0.1", 0)) as free:
             at = f"127.0.0.1:{free.getsockname()[1]}"
         keygen = [*COMMAND, "keygen", "learner.key"]
         name = subprocess.check_output(keygen, text=True, stderr=subprocess.DEVNULL)
-        options = f"features.csv --classes 0,1 --epsilon 1 --key learner.key --out out --listen {at} --quiet".split()
-        options += [f"--set=exchange.quorum={peers}", "--set=exchange.mail=120"]
-        command = [*COMMAND, "learner", *options]
+        usual = f"features.csv --classes 0,1 --epsilon 1 --key learner.key --out out --listen {at} --quiet".split()
+        relaying = [] if has_ports else ["--set=exchange.mail=120"]
+        command = [*COMMAND, "learner", *usual, f"--set=exchange.quorum={len(rows)}", *relaying, *options]
         with subprocess.Popen(command, stdout=subprocess.DEVNULL) as learner:
             try:
-                reports = asyncio.run(_reports(rows, f"{name.strip()}@{at}"))
+                reports = asyncio.run(_reports(rows, f"{name.strip()}@{at}", "127.0.0.1:0" if has_ports else None))
                 used = os.wait4(learner.pid, 0)[2]
             finally:
                 learner.kill()
-    return Cost(reports, used.ru_utime + used.ru_stime, used.ru_maxrss * 1024)
+        result = json.loads(Path("out/result.json").read_bytes())
+    return Cost(reports, used.ru_utime + used.ru_stime, used.ru_maxrss * 1024, result)
 
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("peers", type=int, help="of a single round")
-    print(play(parser.parse_args().peers))
+    cost = play(parser.parse_args().peers)
+    print(f"{cost.reports} reports, {cost.seconds:.0f} s of the learner's CPU time, {cost.memory / 1e6:.0f} MB")

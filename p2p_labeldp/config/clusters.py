@@ -32,9 +32,10 @@ class Clusters(Section, frozen=True, kw_only=True):
 
     size: Annotated[int | None, Whole(at_least=2)] = None
     """Number of members of each cluster, as with ``--cluster-size``. No cluster is smaller, and most have a few members
-    more; see docs/guide/tables.md#choose-the-size-of-the-clusters. On the command line, it replaces the ``count`` of a
-    file, and its ``minimum_size`` unless the release is private. For a real round, choose it above the minimum size, so
-    that a cluster can do without some peers that never join."""
+    more. Equal rows that fill two clusters or more are divided at random; see
+    docs/guide/tables.md#choose-the-size-of-the-clusters. On the command line, it replaces the ``count`` of a file, and
+    its ``minimum_size`` unless the release is private. For a real round, choose it above the minimum size, so that a
+    cluster can do without some peers that never join."""
 
     pixels: Annotated[bool, Truth()] = False
     """Whether to cluster an image set by its pixels as they are. Otherwise each pixel is standardised, so that one near

@@ -44,6 +44,7 @@ class _Cluster(msgspec.Struct):
 
 class _Accuracy(msgspec.Struct):
     private: float | None = None
+    non_private: float | None = None
 
 
 class SavedResult(msgspec.Struct):
@@ -61,6 +62,10 @@ class SavedResult(msgspec.Struct):
     @property
     def private_accuracy(self) -> float | None:
         return self.accuracy.private if isinstance(self.accuracy, _Accuracy) else self.accuracy
+
+    @property
+    def non_private_accuracy(self) -> float | None:
+        return self.accuracy.non_private if isinstance(self.accuracy, _Accuracy) else None
 
 
 class _Statement(msgspec.Struct):

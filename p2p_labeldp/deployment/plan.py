@@ -162,7 +162,7 @@ def _with_clusters_of(examples: Sequence[ShardContent], prepared: PreparedRun, s
     check_examples(examples, classes=classes, dimension=split.train_features.shape[1])
     rows = np.array(sorted(example.features for example in examples))  # the order of the files could follow the labels
     config = prepared.config
-    of_size = division.of_given_size(config, rows=len(rows), peers=Peers.DEPLOYED, seed=None)
+    of_size = division.of_given_size(config, rows=len(rows), origin=Peers.DEPLOYED, seed=None)
     with renaming_field({"features": "--examples"}):
         clustered = fitted_clusters.of_size(rows, size, classes, rescale=not config.clusters.pixels, division=of_size)
     return preparation.prepare_for(Peers.DEPLOYED, config, engine="processes", seed=None, clustered=clustered)

@@ -27,8 +27,8 @@ Before a round:
 - ``quicker_engine``: says that arrays are quicker, before long rounds of real peers that only leave
 - ``suggested_clusters``: chooses the number of clusters for a table; ``default_count`` says when a configuration gets
   that number
-- ``fitted_clusters``: forms them, and ``division`` divides equal rows; ``cluster_remarks`` says if the clusters are
-  much larger than the user asked for
+- ``round_clusters``: forms them with ``fitted_clusters``, and with ``division`` for equal rows; ``cluster_remarks``
+  says if they are much larger than the user asked for
 - ``shared_work``: lets a series of runs share their rows, their clusters and the model without privacy
 
 The round and its result:

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from p2p_labeldp.config import Config
 from p2p_labeldp.data import copies
 from p2p_labeldp.data.clustering import Floats
-from p2p_labeldp.experiment.division import CHANCE_MARGIN
+from p2p_labeldp.experiment.division import CHANCE_MARGIN, sums_in_one_group
 from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
 from p2p_labeldp.user_io.remedies import Wording
 
@@ -25,7 +25,7 @@ def remark(config: Config, sizes: Sequence[int], features: Floats, *, count_is_g
     A number of clusters counts as asked for only if the user gave it, and not if it is a default or a suggestion.
     """
     if config.clusters.size is not None:
-        return about_size(config.clusters.size, sizes, features)
+        return about_size(config.clusters.size, sizes, features, is_one_sum=sums_in_one_group(config, sum(sizes)))
     return about_merging(config, sizes) if count_is_given else ""
 
 
@@ -39,7 +39,7 @@ def about_merging(config: Config, sizes: Sequence[int]) -> str:
     return f"{problem}; for clusters of equal size, use " + option + " instead"
 
 
-def about_size(size: int, sizes: Sequence[int], features: Floats) -> str:
+def about_size(size: int, sizes: Sequence[int], features: Floats, *, is_one_sum: bool = False) -> str:
     """Returns a clause if a peer's cluster is on average much larger than equal parts of at least ``size`` would be."""
     peers = sum(sizes)
     equal_size = peers / max(peers // size, 1)
@@ -48,7 +48,7 @@ def about_size(size: int, sizes: Sequence[int], features: Floats) -> str:
         return ""
     problem = f"a peer's cluster has {mean_size:,.0f} members on average instead of {size:,}"
     _, repeats = copies.distinct_rows(features)
-    if repeats.max() >= 2 * size and max(sizes) >= repeats.max():
+    if is_one_sum and repeats.max() >= 2 * size:
         return f"{problem}, because dividing equal rows would only add noise to a single masked sum"
     most_rows_repeat = len(repeats) <= len(features) / 2
     can_fill_half_a_cluster = repeats.max() >= max(size / 2, 2)

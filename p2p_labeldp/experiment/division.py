@@ -44,27 +44,28 @@ class Limit(NamedTuple):
     purpose: str
 
 
-def of_given_size(config: Config, *, rows: int, peers: Peers, seed: int | None) -> Division | None:
+def of_given_size(config: Config, *, rows: int, origin: Peers, seed: int | None) -> Division | None:
     """Returns how equal ones among so many ``rows`` are divided to get ``clusters.size``; None if they never are."""
     size = config.clusters.size
-    return None if size is None else _of_size(config, size, rows=rows, peers=peers, seed=seed)
+    return None if size is None else _of_size(config, size, rows=rows, origin=origin, seed=seed)
 
 
-def _of_size(config: Config, size: int, *, rows: int, peers: Peers, seed: int | None) -> Division | None:
-    expected = (config.exchange.quorum or rows) if peers is Peers.INDEPENDENT else rows
-    if _sums_in_one_group(config, expected):
+def _of_size(config: Config, size: int, *, rows: int, origin: Peers, seed: int | None) -> Division | None:
+    expected = (config.exchange.quorum or rows) if origin is Peers.INDEPENDENT else rows
+    if sums_in_one_group(config, expected):
         return None
     minimum_size = max(config.clusters.minimum_size, config.policy.minimum_size)
-    margin = CHANCE_MARGIN if peers is Peers.INDEPENDENT else 1
+    margin = CHANCE_MARGIN if origin is Peers.INDEPENDENT else 1
     return Division(size=max(size, math.ceil(margin * minimum_size)), peers=expected, seed=seed)
 
 
-def _sums_in_one_group(config: Config, peers: int) -> bool:
+def sums_in_one_group(config: Config, peers: int) -> bool:
+    """Returns whether so many peers add up masked counts in a single group."""
     is_masked = config.mechanism.kind == masked_counts.KIND.key
     return is_masked and masked_counts.is_one_group(config.mechanism.one_group, peers)
 
 
-def limit_of(config: Config, peers: Peers) -> Limit | None:
+def limit_of(config: Config, origin: Peers) -> Limit | None:
     """Returns the limit above which a round without a given size is divided.
 
     A simulation has only the limits that hold on every engine, because one seed must give the same reports on all of
@@ -74,7 +75,7 @@ def limit_of(config: Config, peers: Peers) -> Limit | None:
         return Limit(letters.MAX_MEMBERS, "relaying")
     if config.exchange.adversary == "malicious":
         return Limit(roster.MAX_CERTIFIABLE_SIZE, "a round against a malicious learner")
-    if peers is Peers.SIMULATED:
+    if origin is Peers.SIMULATED:
         return None
     if config.mechanism.kind == masked_counts.KIND.key:
         return Limit(masked_counts.MAX_GROUP, "a masked sum")
@@ -98,20 +99,20 @@ def usual_size(config: Config, split: Split, *, peers: int) -> int:
 
 
 def within_limit(
-    fitted: Clustered, config: Config, split: Split, *, peers: Peers, seed: int | None
+    fitted: Clustered, config: Config, split: Split, *, origin: Peers, seed: int | None
 ) -> tuple[Clustered, str]:
     """Divides the clusters if one is too large and the user has chosen neither their size nor the groups.
 
     Also returns a note that says so, which is empty if the clusters stay as they are.
     """
-    limit = limit_of(config, peers)
+    limit = limit_of(config, origin)
     if limit is None or config.clusters.size is not None or split.train_groups is not None:
         return fitted, ""
     rows = len(fitted.clusters)
     expected = (config.exchange.quorum or rows) if config.exchange.mail else rows  # as in ``check_largest_cluster``
     largest = int(copies.expected_sizes(fitted, expected).max())
     size = usual_size(config, split, peers=config.exchange.quorum or rows)
-    division = _of_size(config, size, rows=rows, peers=peers, seed=seed)
+    division = _of_size(config, size, rows=rows, origin=origin, seed=seed)
     if largest <= limit.members or division is None:
         return fitted, ""
 

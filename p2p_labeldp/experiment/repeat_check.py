@@ -21,6 +21,9 @@ from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.result import Result
 
+_SAME_RESULTS = ("0.10.0", "0.11.0", "0.12.0", "0.13.0", __version__)
+"""The versions that compute the same from a table, apart from the division of equal rows."""
+
 
 def _read_labels(config: Config) -> tuple[int, TableReading | None]:
     table = own_table(config)
@@ -89,13 +92,23 @@ def _has_undivided_clusters(saved: SavedResult, prepared: PreparedRun) -> bool:
 
 
 def after_round(resolved: Resolved, result: Result) -> None:
-    """Compares the accuracy of a seeded run, unless ``before_round`` has warned."""
+    """Compares the accuracy of a seeded run, unless ``before_round`` has named a cause that would explain it too."""
     saved = _comparable(resolved)
-    if saved is None or saved.seed is None or saved.private_accuracy in (None, result.accuracy.private):
+    if saved is None or saved.seed is None or saved.peers != result.peers:
         return
-    if saved.peers == result.peers and not _has_other_clusters(saved, [one.size for one in result.clusters]):
-        difference = f"the saved run had an accuracy of {saved.private_accuracy:.3f} with the same seed"
-        _warn(resolved, saved, difference, depends_on_timing=resolved.config.conditions.affect_round)
+    if not _has_other_clusters(saved, [one.size for one in result.clusters]):
+        if saved.private_accuracy not in (None, result.accuracy.private):
+            difference = f"the saved run had an accuracy of {saved.private_accuracy:.3f} with the same seed"
+            _warn(resolved, saved, difference, depends_on_timing=resolved.config.conditions.affect_round)
+        return
+    # With such a seed and version, only the division of equal rows leads here. The model without privacy ignores that.
+    is_comparable = resolved.has_saved_seed and _version_of(saved) in _SAME_RESULTS
+    if is_comparable and saved.non_private_accuracy not in (None, result.accuracy.non_private):
+        _warn(resolved, saved, f"the saved run had an accuracy of {saved.non_private_accuracy:.3f} without privacy")
+
+
+def _version_of(saved: SavedResult) -> str:
+    return saved.versions.get("p2p_labeldp", __version__)
 
 
 def _comparable(resolved: Resolved) -> SavedResult | None:
@@ -112,9 +125,9 @@ def _has_other_clusters(saved: SavedResult, sizes: list[int]) -> bool:
 
 
 def _warn(resolved: Resolved, saved: SavedResult, difference: str, *, depends_on_timing: bool = False) -> None:
-    version = saved.versions.get("p2p_labeldp", __version__)
+    version = _version_of(saved)
     causes = [] if resolved.config.data.csv is None else ["the table has changed"]
-    if version not in ("0.10.0", "0.11.0", "0.12.0", "0.13.0", __version__):  # these compute the same
+    if version not in _SAME_RESULTS:
         causes.append(f"version {version[:20]!r} computed it differently")
     if depends_on_timing:
         causes.append("other messages were lost")

@@ -83,6 +83,16 @@ def test_a_repeat_on_as_many_rows_with_other_answers_is_refused_the_saved_seed(c
     assert not Path("again/noisy.csv").exists()
 
 
+@pytest.mark.medium
+def test_a_repeat_on_the_same_answers_with_other_labels_is_refused_the_saved_seed(capsys):
+    table = pd.read_csv("survey.csv")
+    table["late"] = table["late"].to_numpy()[::-1]
+    table.to_csv("survey.csv", index=False)
+    assert main(["run", "run", "--out", "again"]) == 2
+    assert "without privacy, so the table has changed" in messages(capsys)
+    assert not Path("again/noisy.csv").exists()
+
+
 def signed_round(name):
     """Returns the manifest in the state file of a learner."""
     learner = json.loads(Path(f"{name}.key.used").read_bytes())["peer"]

@@ -22,6 +22,7 @@ pytestmark = [pytest.mark.medium, pytest.mark.filterwarnings("ignore::UserWarnin
 RUN = ["run", "--set", "data.peers=100", "--engine", "population"]
 X = np.random.default_rng(0).standard_normal((100, 6)).round(3)
 Y = np.random.default_rng(1).integers(2, size=100)
+THREE_ANSWERS = np.arange(100)[:, None] % 3  # each has about 27 training rows, too few for two clusters of 16
 
 
 @pytest.fixture(autouse=True)
@@ -82,9 +83,9 @@ def test_the_answer_names_the_size_if_merging_has_left_half_of_the_given_cluster
 
 
 def test_the_answer_says_if_equal_rows_force_larger_clusters(capsys):
-    table = write_table(np.r_[X, np.full((100, 6), 5.0)])
-    assert main(["run", *table, "--cluster-size", "20", "--engine", "population"]) == 0
-    assert re.search(r"on average instead of 20, because up to \d\d rows are equal", capsys.readouterr().out)
+    table = write_table(THREE_ANSWERS)
+    assert main(["run", *table, "--cluster-size", "18", "--engine", "population"]) == 0
+    assert "instead of 18, because equal rows are divided only if they fill two clusters" in capsys.readouterr().out
 
 
 @pytest.mark.slow
@@ -92,12 +93,12 @@ def test_the_answer_says_if_equal_rows_force_larger_clusters(capsys):
 @pytest.mark.parametrize(
     ("command", "words"),
     [
-        ("compare --cluster-size 10 --trials 2", "on average instead of 10, because up to"),
-        ("measure --sizes 10 --trials 100 --steps 0 --out m --verbose", "size 10: the rows could not be divided"),
+        ("compare --cluster-size 18 --trials 2", "on average instead of 18, because equal rows are divided only"),
+        ("measure --sizes 16 --trials 100 --steps 0 --out m --verbose", "size 16: the rows could not be divided"),
     ],
 )
 def test_a_comparison_and_a_measurement_say_so_too(capsys, command, words):
-    assert main([*command.split(), *write_table((X[:, :2] > 0).astype(int))]) == 0
+    assert main([*command.split(), *write_table(THREE_ANSWERS)]) == 0
     assert words in "".join(capsys.readouterr())
 
 

@@ -78,7 +78,9 @@ def with_new_accuracy(settings: MeasureSettings, row: Row, progress: Callable[[s
     """Returns a saved row with its own audit, and with the models that these settings give."""
     size = row.cluster_size
     record = _of_models(settings, size, row.flip_probability, lambda text: progress(f"size {size}: {text}"))
-    renewed = msgspec.structs.replace(row, version=__version__, **{name: record.get(name) for name in OF_MODELS})
+    renewed = msgspec.structs.replace(row, **{name: record.get(name) for name in OF_MODELS})
+    if settings.divides_equal_rows(size):  # only the version shows that these models are not those of undivided rows
+        renewed = msgspec.structs.replace(renewed, version=__version__)
     return colluder.completed(settings, renewed)
 
 

@@ -229,13 +229,14 @@ class MeasureSettings:
 
     def accepts_accuracy_of(self, row: Row) -> bool:
         """Returns whether the accuracy of a saved row comes from the rounds that its suggested run plays."""
-        if row.version != __version__ and self._divides_equal_rows(row.cluster_size):  # earlier versions did not
+        if row.version != __version__ and self.divides_equal_rows(row.cluster_size):  # earlier versions did not
             return False
         if row.runs_without_model is None:  # versions before 0.12.0 trained with the flips and the pool of the audit
             return self.fixed_epsilon is None and not self.config.conditions.leaving
         return row.tolerated_loss == self.tolerated_loss_at(row.cluster_size)
 
-    def _divides_equal_rows(self, size: int) -> bool:
+    def divides_equal_rows(self, size: int) -> bool:
+        """Returns whether the table has enough equal rows for two clusters of this size."""
         table = self.table
         return table is not None and Division(size=size, peers=len(table), seed=self.seed).is_needed_for(table.features)
 

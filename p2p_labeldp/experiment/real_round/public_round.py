@@ -375,7 +375,7 @@ def of_features(
         if len(rows) // size_in_rows > manifest_size.max_clusters(rows.shape[1], reading.classes):
             manifest_size.check_size(size, peers, rows.shape[1], reading.classes)
         kept = None if whole is None else sized_clusters.kept(whole, rows, size=size_in_rows)
-        of_size = division.of_given_size(config, rows=len(rows), peers=Peers.INDEPENDENT, seed=None)
+        of_size = division.of_given_size(config, rows=len(rows), origin=Peers.INDEPENDENT, seed=None)
         fit = partial(fitted_clusters.of_size, rows, size_in_rows, reading.classes, division=of_size)
     if signed is not None:
         kept = fitted_clusters.with_signed_copies(signed, kept, size=size, peers=peers)

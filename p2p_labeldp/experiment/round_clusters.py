@@ -1,0 +1,68 @@
+"""Forms the clusters of a round: fits them, divides those that are too large, and refuses what is still impossible."""
+
+from functools import partial
+from typing import NamedTuple
+
+import numpy as np
+
+from p2p_labeldp.config import Config
+from p2p_labeldp.data import copies
+from p2p_labeldp.data.clustering import Clustered, Ids
+from p2p_labeldp.data.datasets import Split
+from p2p_labeldp.engines import table as engine_table
+from p2p_labeldp.experiment import config_checks, division, fitted_clusters, shared_work
+from p2p_labeldp.experiment.division import Peers
+from p2p_labeldp.protocol import manifest_size
+
+
+class RoundClusters(NamedTuple):
+    """The clusters of a round, the number of members of each, and the note of ``division.within_limit``."""
+
+    clustered: Clustered
+    sizes: Ids
+    division_note: str
+
+
+def form(
+    split: Split,
+    config: Config,
+    known: Clustered | None,
+    *,
+    origin: Peers,
+    engine: str,
+    seed: int | None,
+    public_seed: int,
+) -> RoundClusters:
+    """Returns the clusters of the training rows, which are fitted unless they are ``known``.
+
+    Raises:
+        ConfigurationError: There are too many for a manifest, or one is too large.
+    """
+    if known is None:
+        known = _fit(split, config, origin=origin, engine=engine, seed=seed, public_seed=public_seed)
+    else:
+        config_checks.check_manifest(len(known.clustering.centroids), split, engine)
+    clustered, note = division.within_limit(known, config, split, origin=origin, seed=seed)
+
+    rows = len(clustered.clusters)
+    sizes = np.bincount(clustered.clusters, minlength=clustered.clustering.count).astype(np.int64)
+    if origin is Peers.INDEPENDENT and copies.exist(clustered.clustering):  # there can be more copies than rows
+        sizes = copies.expected_sizes(clustered, config.exchange.quorum or rows)
+    remedy = division.remedy_for_large_cluster(config, split, rows=rows)
+    has_peers = engine_table.named(engine).has_peers
+    config_checks.check_largest_cluster(config, sizes.tolist(), has_peers=has_peers, remedy=remedy)
+    return RoundClusters(clustered, sizes, note)
+
+
+def _fit(split: Split, config: Config, *, origin: Peers, engine: str, seed: int | None, public_seed: int) -> Clustered:
+    """Fitting takes a while, so too many clusters for a manifest are refused first."""
+    features = split.train_features
+    peers, dimension = features.shape
+    classes = split.label_space.classes
+    if config.clusters.size is None:
+        config_checks.check_manifest(min(config.clusters.count, peers), split, engine)
+    elif engine_table.named(engine).has_peers:
+        manifest_size.check_size(config.clusters.size, peers, dimension, classes)
+    of_size = division.of_given_size(config, rows=peers, origin=origin, seed=seed)
+    fit = partial(fitted_clusters.fit, features, config.clusters, classes, seed=public_seed, division=of_size)
+    return shared_work.clusters(split, (config.clusters, public_seed, of_size), fit)
