@@ -169,7 +169,8 @@ def measure(python: str, for_deploy: Sequence[str], *, loopback: bool) -> tuple[
             keep_logs(logs, saved)
         floor_after = request_milliseconds(loopback=loopback)
         subprocess.run([*program(python), "verify", saved], check=True)
-        output_of(*program(python), "predict", str(saved), str(folder / "held-out.csv"))
+        if (held_out := folder / "held-out.csv").exists():
+            output_of(*program(python), "predict", str(saved), str(held_out))
 
     knew_cluster = result["gossip"]["knew_cluster"]
     warnings = sum(event["level"] == "warning" for log in logs.values() for event in events_of(log))

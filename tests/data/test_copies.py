@@ -24,7 +24,6 @@ def survey(counts):
     return np.repeat(np.eye(len(counts)), counts, axis=0)
 
 
-@pytest.mark.medium
 @settings(max_examples=40)
 @given(
     counts=st.lists(st.integers(1, 300), min_size=1, max_size=6),
