@@ -103,7 +103,28 @@ class DataArguments:
             return None
         features = without_left_out(self.X, resolved, label=self.label)
         with renaming_field({} if self.label is None else {"X": "data", "y": "label", "X, y": "data"}):
-            return user_tables.from_arrays(features, self.y, classes=_names(classes), label=self.label or "y")
+            keep = kept_in(features, resolved)
+            return user_tables.from_arrays(
+                features, self.y, classes=_names(classes), label=self.label or "y", keep=keep
+            )
+
+
+def kept_in(features: Any, resolved: Resolved) -> tuple[str, ...]:
+    """Returns the entries of ``data.keep`` that name columns of a caller's rows, and warns of the others."""
+    header = Rows(names=list(map(str, getattr(features, "columns", ()))), columns=[], separator=";", notes=[])
+    data = resolved.config.data
+    kept = []
+    for name in data.keep:
+        if not header.names:
+            warn_caller([f"data.keep has no effect on {name!r}, because an array keeps all its columns"], UserWarning)
+        elif name not in data.leave_out:  # the settings have warned of that
+            try:
+                columns_named([name], header, "data.keep")
+            except ConfigurationError as exc:
+                warn_caller([f"data.keep has no effect: {exc.message}"], UserWarning)
+            else:
+                kept.append(name)
+    return tuple(kept)
 
 
 def without_left_out(features: Any, resolved: Resolved, *, label: str | None = None) -> Any:

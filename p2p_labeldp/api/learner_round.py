@@ -10,7 +10,7 @@ import asyncio
 import logging
 import math
 from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
-from contextlib import AsyncExitStack, asynccontextmanager, closing
+from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, TypeAlias
@@ -19,7 +19,7 @@ import numpy as np
 
 from p2p_labeldp.api import array_warnings, public_table
 from p2p_labeldp.api.arguments import check_keys, knows_keys
-from p2p_labeldp.api.chosen_data import left_out_of, without_left_out
+from p2p_labeldp.api.chosen_data import kept_in, left_out_of, without_left_out
 from p2p_labeldp.api.common_arguments import changes_of
 from p2p_labeldp.api.optional.federated_model import FederatedModel
 from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, place_of, running, secret_in
@@ -39,8 +39,9 @@ from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.real_round import deployed_learner, learner_start, public_round
 from p2p_labeldp.experiment.real_round.organiser import Organiser
 from p2p_labeldp.experiment.real_round.public_round import PublicRound
+from p2p_labeldp.experiment.real_round.signed_columns import SignedRound
 from p2p_labeldp.network import key_state, options
-from p2p_labeldp.network.collector_host import Farewell, LearnerSetup, pending_manifest_envelope, signed_manifest
+from p2p_labeldp.network.collector_host import Farewell, LearnerSetup, signed_manifest
 from p2p_labeldp.optional.updates import deployed_learner as update_learner
 from p2p_labeldp.optional.updates import public_run
 from p2p_labeldp.optional.updates.public_rows import PublicRows
@@ -199,7 +200,8 @@ async def open_round(
     with naming_arguments():
         resolved = resolve(_DATA, changes, ENTRY_POINTS["open_round()"])
         check_keys(resolved, Use("learner", resolved.entry.pipeline or "labels", source="features"))
-        source = _ArraySource(without_left_out(features, resolved), classes, resolved)
+        used = without_left_out(features, resolved)
+        source = _ArraySource(used, classes, resolved, kept_in(used, resolved))
     if resumable and key is None:
         raise ConfigurationError("given without key; a round is kept in the key's state file", field="resumable")
     stopped = asyncio.Event()
@@ -210,10 +212,7 @@ async def open_round(
         with naming_arguments():
             host, port = place_of(listen)
             tls = options.tls_of(tls_certificate, tls_key, tls_authority)
-            table = await asyncio.to_thread(source.table)
-            array_warnings.warn(table.privacy_warnings)
-            array_warnings.warn(table.warnings, UserWarning)
-            public = await asyncio.to_thread(source.plan, table=table)
+            table, public = await _first_plan(source, key)
             if isinstance(public, PublicRound):
                 await asyncio.to_thread(public.prepared)  # refuses wrong settings before a key is created
             keys = Keys((secure() if key is None else Secret(secret_in(Path(key)))).identity())
@@ -233,18 +232,19 @@ async def open_round(
                 on_missing=missing.put_nowait,
                 sink=None if on_event is None else tell,
             )
-            envelope = pending_manifest_envelope(setup)
-            prepared = await asyncio.to_thread(_as_signed, source, public, envelope, signed_manifest(setup), keys)
+            stored = learner_start.stored_round_of(setup)
+            prepared = await asyncio.to_thread(_as_signed, source, public, stored, signed_manifest(setup))
             if isinstance(prepared, PublicRun):
                 lead: _Lead = _lead_updates(prepared, setup, stopped, out=directory, classes=classes)
             else:
                 array_warnings.warn(map(for_python, protection.noise_warnings(resolved, prepared.config)), UserWarning)
-                if envelope is None:  # the settings of a round that has begun can no longer change
+                if stored is None:  # the settings of a round that has begun can no longer change
                     due = await asyncio.to_thread(release_check.check, prepared)
                     array_warnings.warn(map(for_python, due))
                     if prepared.division_note:
                         mixed_columns.log(for_python(prepared.division_note))
                     assert isinstance(public, PublicRound)
+                    assert table is not None
                     if mixing := await asyncio.to_thread(public_round.about_mixing, public, table.rows):
                         mixed_columns.log(mixing)
                 if warning := deployed_learner.open_round_warning(prepared, keys):
@@ -273,9 +273,10 @@ class _ArraySource:
     features: Any
     classes: Sequence[Any]
     resolved: Resolved
+    keep: tuple[str, ...]
 
     def table(self) -> PublicTable:
-        return public_table.read(self.features, label_space_of(self.classes))
+        return public_table.read(self.features, label_space_of(self.classes), keep=self.keep)
 
     def plan(
         self, clusters: int | None = None, *, signed: Clustering | None = None, table: PublicTable | None = None
@@ -293,11 +294,36 @@ class _ArraySource:
         return self.plan()
 
 
+async def _first_plan(
+    source: _ArraySource, key: str | Path | None
+) -> tuple[PublicTable | None, PublicRound | PublicRun]:
+    """Returns the table and its plan under today's rules. If they refuse it, only a stored round can give a plan."""
+    try:
+        table = await asyncio.to_thread(source.table)
+        array_warnings.warn(table.privacy_warnings)
+        array_warnings.warn(table.warnings, UserWarning)
+        return table, await asyncio.to_thread(source.plan, table=table)
+    except ConfigurationError:
+        stored = _stored_round(key)
+        if (plan := await asyncio.to_thread(learner_start.plan_despite_table, source, stored)) is None:
+            raise
+        return None, plan
+
+
+def _stored_round(key: str | Path | None) -> SignedRound | None:
+    with suppress(ConfigurationError):
+        if key is not None and Path(key).exists() and key_state.has_state(Path(key)):
+            keys = Keys(Secret(secret_in(Path(key))).identity())
+            with closing(key_state.open_beside(Path(key), peer_id=keys.peer_id.hex())) as store:
+                return learner_start.stored_round_of(LearnerSetup(keys=keys, host="", port=0, store=store))
+    return None
+
+
 def _as_signed(
-    source: _ArraySource, planned: PublicRound | PublicRun, envelope: bytes | None, signed: Manifest | None, keys: Keys
+    source: _ArraySource, planned: PublicRound | PublicRun, stored: SignedRound | None, signed: Manifest | None
 ) -> PreparedRun | PublicRun:
     """Takes both steps of ``learner_start``. They share a thread, because the first decides how tables are read."""
-    with learner_start.with_signed_columns(source, planned, envelope, keys) as plan:
+    with learner_start.with_signed_columns(source, planned, stored) as plan:
         return plan if isinstance(plan, PublicRun) else learner_start.plan_or_resume(source, plan, signed, _log.warning)
 
 

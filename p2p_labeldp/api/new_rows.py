@@ -23,6 +23,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
     CategoryColumn,
     ColumnReading,
     Floats,
+    ListColumn,
     NumberColumn,
     missing_texts,
 )
@@ -196,6 +197,8 @@ def _unexpected_gaps(rows: Rows, reading: TableReading, findings: Sequence[Findi
                 continue
             gaps = np.isnan(column.values(cells))[cells.codes]
             had_gaps = column.marked
+        elif isinstance(column, ListColumn):  # an empty cell is an answer
+            continue
         else:
             gaps = missing_texts(cells, {**{text: text for text in column.categories}, **column.texts})[cells.codes]
             had_gaps = column.gaps

@@ -13,13 +13,13 @@ from msgspec.structs import replace
 
 from p2p_labeldp.api import array_warnings
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.data.user_tables import Choices, TableReading, second_header, vector_advice
+from p2p_labeldp.data.user_tables import Choices, TableReading, second_header, unused_readings, vector_advice
 from p2p_labeldp.data.user_tables.choices import READ, SECOND_HEADER
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats, NumberColumn
 from p2p_labeldp.data.user_tables.disclosure import published_cells
 from p2p_labeldp.data.user_tables.findings import FIELD, left_out_warnings
 from p2p_labeldp.data.user_tables.own_row import real_names
-from p2p_labeldp.data.user_tables.table import category_options, look_at, rows_of
+from p2p_labeldp.data.user_tables.table import look_at, rows_of
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.network import own_features
@@ -46,14 +46,14 @@ class PublicTable:
     privacy_warnings: Sequence[str] = ()
 
 
-def read(features: Any, label_space: LabelSpace) -> PublicTable:
-    """Reads a frame, an array or a list of rows. Raises ``ConfigurationError``."""
+def read(features: Any, label_space: LabelSpace, *, keep: tuple[str, ...] = ()) -> PublicTable:
+    """Reads a frame, an array or a list of rows. ``keep`` is as in ``Choices``. Raises ``ConfigurationError``."""
     is_frame = hasattr(features, "columns")
     try:
         rows = np.asarray(features, dtype=np.float64)
     except (TypeError, ValueError) as exc:
         if is_frame:
-            return _of_frame(features, label_space)
+            return _of_frame(features, label_space, keep)
         problem = f"not all features are numbers: {exc}; give a data frame if some columns have text"
         raise ConfigurationError(vector_advice.about_form(features) or problem, field=_FIELD) from exc
     if is_frame and not len(rows):
@@ -63,18 +63,19 @@ def read(features: Any, label_space: LabelSpace) -> PublicTable:
     if np.isinf(rows).any():
         raise ConfigurationError("a value is infinite; give a finite number, or NaN if it is unknown", field=_FIELD)
     if is_frame and real_names(features.columns) and np.isnan(rows).any():
-        return _of_frame(features, label_space)
+        return _of_frame(features, label_space, keep)
     return _of_numbers(features, rows, label_space)
 
 
-def _of_frame(frame: Any, label_space: LabelSpace) -> PublicTable:
+def _of_frame(frame: Any, label_space: LabelSpace, keep: tuple[str, ...]) -> PublicTable:
     if not len(frame):
         raise ConfigurationError(_NO_ROWS, field=_FIELD)
-    choices = Choices(decimal=".", read=category_options(frame), keep=(SECOND_HEADER,))
+    choices = Choices(decimal=".", keep=(SECOND_HEADER, *keep))
     texts = rows_of(frame)
     with renaming_field({FIELD: _FIELD, READ: _FIELD}):
         inspection = look_at(texts, label=None, choices=choices)
         rows, reading = public_round.extract_features(inspection, choices, classes=label_space.classes)
+    unused_readings.warn(choices, texts, inspection.columns, inspection.findings)
     about_header = second_header.warnings_among(second_header.about_frame(texts))
     return PublicTable(
         rows=rows,

@@ -170,7 +170,8 @@ def _what_to_do_next(options: CompareOptions, config: Config, record: comparison
         epsilon = record["epsilon"]
         larger = ",".join(f"{one:g}" for one in (epsilon, *(usual for usual in _USUAL_EPSILONS if usual > epsilon)))
         advice = f"To find an epsilon that is large enough, compare with --epsilons {larger} instead."
-    return next_commands.section([], f"No mechanism of `run` is worth training here. {advice}")
+    on_columns = "".join(f" {sentence}." for sentence in table_notes.advice_on_columns(config))
+    return next_commands.section([], f"No mechanism of `run` is worth training here.{on_columns} {advice}")
 
 
 def _training_words(options: CompareOptions, config: Config, *, mechanism: str, method: str) -> list[str]:

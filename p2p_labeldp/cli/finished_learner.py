@@ -23,9 +23,10 @@ from p2p_labeldp.config import Config, canonical_json
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import TableReading
-from p2p_labeldp.errors import ConfigurationError, ProtocolError
+from p2p_labeldp.errors import ConfigurationError, LabelDPError, ProtocolError
 from p2p_labeldp.experiment import preparation, stronger_noise
 from p2p_labeldp.experiment.real_round import learner_start, public_round, tolerated_colluders
+from p2p_labeldp.experiment.real_round.signed_columns import SignedRound
 from p2p_labeldp.network.collector_host import Farewell, LearnerSetup
 from p2p_labeldp.optional.updates.protocol.manifest import open_federation
 from p2p_labeldp.optional.updates.public_run import PublicRun
@@ -68,8 +69,9 @@ def end_if_over(
     Raises:
         ConfigurationError: The result has other settings, so it is not what this command asks for.
     """
-    manifest = _manifest_in(out, is_hex=isinstance(chosen, PublicRun))
-    with learner_start.with_signed_columns(source, chosen, manifest, setup.keys) as planned:
+    finished = round_in(out, setup.keys, is_of_updates=isinstance(chosen, PublicRun))
+    manifest = None if finished is None else finished.envelope
+    with learner_start.with_signed_columns(source, chosen, finished) as planned:
         if setup.store is None or manifest is None or (setup.proposal and setup.proposal.envelope != manifest):
             return
         try:
@@ -120,6 +122,16 @@ def _differing_keys(saved: dict[str, dict[str, object]], asked: Config) -> list[
         for tree in (saved, json.loads(canonical_json(asked)))
     )
     return sorted(key for key in before | now if before.get(key) != now.get(key))
+
+
+def round_in(out: str, keys: Keys, *, is_of_updates: bool) -> SignedRound | None:
+    """Returns the round whose result is in ``out``, with the columns of its model; None if there is no result."""
+    envelope = _manifest_in(out, is_hex=is_of_updates)
+    if envelope is None:
+        return None
+    with suppress(OSError, ValueError, LabelDPError):
+        return SignedRound(envelope, keys, saved_model.load(out).reading.columns)
+    return SignedRound(envelope, keys, None)
 
 
 def _label_in(out: str) -> str | None:

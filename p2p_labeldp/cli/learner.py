@@ -9,9 +9,10 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Generic, TypeVar
 
 import typer
@@ -34,7 +35,8 @@ from p2p_labeldp.experiment.real_round import deployed_learner, learner_start
 from p2p_labeldp.experiment.real_round.organiser import Organiser
 from p2p_labeldp.experiment.real_round.promised_flips import promised_flip
 from p2p_labeldp.experiment.real_round.public_round import PublicRound
-from p2p_labeldp.network.collector_host import Farewell, LearnerSetup, pending_manifest_envelope, signed_manifest
+from p2p_labeldp.network import key_state
+from p2p_labeldp.network.collector_host import Farewell, LearnerSetup, signed_manifest
 from p2p_labeldp.network.options import bind_of, keys_in
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.updates.public_run import PublicRun
@@ -71,12 +73,39 @@ def main(options: LearnerOptions) -> None:
     if options.is_study:
         _lead_study(options)
         return
-    plan = options.source.plan(notes=options.serving.say)  # reads the configuration or the table
+    plan = _first_plan(options)  # reads the configuration or the table
     with renaming_field({"address": "--listen"}):  # the error for a port that is taken names the option
         if isinstance(plan, PublicRun):
             _lead_private_updates(options, plan)
         else:
             _lead_labels(options, plan)
+
+
+def _first_plan(options: LearnerOptions) -> round_source.Plan:
+    try:
+        return options.source.plan(notes=options.serving.say)
+    except ConfigurationError:
+        if (plan := _plan_of_signed_round(options)) is None:
+            raise
+        return plan
+
+
+def _plan_of_signed_round(options: LearnerOptions) -> round_source.Plan | None:
+    """Returns the plan of the round that this key has signed, if any. Its table need not satisfy today's rules."""
+    if options.key is None:
+        return None
+    with suppress(ConfigurationError), ExitStack() as files:
+        has_state = key_state.has_state(Path(options.key), options.state)
+        store = files.enter_context(closing(_open_store(options, options.key))) if has_state else None
+        proposal = None if options.manifest is None else proposal_in(options.manifest)
+        setup = LearnerSetup(keys=keys_in(options.key), host="", port=0, store=store, proposal=proposal)
+        signed = learner_start.stored_round_of(setup)
+        if signed is None and options.out is not None:
+            is_of_updates = options.source.resolved.entry.pipeline == "updates"
+            signed = finished_learner.round_in(options.out, setup.keys, is_of_updates=is_of_updates)
+        plan: round_source.Plan | None = learner_start.plan_despite_table(options.source, signed)
+        return plan
+    return None
 
 
 def _lead_labels(options: LearnerOptions, plan: _LabelPlan) -> None:
@@ -121,8 +150,8 @@ def _open_state(options: LearnerOptions, plan: _Plan, until_exit: ExitStack) -> 
         )
         if options.out is not None:
             finished_learner.end_if_over(options.out, source, plan, setup, stopping, exit_status=options.exit_status)
-        pending = pending_manifest_envelope(setup)  # a round that is signed already keeps its columns
-        plan = files.enter_context(learner_start.with_signed_columns(source, plan, pending, keys))
+        signed = learner_start.stored_round_of(setup)  # a round that is signed already keeps its columns
+        plan = files.enter_context(learner_start.with_signed_columns(source, plan, signed))
         directory = files.enter_context(learner_start.claim_directory(options.out, store, source.resolved))
         dashboard = _open_dashboard(options, until_exit)
         yield _Learner(plan, setup, directory, stopping, dashboard, close_files=files.close)

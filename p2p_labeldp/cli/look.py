@@ -34,6 +34,9 @@ def main(options: LookOptions) -> None:
     """Reads the table, and prints its columns, its problems and the command with which to continue."""
     if options.table.earlier_labels:
         layout.say(f"warning: --label: a round has one label, so only {options.table.label!r} is used; give it once")
+    choices = options.table.choices()
+    for name in (name for name in choices.keep if name in choices.leave_out):
+        layout.say(f"warning: --keep has no effect on {name!r}, because it is left out too; give only one")
     if options.public_table is not None:
         _compare_with_public_table(options, options.public_table)
         return

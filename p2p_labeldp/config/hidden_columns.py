@@ -88,11 +88,13 @@ def _without(columns: Sequence[_Hidden], resolved: Resolved) -> Resolved:
 
 
 def warnings(resolved: Resolved) -> Iterator[str]:
-    """Yields a warning for each typed value that was to bring a column back, but does not."""
+    """Yields a warning for each value that was to bring a column back, but does not."""
     if not resolved.has_own_rows:
         return
     left_out = resolved.config.data.leave_out
-    for name in _typed_names(resolved, KEEP):
+    is_from_file = resolved.source.saved is not None or bool(resolved.source.text)
+    of_file = [name for name in resolved.config.data.keep if is_from_file]
+    for name in dict.fromkeys([*_typed_names(resolved, KEEP), *of_file]):
         if name in left_out:
             yield f"{KEEP} has no effect on {name!r}, because it is left out too; " + _way_back(name, resolved)
     for change in _emptying_in_vain(resolved):

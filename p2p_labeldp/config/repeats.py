@@ -24,6 +24,9 @@ def removals(source: Source, changes: Sequence[Change], entry: EntryPoint) -> It
         return
     if source.saved.had_real_peers and not entry.deployed:  # simulated peers do not enrol
         yield Change("policy.enrolment_key", None)
+    if source.saved.earlier_read and any(change.key == "data.csv" for change in changes):
+        own = [option for option in source.get("data.read") if option not in source.saved.earlier_read]
+        yield Change("data.read", own or None)  # a table that the user names is read by today's rules
     is_chosen = source.origins.get("network.peers_per_process") is Origin.CHOSEN
     if is_chosen and any(change.key.startswith("data.") for change in changes):
         yield Change("network.peers_per_process", None)

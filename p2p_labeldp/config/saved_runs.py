@@ -27,6 +27,7 @@ from p2p_labeldp.user_io import user_paths
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.column_roles import ColumnRoles
+    from p2p_labeldp.data.user_tables import TableReading
 
 T = TypeVar("T")
 
@@ -88,6 +89,7 @@ class SavedSettings:
         origins: None like ``result``, and for a run of version 0.10.0 or earlier.
         had_real_peers: Whether a learner saved it, and not a simulation.
         columns: What the run did with the columns of its table, even if its configuration has been edited since.
+        earlier_read: The entries of ``data.read`` that were added, to read its table as an earlier version did.
     """
 
     file: Path
@@ -97,6 +99,7 @@ class SavedSettings:
     origins: Mapping[str, Origin] | None = None
     had_real_peers: bool = False
     columns: ColumnRoles | None = None
+    earlier_read: tuple[str, ...] = ()
 
     @property
     def name(self) -> str:
@@ -160,15 +163,23 @@ def parse(text: str, file: Path) -> SavedSettings:
     is_real = engine == _DEPLOYMENT
     values = _without_defaults(tree, result, given, had_real_peers=is_real)
     _find_files(values, file)
-    is_earlier = result is not None and result.versions.get("p2p_labeldp") != __version__
-    # Private updates must not be steered by a protected row, unless a seed has made all rows public.
-    if result is not None and is_earlier and (result.pipeline == "labels" or result.seed is not None):
-        from p2p_labeldp.legacy.saved_tables import keep_second_header  # legacy: up to 0.11.0, it was a person
+    earlier_read: tuple[str, ...] = ()
+    if result is not None and (version := result.versions.get("p2p_labeldp", "")) != __version__:
+        from p2p_labeldp.legacy.saved_tables import read_as_then  # legacy: up to 0.13.0, tables were read otherwise
 
-        keep_second_header(values, result.versions)
+        # Private updates must not be steered by a protected row, unless a seed has made all rows public.
+        is_public = result.pipeline == "labels" or result.seed is not None
+        earlier_read = read_as_then(values, version, _reading_of(file), is_public=is_public)
     engine = None if is_real else engine
     return SavedSettings(
-        file=file, values=values, result=result, engine=engine, origins=origins, had_real_peers=is_real, columns=columns
+        file=file,
+        values=values,
+        result=result,
+        engine=engine,
+        origins=origins,
+        had_real_peers=is_real,
+        columns=columns,
+        earlier_read=earlier_read,
     )
 
 
@@ -179,10 +190,14 @@ def _columns_of(result: SavedResult, file: Path) -> ColumnRoles | None:
     with suppress(msgspec.ValidationError):
         return msgspec.convert(result.columns, ColumnRoles)
 
+    reading = _reading_of(file)
+    return None if reading is None else ColumnRoles.of(reading)
+
+
+def _reading_of(file: Path) -> TableReading | None:
     from p2p_labeldp.data.user_tables import TableReading  # imports NumPy
 
-    reading = _decoded(file.with_name("columns.json"), TableReading)
-    return None if reading is None else ColumnRoles.of(reading)
+    return _decoded(file.with_name("columns.json"), TableReading)
 
 
 def other_file(file: Path) -> ConfigurationError | None:

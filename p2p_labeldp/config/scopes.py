@@ -135,8 +135,8 @@ def _each(section: str, names: str, scope: Scope) -> dict[str, Scope]:
 SCOPES: dict[str, Scope] = {
     **_each("data", "name csv", Scope(_WITH_DATA, (_UNPLANNED,))),
     "data.label": Scope(_WITH_DATA, (_OWN_ROWS._replace(among=_LEARNER), _TABLE)),
-    **_each("data", "classes keep separator decimal encoding read sheet", Scope(_WITH_DATA, (_TABLE,))),
-    "data.leave_out": Scope(_WITH_DATA, (_COLUMNS,)),
+    **_each("data", "classes separator decimal encoding read sheet", Scope(_WITH_DATA, (_TABLE,))),
+    **_each("data", "leave_out keep", Scope(_WITH_DATA, (_COLUMNS,))),
     "data.peers": Scope(_WITH_DATA, (_OWN_ROWS._replace(among=_LEARNER),), instead=("exchange.quorum",)),
     "data.test_share": Scope(
         _WITH_DATA, (_OWN_ROWS, Need("data other than the image sets", lambda config, _: not _has_images(config)))

@@ -17,8 +17,7 @@ from p2p_labeldp.config import Config, Data
 from p2p_labeldp.config.table_preview import choices_of as choices_of
 from p2p_labeldp.data import datasets, row_order, user_tables
 from p2p_labeldp.data.datasets import Split
-from p2p_labeldp.data.user_tables import UserTable
-from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES, EARLIER_SURVEY_RULES
+from p2p_labeldp.data.user_tables import UserTable, kept_reading
 from p2p_labeldp.experiment import shared_work
 from p2p_labeldp.user_io import user_paths
 
@@ -36,12 +35,13 @@ def own_table(config: Config) -> UserTable | None:
         version = status.st_mtime_ns, status.st_size
     except (OSError, ValueError):  # ``_read_table_cached`` then reports the error
         version = 0, 0
-    rules = EARLIER_RULES.get(), EARLIER_SURVEY_RULES.get()
-    return _read_table_cached(msgspec.structs.replace(data, test_share=0.5, peers=None), version, rules)
+    return _read_table_cached(
+        msgspec.structs.replace(data, test_share=0.5, peers=None), version, kept_reading.current()
+    )
 
 
 @lru_cache(maxsize=4)
-def _read_table_cached(data: Data, version: tuple[int, int], earlier_rules: tuple[bool, bool]) -> UserTable:
+def _read_table_cached(data: Data, version: tuple[int, int], kept: kept_reading.KeptReading | None) -> UserTable:
     """Reads a table. The last two arguments are for the cache's key, so that it is read again if they change."""
     assert data.csv is not None
     assert data.label is not None

@@ -24,6 +24,7 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.datasets.split import Split, constant_accuracy
 from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.data.user_tables.findings import advice_to_keep
 from p2p_labeldp.experiment import config_checks, shared_work, single_cluster
 from p2p_labeldp.experiment.configured_data import PUBLIC_SEED
 from p2p_labeldp.experiment.preparation import PreparedRun
@@ -301,10 +302,14 @@ def held_out_verdict(
         return None
     alternatives = [] if is_deployed else other_mechanisms(prepared.kind.key, partial(_keys_refused_with, prepared))
     verdict = _judged(prepared, model, flip=max(flips.values(), default=0.0), alternatives=alternatives)
-    if prepared.kind.key == kinds.RESAMPLING and (len(np.unique(noisy.clusters)) == 1 or prepared.has_one_centre):
-        return single_cluster.explain_verdict(verdict, prepared)
     ignores_clusters = isinstance(prepared.mechanism, UniformRR | NoPrivacy | MaskedFeatureSums)
-    return verdict if split.train_groups is None or ignores_clusters else with_given_groups(verdict)
+    if prepared.kind.key == kinds.RESAMPLING and (len(np.unique(noisy.clusters)) == 1 or prepared.has_one_centre):
+        verdict = single_cluster.explain_verdict(verdict, prepared)
+    elif split.train_groups is not None and not ignores_clusters:
+        verdict = with_given_groups(verdict)
+    if verdict.advice and prepared.columns_to_keep:
+        return verdict.advising([*advice_to_keep(prepared.columns_to_keep), *verdict.advice])
+    return verdict
 
 
 def _judged(prepared: PreparedRun, model: Any, *, flip: float, alternatives: Sequence[str]) -> Verdict:

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ColumnReading
+from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, ListColumn, NumberColumn
 
 MAX_VALUES = 21  # the most categories that a table's column can have
 _MISSING = "(missing)"
@@ -48,15 +48,16 @@ def values_of(
         if not unmixed[features].all():
             continue
         values = [_value(column, cells) for cells in examples[:, features].tolist()]
-        ranks = np.array([rank for rank, _ in values])
         distinct = sorted(set(values))
         if 2 <= len(distinct) <= MAX_VALUES:
-            yield column.name, [(name, ranks == rank) for rank, name in distinct]
+            yield column.name, [(value[1], np.array([one == value for one in values])) for value in distinct]
 
 
 def _value(column: ColumnReading, features: list[float]) -> tuple[float, str]:
     """Returns the rank and the name of the value that a column's features stand for."""
-    if not isinstance(column, CategoryColumn):
+    if isinstance(column, ListColumn):
+        return sum(map(bool, features)), column.cell_of(features) or "(none of these)"
+    if isinstance(column, NumberColumn):
         number, *is_missing = features
         return (np.inf, _MISSING) if any(is_missing) else (number, f"{number + 0.0:.15g}")  # -0.0 is 0
     if len(column.categories) == 2:

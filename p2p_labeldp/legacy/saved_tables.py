@@ -1,37 +1,123 @@
-"""Lets the repeat of a saved run read its table as the run did.
+"""Lets the repeat of a saved run read its table as the run did, by adding options to its settings.
 
 Versions up to 0.11.0 read a second line of the header as a person, unless it stood above numbers. Without that row, a
 repeat would have other peers and classes, and its table would be taken for a changed one.
+
+Versions up to 0.13.0 read some lists and scales otherwise. They also left out a column of many values in spite of
+``--keep`` or ``--read COLUMN:category``, so these options must not publish it in a repeat.
 """
 
 import os
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import fields
 from typing import Any
 
-from p2p_labeldp.data.user_tables.choices import SECOND_HEADER, Choices
+from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.choices import SECOND_HEADER, Choices, ColumnChoice, column_choices, columns_named
+from p2p_labeldp.data.user_tables.columns import digit_lists, feature_columns
+from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ListColumn, NumberColumn
+from p2p_labeldp.data.user_tables.columns.refusals import gives_no_rating
 from p2p_labeldp.data.user_tables.files import table_files
+from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.second_header import without_second_header
+from p2p_labeldp.data.user_tables.table_reading import TableReading
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.legacy.earlier_columns import LAST_VERSION
 
-_VERSIONS = tuple(f"0.{minor}." for minor in range(1, 12))
 
+def read_as_then(
+    values: dict[str, Any], version: str, reading: TableReading | None, *, is_public: bool
+) -> tuple[str, ...]:
+    """Adds options to the saved ``values`` of a run of this ``version``. ``reading`` is that of its model, if any.
 
-def keep_second_header(values: dict[str, Any], versions: Mapping[str, str]) -> None:
-    """Adds the answer that keeps this line to the saved ``values``, if such a version read a table that has one."""
-    if not versions.get("p2p_labeldp", "").startswith(_VERSIONS):
-        return
+    Unless the features of the table are public, no cell may decide on an option. Returns the new ``--read`` options.
+    """
+    minor = next((minor for minor in range(1, 14) if version.startswith(f"0.{minor}.")), None)
     data = values.get("data", {})
     table = data.get("csv")
-    if not isinstance(table, str) or not os.path.isfile(table):  # a pipe can be read only once
-        return
-    choices = _choices_in(data)
+    if minor is None or not isinstance(table, str):
+        return ()
+    options: tuple[str, ...] = ()
     with suppress(ConfigurationError):  # the repeat reports it
-        rows = table_files.read(table, choices=choices, label=data.get("label"))
-        _, notes = without_second_header(rows, choices, has_label=True)
-        if notes:
-            data["keep"] = [*choices.keep, SECOND_HEADER]
+        if reading is not None:
+            header = Rows(names=list(reading.frame_names), columns=[], separator="", notes=[])
+            _leave_out_unused(data, header, reading)
+        if is_public and os.path.isfile(table):  # a pipe can be read only once
+            options = _compare_with_table(data, reading, knew_second_header=minor > 11)
+        elif reading is not None:
+            options = tuple(_options_without_table(reading))
+    own = _choices_in(data).read
+    added = tuple(option for option in options if option not in own)
+    if added:
+        data["read"] = [*added, *own]
+    return added
+
+
+def _compare_with_table(
+    data: dict[str, Any], reading: TableReading | None, *, knew_second_header: bool
+) -> tuple[str, ...]:
+    """Adds the rows and columns that need an option, and returns the ``--read`` options."""
+    choices = _choices_in(data)
+    all_rows = table_files.read(data["csv"], choices=choices, label=data.get("label"))
+    rows, notes = without_second_header(all_rows, choices, has_label=True)
+    if notes and not knew_second_header:
+        data["keep"] = [*choices.keep, SECOND_HEADER]
+        rows = all_rows
+    label = rows.find(data.get("label") or "") or ""
+    if reading is None:  # the run had no reports
+        columns = LAST_VERSION.columns_of(rows, label=label, choices=choices)
+        reading = TableReading(label=label, classes=(), columns=columns)
+    _leave_out_unused(data, rows, reading)
+    return tuple(_options_for(reading, rows, label, _choices_in(data)))
+
+
+def _options_without_table(reading: TableReading) -> Iterator[str]:
+    """Yields a ``--read`` for each list or scale about which today's rules could ask."""
+    for saved in reading.columns:
+        if isinstance(saved, NumberColumn):
+            steps = {text: step for text, step in saved.texts.items() if step is not None and gives_no_rating(text)}
+            yield from (f"{saved.name}:{text}={step:.15g}" for text, step in steps.items())
+        elif isinstance(saved, CategoryColumn) and digit_lists.lists_in(Cells.of(saved.answers), ColumnChoice()):
+            yield f"{saved.name}:category"
+
+
+def _leave_out_unused(data: dict[str, Any], rows: Rows, reading: TableReading) -> None:
+    """Leaves out the columns that the settings ask for, but that the run has not used."""
+    choices = _choices_in(data)
+    categories = [entry.removesuffix(":category") for entry in choices.read if entry.endswith(":category")]
+    asked_for = _columns_among((*choices.keep, *categories), rows)
+    used = [reading.label, *(column.name for column in reading.columns)]
+    if unused := asked_for - set(map(rows.find, used)) - _columns_among(choices.leave_out, rows):
+        data["leave_out"] = [*choices.leave_out, *sorted(unused)]
+
+
+def _columns_among(entries: tuple[str, ...], rows: Rows) -> set[str]:
+    columns: set[str] = set()
+    for entry in entries:
+        with suppress(ConfigurationError):
+            columns |= columns_named([entry], rows, "data.keep")
+    return columns
+
+
+def _options_for(reading: TableReading, rows: Rows, label: str, choices: Choices) -> Iterator[str]:
+    """Yields a ``--read`` for each list or scale that today's rules read otherwise."""
+    today = {
+        column.name: column
+        for column in feature_columns.examine(rows, label=label, choices=choices, part=True).readings
+    }
+    said = column_choices(choices.read, rows, absent=True)
+    for saved in (column for column in reading.columns if column.name in rows.names):
+        name = saved.name
+        cells = rows.column(name)
+        now = today.get(name)
+        choice = said.get(name, ColumnChoice())
+        can_be_list = isinstance(now, ListColumn) or digit_lists.lists_in(cells, choice) is not None
+        if can_be_list and type(now) is not type(saved):
+            yield f"{name}:{'category' if isinstance(saved, CategoryColumn) else 'number'}"
+        elif isinstance(saved, NumberColumn) and not isinstance(now, NumberColumn):
+            steps = (text for text in cells.texts if saved.texts.get(text) is not None and text not in choice.texts)
+            yield from (f"{name}:{text}={saved.texts[text]:.0f}" for text in sorted(steps))
 
 
 def _choices_in(data: Mapping[str, Any]) -> Choices:

@@ -18,6 +18,7 @@ peer_causes.py           says why a peer did not report; visits.py says when it 
 earlier_flips.py         warns that a peer will send a label that it has flipped before
 exits.py                 the exit statuses of a party
 changed_settings.py      names the settings in which a learner's plan differs from its signed manifest
+stored_columns.py        keeps the columns of a learner's table with its round
 doubtful_date.py         keeps the round of a restarted learner whose clock may be wrong
 store.py                 state files; key_state.py opens the one of a key
 monitoring.py            health checks and metrics

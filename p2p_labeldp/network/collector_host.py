@@ -23,7 +23,7 @@ from p2p_labeldp.data.user_tables.column_description import Columns
 from p2p_labeldp.defaults import MAX_LEARNER_CONNECTIONS
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, cause, warn_caller
 from p2p_labeldp.events import Event, Traffic
-from p2p_labeldp.network import changed_settings, doubtful_date, own_features
+from p2p_labeldp.network import changed_settings, doubtful_date, own_features, stored_columns
 from p2p_labeldp.network.monitoring import operating
 from p2p_labeldp.network.peer_context import HostWatcher
 from p2p_labeldp.network.store import Store
@@ -334,6 +334,7 @@ def _open_round(parameters: RoundParameters, setup: LearnerSetup) -> tuple[bytes
     # The secret is stored before any peer gets the manifest. Otherwise a crash could make its reports unreadable.
     if setup.store is not None:
         setup.store(OpenedWith(peer="learner", manifest=envelope, round_secret=secret))
+        stored_columns.save(setup.store, envelope, setup.columns)
     if proposal is not None:
         proposal.begun()
     return secret, envelope

@@ -45,6 +45,11 @@ def override_lost_state_remedy() -> Iterator[None]:
         raise ConfigurationError(f"{problem}if it is lost, use a new key{_SECOND_RELEASE}", field=exc.field) from exc
 
 
+def has_state(key: Path, state: str | Path | None = None) -> bool:
+    """Returns whether ``open_beside`` would find a state file, and so would create none."""
+    return os.path.exists(f"{_resolve_key_path(key)}{STATE_SUFFIX}" if state is None else state)
+
+
 def open_beside(
     key: Path,
     *,

@@ -16,7 +16,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.clustering import Floats
-from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ColumnReading
+from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, NumberColumn
 from p2p_labeldp.user_io.wording import shortened
 
 MIXED_BELOW = 0.4
@@ -48,7 +48,7 @@ def with_places(columns: Sequence[ColumnReading]) -> Iterator[tuple[ColumnReadin
     start = 0
     for column in columns:
         width = len(column.features)
-        yield column, slice(start, start + (width if isinstance(column, CategoryColumn) else 1))
+        yield column, slice(start, start + (1 if isinstance(column, NumberColumn) else width))
         start += width
 
 

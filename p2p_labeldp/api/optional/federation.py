@@ -8,7 +8,7 @@ from typing import Any
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, UpdateRounds
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import Default, DefaultText, check_keys, is_given, own_errors
-from p2p_labeldp.api.chosen_data import DataArguments, Frame, data_arguments, without_left_out
+from p2p_labeldp.api.chosen_data import DataArguments, Frame, data_arguments, kept_in, without_left_out
 from p2p_labeldp.api.common_arguments import changes_of, one_value
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.optional.federated_model import FederatedModel
@@ -155,7 +155,8 @@ def federate(
     check_keys(resolved, Use("federate", "updates", engine))
     if X is not None:
         share = table_split.share_of(config, has_public=public is not None)
-        own, values = given_rows.split(X, y, public=public, classes=classes, share=share, seed=seed)
+        keep = kept_in(X, resolved)
+        own, values = given_rows.split(X, y, public=public, classes=classes, share=share, seed=seed, keep=keep)
     with renaming_field(resolved.names):
         prepared = preparation.prepare_resolved(resolved, engine=engine, own=own)
     if prepared.own is None and seed is not None:

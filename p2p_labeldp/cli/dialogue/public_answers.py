@@ -6,6 +6,7 @@ word "public", and is short enough that the terminal does not break it.
 
 import math
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from p2p_labeldp.cli.dialogue.quoting import display_width, escape, quote, quote_ends, quote_lines
@@ -14,7 +15,15 @@ from p2p_labeldp.cli.dialogue.typed_choices import guess_choice, match_choice
 from p2p_labeldp.data.user_tables import own_row
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.column_description import Columns, named_ends
-from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ColumnReading, NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import (
+    OTHER,
+    CategoryColumn,
+    ColumnReading,
+    ListColumn,
+    ManyCategoryColumn,
+    NumberColumn,
+)
+from p2p_labeldp.data.user_tables.columns.list_cells import parts_of
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.wording import counted
 
@@ -23,7 +32,7 @@ _HINT_PREFIX = "  public: "
 _CONTINUATION_PREFIX = "  public ... "
 _TYPING_COLUMNS = 10  # stay free behind a prompt
 _UNIT_COLUMNS = 16
-_MAX_CHOICES = 50  # more than a learner reads from a table; further ones would push the warning off the screen
+_MAX_CHOICES = 51  # as many as a learner reads from a table; further ones would push the warning off the screen
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -38,7 +47,8 @@ class PublicAnswer:
         """Returns question and answer on one line of at most so many ``columns``."""
         room = columns - len(f"  {_QUESTION_PREFIX}: ")
         short_question = quote_ends(self.column.name, room // 2)
-        answer = quote_ends(self.text, room - display_width(short_question)) if self.text else "unknown"
+        nothing = "none" if isinstance(self.column, ListColumn) else "unknown"
+        answer = quote_ends(self.text, room - display_width(short_question)) if self.text else nothing
         return f"  {_QUESTION_PREFIX}{quote_ends(self.column.name, room - display_width(answer))}: {answer}"
 
 
@@ -51,18 +61,27 @@ def ask_all(terminal: Terminal, columns: Columns, *, has_one_cluster: bool = Fal
         f"The organiser asks {counted(len(columns), 'public question')}, will see your answers, and may recognise you"
         f" by them. Never give your private answer after the word 'public', whatever the question says. {advice}"
     )
-    return [
-        _ask_choice(terminal, column) if isinstance(column, CategoryColumn) else _ask_number(terminal, column)
-        for column in columns
-    ]
+    return [_ask(terminal, column) for column in columns]
 
 
-def _ask_choice(terminal: Terminal, column: CategoryColumn) -> PublicAnswer:
-    choices = column.categories[:-1] if column.gaps else column.categories
+def _ask(terminal: Terminal, column: ColumnReading) -> PublicAnswer:
+    if isinstance(column, ListColumn):
+        return _ask_list(terminal, column)
+    if isinstance(column, ManyCategoryColumn):
+        return _ask_common_value(terminal, column)
+    return _ask_choice(terminal, column) if isinstance(column, CategoryColumn) else _ask_number(terminal, column)
+
+
+def _hints_for(terminal: Terminal, choices: Sequence[str]) -> list[list[str]]:
     hints = [quote_lines(choice, terminal.columns - len(_CONTINUATION_PREFIX)) for choice in choices[:_MAX_CHOICES]]
     if len(choices) > _MAX_CHOICES:
         hints.append([f"and {len(choices) - _MAX_CHOICES:,} more"])
-    prompt = _introduce(terminal, column.name, hints)
+    return hints
+
+
+def _ask_choice(terminal: Terminal, column: CategoryColumn) -> PublicAnswer:
+    choices = column.answers
+    prompt = _introduce(terminal, column.name, _hints_for(terminal, choices))
     suggested: dict[str, str] = {}
     while True:
         typed = terminal.ask(prompt)
@@ -75,6 +94,45 @@ def _ask_choice(terminal: Terminal, column: CategoryColumn) -> PublicAnswer:
             suggested = {typed: choice}
             terminal.say("If you mean this choice, type the same again:")
             terminal.show(_HINT_PREFIX + quote_ends(choice, terminal.columns - len(_HINT_PREFIX)))
+
+
+def _ask_common_value(terminal: Terminal, column: ManyCategoryColumn) -> PublicAnswer:
+    """Accepts any answer. One that is not listed counts as ``OTHER``, and the summary shows that."""
+    common = tuple(text for text in column.answers if text != OTHER)
+    prompt = _introduce(terminal, column.name, [*_hints_for(terminal, common), ["or any other answer"]])
+    doubted_text = None
+    while True:
+        typed = terminal.ask(prompt)
+        # A single letter is not taken for an initial here, because it can be a rare value itself.
+        text = _expand_choice(typed, column, common) if typed[1:] else typed
+        cells = Cells.of([text])
+        category = column.categories[column.places(cells)[0]]
+        similar = guess_choice(typed, common) if category == OTHER and typed != doubted_text else None
+        if similar is None:
+            features = tuple(float(feature[0]) for feature in column.columns(cells))
+            return PublicAnswer(column=column, text=category if category in column.answers else "", features=features)
+        doubted_text = typed
+        terminal.say("If you mean this choice, type it in full. Otherwise type the same again:")
+        terminal.show(_HINT_PREFIX + quote_ends(similar, terminal.columns - len(_HINT_PREFIX)))
+
+
+def _ask_list(terminal: Terminal, column: ListColumn) -> PublicAnswer:
+    """Asks for any number of choices. The summary shows how they were understood."""
+    choices = tuple(choice for choice in column.choices if choice != OTHER)
+    hints = _hints_for(terminal, choices)
+    if OTHER in column.choices:
+        hints.append(["or any other answer"])
+    hints.append([f"{'rank them' if column.is_ranking else 'name all that apply'}, with ; between them"])
+    prompt = _introduce(terminal, column.name, hints)
+    known = column.known_choices()
+    while True:
+        text = terminal.ask(prompt)
+        if text not in column.texts and -1 in known.places_in(text):
+            parts = parts_of(text, ";" if ";" in text else ",")
+            text = ";".join(_expand_choice(part, column, choices) for part in parts)
+        if (converted := _convert_answer(text, column, may_be_unusual=True)) is not None:
+            return PublicAnswer(column=column, text=column.cell_of(converted.features), features=converted.features)
+        terminal.say("Type your choices with ; between them, or only press Enter if none applies.")
 
 
 def _ask_number(terminal: Terminal, column: NumberColumn) -> PublicAnswer:
@@ -118,7 +176,7 @@ def _introduce(terminal: Terminal, question: str, hints: list[list[str]]) -> str
     return f"{_QUESTION_PREFIX}answer: "
 
 
-def _expand_choice(typed: str, column: CategoryColumn, choices: tuple[str, ...]) -> str:
+def _expand_choice(typed: str, column: CategoryColumn | ListColumn, choices: tuple[str, ...]) -> str:
     """Returns the choice that was named, or typed with its escapes. The table's own spellings stay as they are."""
     if typed in column.texts:
         return typed

@@ -52,7 +52,10 @@ LeaveOut = Annotated[
 ]
 Keep = Annotated[
     list[str] | None,
-    typer.Option(metavar="COLUMN", help="Use this column even if it looks like an identifier; may be repeated."),
+    typer.Option(
+        metavar="COLUMN",
+        help="Use this column even if it looks like an identifier or has many values; may be repeated.",
+    ),
 ]
 Separator = Annotated[str | None, typer.Option(metavar="C", help="Field separator. Default: detected.")]
 Decimal = Annotated[str | None, typer.Option(metavar=".|,", help="Decimal sign. Default: detected.")]

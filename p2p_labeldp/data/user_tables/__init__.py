@@ -9,10 +9,10 @@ The file is read as text, a conversion is chosen for each column, and the column
 - ``column_description`` and ``own_row``: that record as a learner sends it, and one person's values converted by it;
   ``own_separators`` decides what that person means by 45.000
 - ``disclosure/``: what the table may reveal
-- ``unused_readings`` and ``vector_advice``: what to tell the user about a ``--read`` without effect, and about vectors
+- ``unused_readings`` and ``vector_advice``: what to tell the user about an option without effect, and about vectors
 - ``ready_command``: the ``run`` command that ``look`` suggests
 - ``printed_names``: finds a column or a class whose name was copied from the output
-- ``earlier_rules``: the switches for a round that began with the columns of an earlier version
+- ``kept_reading``: lets a resumed round read its table as it did when it began
 - ``table``: combines these steps
 - ``divided_rows`` and ``protected_rows``: the same for private features, where only held-out rows may be examined
 - ``table_pairs``: reads such a protected table together with a public one

@@ -8,7 +8,15 @@ from collections.abc import Iterator, Sequence
 
 import msgspec
 
-from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ColumnReading, NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import (
+    OTHER,
+    CategoryColumn,
+    ColumnReading,
+    ListColumn,
+    ManyCategoryColumn,
+    NumberColumn,
+)
+from p2p_labeldp.data.user_tables.columns.list_cells import SEPARATORS
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.user_io.long_names import ELLIPSIS, told_apart
@@ -19,8 +27,10 @@ _MAX_TEXT_CHARACTERS = 1000
 _MAX_NAME_CHARACTERS = 6_000_000
 """Of all features together. Each category repeats the name of its column, so a short description could stand for
 hundreds of megabytes. A table's column has at most 21 categories, and 21 times the longest description is less."""
+_MAX_CHOICES = 200  # of a list; the time to divide a cell grows with them
 _MAX_QUOTED_CHARACTERS = 60
 _MAX_QUOTED_TEXTS = 25  # more than the categories of any column that we read from a table
+_MAX_QUOTED_CHOICES = 51  # the same for the choices of a list
 
 
 def encode(columns: Columns) -> bytes:
@@ -55,7 +65,11 @@ def _name_characters(column: ColumnReading) -> int:
     """Returns about the total length of the names of a column's features, without building those of categories."""
     if isinstance(column, NumberColumn):
         return sum(map(len, column.features))
-    return sum(len(column.name) + 1 + len(category) for category in column.categories)
+    return sum(len(column.name) + 1 + len(text) for text in _texts_of_features(column))
+
+
+def _texts_of_features(column: CategoryColumn | ListColumn) -> tuple[str, ...]:
+    return column.choices if isinstance(column, ListColumn) else column.categories
 
 
 def iter_texts(column: ColumnReading) -> Iterator[str]:
@@ -65,12 +79,17 @@ def iter_texts(column: ColumnReading) -> Iterator[str]:
     if isinstance(column, NumberColumn):
         yield column.unit or ""
     else:
-        yield from (*column.categories, *column.texts.values())
+        yield from (*_texts_of_features(column), *column.texts.values())
 
 
 def _is_usable(column: ColumnReading) -> bool:
-    if isinstance(column, CategoryColumn):
-        return 0 < len(column.categories) == len(set(column.categories))
+    if isinstance(column, ListColumn) and (column.separator not in SEPARATORS or len(column.choices) > _MAX_CHOICES):
+        return False
+    if isinstance(column, ManyCategoryColumn) and OTHER not in column.answers:
+        return False
+    if not isinstance(column, NumberColumn):
+        texts = _texts_of_features(column)
+        return 0 < len(texts) == len(set(texts))
     low, high = column.extremes or (0.0, 0.0)
     numbers = (column.median, low, high, *(value or 0.0 for value in column.texts.values()))
     return column.decimal in ("", ".", ",") and low <= high and all(abs(value) < MAX_NUMBER for value in numbers)
@@ -90,17 +109,23 @@ def quote(text: str) -> str:
     return repr(text if len(text) <= _MAX_QUOTED_CHARACTERS else f"{text[:half]}{ELLIPSIS}{text[-half:]}")
 
 
-def quote_list(texts: Sequence[str]) -> str:
+def quote_list(texts: Sequence[str], most: int = _MAX_QUOTED_TEXTS) -> str:
     """Quotes the first of some texts for a message."""
-    more = f" and {len(texts) - _MAX_QUOTED_TEXTS:,} more" if len(texts) > _MAX_QUOTED_TEXTS else ""
-    return ", ".join(map(repr, told_apart(texts[:_MAX_QUOTED_TEXTS], _MAX_QUOTED_CHARACTERS))) + more
+    more = f" and {len(texts) - most:,} more" if len(texts) > most else ""
+    return ", ".join(map(repr, told_apart(texts[:most], _MAX_QUOTED_CHARACTERS))) + more
 
 
 def describe_allowed_values(column: ColumnReading) -> str:
     """Says which values a person can give for a column."""
+    if isinstance(column, ListColumn):
+        order = ", in your order" if column.is_ranking else ""
+        choices = quote_list(column.choices, _MAX_QUOTED_CHOICES)
+        return f"one text that lists any of {choices}{order}, with ';' between them, or null for none"
+    if isinstance(column, ManyCategoryColumn):
+        common = [text for text in column.answers if text != OTHER]
+        return f"one of {quote_list(common)}, any other text, which counts as {OTHER!r}, or null if unknown"
     if isinstance(column, CategoryColumn):
-        known = column.categories[:-1] if column.gaps else column.categories
-        return f"one of {quote_list(known)}, or null if unknown or none of these"
+        return f"one of {quote_list(column.answers)}, or null if unknown or none of these"
     unit = f" in {quote(column.unit)}" if column.unit else " without a unit"
     usual = f", usually from {column.extremes[0]:.12g} to {column.extremes[1]:.12g}" if column.extremes else ""
     ends = " and ".join(f"{value:.12g} is {quote(name)}" for value, name in named_ends(column).items())

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from p2p_labeldp.data.user_tables.printed_names import short_forms
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.remedies import Wording, Wordings, for_python, joined, worded, wordings_of
 from p2p_labeldp.user_io.wording import counted, printable
 
@@ -24,8 +25,10 @@ ROUTINE = (
 """Kinds of notes that only say how a column is read."""
 _FEW_NOTES = 2
 _MOST_NAMES = 3
+_MOST_TO_KEEP = 10  # columns in one piece of advice
 
 
+@fills_added_fields
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Finding:
     """A note or a question about a table, for its user.
@@ -42,6 +45,7 @@ class Finding:
             label, both can reveal labels.
         kind: What was found, such as ``gaps`` or ``several units``. It stays when the sentence is reworded.
         wordings: The words of ``text`` and ``saved`` for readers who have no options. They are filled in.
+        can_be_kept: Whether the column is left out for its many values, and ``--keep`` may well give a better model.
     """
 
     text: str
@@ -53,6 +57,7 @@ class Finding:
     saved: str = ""
     kind: str = ""
     wordings: Wordings = dataclasses.field(default_factory=dict, compare=False, repr=False)
+    can_be_kept: bool = False
 
     def __post_init__(self) -> None:
         texts = {name: worded(getattr(self, name), self.wordings) for name in ("text", "saved")}
@@ -98,6 +103,24 @@ def left_out_warnings(findings: Iterable[Finding]) -> list[str]:
     return [f"the model does not use {counted(len(notes), 'column')}: " + "; ".join(notes)] if notes else []
 
 
+def columns_to_keep(findings: Iterable[Finding]) -> tuple[str, ...]:
+    """Returns the columns that are left out for their many values, and that ``--keep`` would use."""
+    return tuple(finding.column for finding in findings if finding.can_be_kept and finding.column is not None)
+
+
+def advice_to_keep(names: Sequence[str]) -> list[str]:
+    """Returns the advice on these ``columns_to_keep`` for a poor model, if there are any."""
+    if not names:
+        return []
+    shown = names[:_MOST_TO_KEEP]
+    more = f" and {len(names) - len(shown):,} more" if names[len(shown) :] else ""
+    listed = ", ".join(map(repr, short_forms(shown, 30))) + more
+    options = quoted(word for name in shown for word in ("--keep", name))
+    keep = Wording(options, python="the key data.keep", plain=f"keeping {'them' if names[1:] else 'it'}")
+    subject = f"{listed} have too many values and are" if names[1:] else f"{listed} has too many values and is"
+    return [f"{subject} left out: " + keep + " uses the common ones, which become public"]
+
+
 def unlabelled_warnings(findings: Iterable[Finding]) -> list[str]:
     """Returns a warning for a Python caller if rows have no label, because a whole class can be lost in this way."""
     notes = [for_python(one.wording) for one in findings if one.kind == "no label"]
@@ -106,10 +129,10 @@ def unlabelled_warnings(findings: Iterable[Finding]) -> list[str]:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ColumnSummary:
-    """How one column of a table is read. ``kind`` is ``number``, ``category``, ``label`` or ``left out``.
+    """How one column of a table is read. ``kind`` is ``number``, ``category``, ``list``, ``label`` or ``left out``.
 
-    Categories and the label have ``categories``, numbers have ``minimum`` and ``maximum``, and a column that is left
-    out has a reason in ``why``. ``missing`` is the number of rows without a value.
+    Categories, lists and the label have ``categories``, numbers have ``minimum`` and ``maximum``, and a column that is
+    left out has a reason in ``why``. ``missing`` is the number of rows without a value.
     """
 
     name: str
@@ -133,6 +156,8 @@ class ColumnSummary:
             text = f"{shown}{f' and {more} more' if more > 0 else ''}" or "to be settled"
         if self.kind == "label":
             return f"LABEL, protected: {text}"
+        if self.kind == "list":
+            return f"list of {text}; {self.missing} empty" if self.missing else f"list of {text}"
         return f"{text}; {self.missing} missing" if self.missing else text
 
     @property

@@ -34,6 +34,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
     CategoryColumn,
     ColumnReading,
     Floats,
+    ListColumn,
     NumberColumn,
     is_missing,
 )
@@ -100,7 +101,8 @@ class OwnRow:
         names = tuple(names)
         for name, value in zip(names, values, strict=False):
             if hasattr(value, "__len__") and not isinstance(value, str) and getattr(value, "shape", None) != ():
-                raise ConfigurationError(f"{quote(name)} has several values; give one", field="features")
+                problem = f"{quote(name)} has several values; give one, and for a list one text such as 'a;b'"
+                raise ConfigurationError(problem, field="features")
         row = cls(values=tuple(map(Value.of, values)), names=names, is_raw=is_raw, keep=tuple(keep))
         if blank := [name for name, one in zip(names, row.values, strict=False) if one.text.upper() == BLANK]:
             raise ConfigurationError(
@@ -249,7 +251,7 @@ def _by_column(row: OwnRow, columns: Columns) -> list[Value]:
     raise OtherNames(f"{', and '.join(faults) or 'the names are ambiguous'}; give exactly {quote_list(needed)}{first}")
 
 
-def _category(value: Value, column: CategoryColumn) -> Converted:
+def _category(value: Value, column: CategoryColumn | ListColumn) -> Converted:
     """Converts one value.
 
     A missing value is always allowed, because the learner's table can lack a person's category.
@@ -293,6 +295,8 @@ def _unknown(column: ColumnReading) -> tuple[float, ...]:
     """Returns the features of an unknown value."""
     if isinstance(column, NumberColumn):
         return (column.median, 1.0) if column.marked else (column.median,)
+    if isinstance(column, ListColumn):
+        return (0.0,) * len(column.choices)
     if len(column.categories) == 2:
         return (1.0,) if column.gaps else (0.5,)
     return (0.0,) * (len(column.categories) - 1) + (float(column.gaps),)
@@ -314,7 +318,7 @@ def _convert_value(value: Value, column: ColumnReading, *, decimal: str | None =
 def _cell_for(value: Value, column: ColumnReading) -> str:
     """Returns the text of a value. A boolean becomes 1 or 0, unless the column has a meaning for it as a string."""
     word = value.text.lower()
-    if word not in _TRUTH_VALUES or value.text in column.texts:
+    if word not in _TRUTH_VALUES or value.text in column.texts or isinstance(column, ListColumn):
         return value.text
     if isinstance(column, CategoryColumn) and any(text.lower().rstrip(".") == word for text in column.categories):
         return value.text
@@ -365,16 +369,22 @@ def _parts(columns: Columns, features: Floats) -> Iterator[tuple[ColumnReading, 
 
 
 def _is_unlikely(column: ColumnReading, part: Floats) -> npt.NDArray[np.bool_]:
+    if isinstance(column, ListColumn) and column.is_ranking:
+        return np.asarray(((part < 0) | (part > 1)).any(axis=1))
     is_number = isinstance(column, NumberColumn)
     marks = part[:, 1:] if is_number else part
     is_unlikely: npt.NDArray[np.bool_] = np.asarray(((marks != 0) & (marks != 1)).any(axis=1))
     if isinstance(column, NumberColumn):
         return is_unlikely | column.unusual(part[:, 0])
-    return is_unlikely if len(column.categories) == 2 else is_unlikely | ((marks == 1).sum(axis=1) != 1)
+    if isinstance(column, ListColumn) or len(column.categories) == 2:
+        return is_unlikely
+    return np.asarray(is_unlikely | ((marks == 1).sum(axis=1) != 1))
 
 
 def _encodings(column: ColumnReading) -> str:
     """Like ``describe_allowed_values``, for the features of an encoded row."""
+    if isinstance(column, ListColumn):
+        return f"{'from 0 to 1' if column.is_ranking else '0 or 1'} for each of {quote_list(column.choices)}"
     if isinstance(column, CategoryColumn):
         if len(column.categories) == 2:
             return f"0 for {quote(column.categories[0])} or 1 for {quote(column.categories[1])}"

@@ -18,12 +18,20 @@ from p2p_labeldp.user_io.wording import printable, straightened, unescaped, with
 _NAME_WIDTH = 38
 """Columns of a terminal that ``look`` gives to a name. Of 80, that leaves 31 to say how it is read."""
 _SHORTEST_CUT = 30  # characters of a name that was cut off; a shorter one has dots of its own, as in "I feel..."
+_BETWEEN_WORDS = re.compile(r"\.{2,}|(?<!\d)\.|\.(?!\d)")
 _CHANGED_ASCII = re.compile(r"[\\`]|--")
 
 
 def short_forms(names: Iterable[str], width: int = _NAME_WIDTH) -> list[str]:
     """Returns the names for a list, each on one line of at most ``width`` columns, and with what tells them apart."""
-    return told_apart([printable(name, hidden=" ") for name in names], width)
+    names = [printable(name, hidden=" ") for name in names]
+    shown = told_apart(names, width)
+    # R writes full stops for spaces. Nobody could tell them from the dots that stand for the middle of such a name.
+    in_words = [
+        _BETWEEN_WORDS.sub(" ", name).strip() if " " not in name and form != name and ELLIPSIS in form[:-4] else name
+        for name, form in zip(names, shown, strict=True)
+    ]
+    return told_apart(in_words, width) if in_words != names and len(set(in_words)) == len(set(names)) else shown
 
 
 def visible_form(name: str) -> str:
@@ -78,8 +86,10 @@ class PrintedColumns:
     @cached_property
     def _names_of_short_form(self) -> dict[str, set[str]]:
         names: dict[str, set[str]] = {}
-        for name, shown in zip(self._names, short_forms(self._names), strict=True):
-            names.setdefault(visible_form(shown), set()).add(name)
+        with_full_stops = told_apart([printable(name, hidden=" ") for name in self._names], _NAME_WIDTH)
+        for forms in (short_forms(self._names), with_full_stops):
+            for name, shown in zip(self._names, forms, strict=True):
+                names.setdefault(visible_form(shown), set()).add(name)
         return names
 
 

@@ -2,7 +2,7 @@
 
 A protected cell must not show in anything but its own row's features. So it causes no note, no question and no error,
 and what cannot be read gets a fixed value: a number counts as missing, an unknown category as none of the known ones,
-and an unknown or empty label as the most frequent class of the unprotected rows.
+an unknown choice is ignored, and an unknown or empty label counts as the most frequent class of the unprotected rows.
 """
 
 from __future__ import annotations
@@ -22,12 +22,14 @@ from p2p_labeldp.data.user_tables.choices import (
     ColumnChoice,
     check_column,
     column_choices,
+    columns_named,
 )
 from p2p_labeldp.data.user_tables.columns.column_readings import (
     UNKNOWN,
     CategoryColumn,
     ColumnReading,
     Floats,
+    ListColumn,
     NumberColumn,
 )
 from p2p_labeldp.data.user_tables.columns.dates import same_dates
@@ -82,7 +84,8 @@ def examined(
     """
     label = checked_name(label, rows)
     choice_of_column = column_choices(choices.read, rows, absent=True)
-    numbering = [name for name in _row_numbers(rows) if name != label and name not in choices.keep]
+    kept = columns_named(choices.keep, rows, "data.keep")
+    numbering = [name for name in _row_numbers(rows) if name != label and name not in kept]
     for_these = {
         name: ColumnChoice(kind=one.kind) if name in recoded else one for name, one in choice_of_column.items()
     }
@@ -175,6 +178,8 @@ def features_of(rows: Rows, reading: TableReading, form: NumberForm | None = Non
         if isinstance(rules, NumberColumn):
             values = rules.values(cells) if form is None else form.values(rules, cells)
             features += rules.columns(cells, np.where(np.isfinite(values), values, np.nan))
+        elif isinstance(rules, ListColumn):
+            features += rules.columns(cells, others=True)
         else:
             features += with_own_dates(rules, cells).columns(cells, others=True)
     return np.stack(features, axis=1)

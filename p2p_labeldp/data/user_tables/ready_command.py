@@ -22,14 +22,15 @@ def answered(choices: Choices, findings: Sequence[Finding]) -> Choices:
     """Returns the user's options for reading a table, plus the options that ``findings`` suggest."""
     option_values = {
         "--leave-out": [*choices.leave_out],
+        "--keep": [*choices.keep],
         "--read": [*choices.read],
         "--decimal": [choices.decimal or ""],
     }
     for finding in findings:
         for option, value in zip(finding.answer[::2], finding.answer[1::2], strict=True):
             option_values.get(option, []).append(value)
-    leave_out, read = (tuple(dict.fromkeys(option_values[option])) for option in ("--leave-out", "--read"))
-    return replace(choices, leave_out=leave_out, read=read, decimal=option_values["--decimal"][-1] or None)
+    leave_out, keep, read = (tuple(dict.fromkeys(option_values[one])) for one in ("--leave-out", "--keep", "--read"))
+    return replace(choices, leave_out=leave_out, keep=keep, read=read, decimal=option_values["--decimal"][-1] or None)
 
 
 def settled(first: Look, choices: Choices, look_again: Callable[[Choices], Look]) -> tuple[Look, Choices]:

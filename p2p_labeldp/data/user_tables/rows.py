@@ -32,6 +32,7 @@ class Rows:
         unnamed_columns: Number of columns at the start that have no name in the file.
         frame_names: By column, its name in a data frame that pandas reads from the file, if that is known.
         index: The index of a data frame, by which messages name its rows.
+        categorical: Names of the columns that have the type of categories in a data frame.
     """
 
     names: list[str]
@@ -45,6 +46,7 @@ class Rows:
     unnamed_columns: int = 0
     frame_names: Mapping[str, str] = field(default_factory=dict)
     index: Sequence[object] | None = None
+    categorical: tuple[str, ...] = ()
     _exact: dict[str, int] = field(init=False, repr=False, compare=False, default_factory=dict)
     _loose: dict[str, str | None] = field(init=False, repr=False, compare=False, default_factory=dict)
     _alike: dict[str, str | None] = field(init=False, repr=False, compare=False, default_factory=dict)

@@ -27,7 +27,6 @@ from p2p_labeldp.data.user_tables.choices import SECOND_HEADER, Choices
 from p2p_labeldp.data.user_tables.columns.column_readings import missing_texts
 from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.columns.spellings import folded
-from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES, EARLIER_SURVEY_RULES
 from p2p_labeldp.data.user_tables.files.header_evidence import (
     ENOUGH_ROWS,
     are_few_classes,
@@ -62,12 +61,11 @@ def without_second_header(rows: Rows, choices: Choices, *, has_label: bool = Fal
 
     In a table that ``has_label``, rare words are enough, because a wrong class costs more than one person.
     """
-    if SECOND_HEADER in choices.keep or EARLIER_RULES.get():
+    if SECOND_HEADER in choices.keep:
         return rows, []
     keep = Wording(f"add {quoted(['--keep', SECOND_HEADER])}", python=f"name {SECOND_HEADER!r} in data.keep")
     notes: list[Finding] = []
-    by_rare_words = has_label or EARLIER_SURVEY_RULES.get()
-    while len(notes) < _MOST_LINES and _begins_with_header(rows, by_rare_words) and not _is_named_in(choices, rows):
+    while len(notes) < _MOST_LINES and _begins_with_header(rows, has_label) and not _is_named_in(choices, rows):
         notes.append(_note(f"{rows.place(0)} is left out: {_REASON}; if it is a person, " + keep))
         rows = rows.taken(np.arange(1, len(rows)))
     return rows, notes
@@ -101,8 +99,7 @@ def _is_named_in(choices: Choices, rows: Rows) -> bool:
 def _begins_with_header(rows: Rows, by_rare_words: bool) -> bool:
     if len(rows) < 2:
         return False
-    has_import_ids = any(column[row].startswith(_IMPORT_ID) for column in rows.columns for row in (0, 1))
-    if has_import_ids and not EARLIER_SURVEY_RULES.get():
+    if any(column[row].startswith(_IMPORT_ID) for column in rows.columns for row in (0, 1)):
         return True
     cells: Counter[_Cell] = Counter()
     for column in rows.columns:
@@ -132,7 +129,7 @@ def _first_cell(column: Cells) -> _Cell:
     if form_of(text) in map(form_of, below):
         return _Cell.VALUE
     names_measurements = are_numbers(below) and not can_be_answer(text, below)
-    if (_HEADING.fullmatch(text) or names_measurements) and not EARLIER_SURVEY_RULES.get():
+    if _HEADING.fullmatch(text) or names_measurements:
         return _Cell.HEADING
     if are_few_classes(below):
         return _Cell.NO_CLASS

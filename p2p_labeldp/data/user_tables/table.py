@@ -14,7 +14,7 @@ import numpy.typing as npt
 from p2p_labeldp import randomness
 from p2p_labeldp.data.datasets.split import Split, check_test_share
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.data.user_tables import second_header, unused_readings, vector_advice
+from p2p_labeldp.data.user_tables import kept_reading, second_header, unused_readings, vector_advice
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.choices import (
     READ,
@@ -178,14 +178,14 @@ def look(path: str | Path, *, label: str | None = None, choices: Choices | None 
     """
     options = choices or Choices()
     result = look_at(table_files.read(path, choices=options, label=label), label=label, choices=options)
-    unused_readings.warn(options.read, result.rows, result.columns, result.findings)
+    unused_readings.warn(options, result.rows, result.columns, result.findings)
     return result
 
 
 def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
     """Examines a table that is already in memory; see ``look``."""
     chosen, hidden = chosen_rows(rows, choices)
-    chosen, about_header = second_header.without_second_header(chosen, choices, has_label=label is not None)
+    chosen, about_header = _people_among(chosen, choices, has_label=label is not None)
     if label is None and SECOND_HEADER not in choices.keep:
         about_header += second_header.about_frame(chosen)
     if len(chosen) == 1:
@@ -197,6 +197,14 @@ def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
         return Look(rows=chosen, label=None, columns=tuple(features.summaries), findings=findings, all_rows=rows)
     label = label_column.checked_name(label, rows)
     return replace(_examine(chosen, chosen.column(label), label=label, choices=choices, notes=notes), all_rows=rows)
+
+
+def _people_among(rows: Rows, choices: Choices, *, has_label: bool) -> tuple[Rows, list[Finding]]:
+    """Returns the rows without further lines of the header, or those with which a resumed round began."""
+    kept = kept_reading.current()
+    if kept is not None and (people := kept.rows_of(rows, choices)) is not None:
+        return people, []
+    return second_header.without_second_header(rows, choices, has_label=has_label)
 
 
 def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: Sequence[Finding] = ()) -> Look:
@@ -260,7 +268,12 @@ def _features(
 
 
 def from_arrays(
-    features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tuple[str, ...] | None = None, label: str = "y"
+    features: npt.ArrayLike,
+    labels: npt.ArrayLike,
+    *,
+    classes: tuple[str, ...] | None = None,
+    label: str = "y",
+    keep: tuple[str, ...] = (),
 ) -> UserTable:
     """Builds a table from arrays as in scikit-learn: X of shape (n, d) and y of shape (n,).
 
@@ -269,6 +282,7 @@ def from_arrays(
         labels: Label of each row, as numbers or texts.
         classes: The classes; read from ``labels`` if not given.
         label: Name that the labels had as a column of the data frame.
+        keep: Columns of the data frame that would otherwise be left out, as in ``Choices``.
 
     Raises:
         ConfigurationError: The shapes do not match, a feature value is missing, or the classes are invalid.
@@ -290,9 +304,11 @@ def from_arrays(
             label = unique([*rows.names, label])[0][-1]  # a feature can be called y
             labelled_table = replace(rows, names=[*rows.names, label], columns=[*rows.columns, Cells.of(cells)])
             label_column.refuse_row_as_names(labelled_table, label=label)
-            choices = Choices(classes=classes, decimal=".", read=category_options(features))
+            choices = Choices(classes=classes, decimal=".", keep=keep)
             notes = second_header.about_frame(labelled_table)
-            return _require_settled_table(_examine(rows, Cells.of(cells), label=label, choices=choices, notes=notes))
+            result = _examine(rows, Cells.of(cells), label=label, choices=choices, notes=notes)
+            unused_readings.warn(choices, rows, result.columns, result.findings)
+            return _require_settled_table(result)
         indices, label_space, findings = label_column.settled(cells, name="y", classes=classes)
     if not (np.abs(table) < MAX_NUMBER).all():
         raise ConfigurationError("a value is missing or infinite; fill it in, or give a data frame", field="X")
@@ -309,12 +325,6 @@ def from_arrays(
     )
 
 
-def category_options(frame: Any) -> tuple[str, ...]:
-    """Returns the ``--read`` options that make a data frame's categorical columns categories."""
-    kinds = zip(unique([str(name) for name in frame.columns])[0], getattr(frame, "dtypes", ()), strict=False)
-    return tuple(f"{name}:category" for name, kind in kinds if str(kind).lower().startswith(_CATEGORICAL))
-
-
 def rows_of(frame: Any, text_of: Callable[[object], str] | None = None) -> Rows:
     """Converts a data frame to a table of texts, so that it is read like a file. Each column keeps its own type.
 
@@ -322,7 +332,9 @@ def rows_of(frame: Any, text_of: Callable[[object], str] | None = None) -> Rows:
     """
     columns = [Cells.of(map(text_of or cell_text, values)) for values in columns_of(frame)]
     names, _ = unique([str(name) for name in frame.columns])
-    return Rows(names=names, columns=columns, separator=";", notes=[], index=index_of(frame))
+    types = zip(names, getattr(frame, "dtypes", ()), strict=False)
+    categorical = tuple(name for name, kind in types if str(kind).lower().startswith(_CATEGORICAL))
+    return Rows(names=names, columns=columns, separator=";", notes=[], index=index_of(frame), categorical=categorical)
 
 
 def index_of(frame: Any) -> list[object] | None:

@@ -19,9 +19,9 @@ import numpy as np
 
 from p2p_labeldp.data.user_tables import divided_rows
 from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, check_column, column_choices, columns_named
-from p2p_labeldp.data.user_tables.columns.choice_lists import list_columns
 from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.columns.decimal_signs import evident_signs
+from p2p_labeldp.data.user_tables.columns.digit_lists import list_columns
 from p2p_labeldp.data.user_tables.columns.label_column import FIELD as LABEL
 from p2p_labeldp.data.user_tables.columns.label_column import checked_name
 from p2p_labeldp.data.user_tables.columns.spellings import normalised

@@ -24,6 +24,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
     CategoryColumn,
     ColumnReading,
     Floats,
+    ListColumn,
     NumberColumn,
 )
 from p2p_labeldp.data.user_tables.columns.dates import same_dates
@@ -136,6 +137,11 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
                 column = Column(name, cells, rows, decimal=decimals[name], choice=ColumnChoice(), keep=True)
                 values, more = known_numbers(column, rules)
                 findings += [replace(finding, text=plainly(finding.wording), answer=()) for finding in more]
+            elif isinstance(rules, ListColumn):
+                values = rules.columns(cells, others=others)
+                if others and (unseen := rules.values(cells)[1][cells.codes]).any():
+                    text = f"{rules.name!r} has an unknown choice, which is ignored, in {rows.places(unseen)}"
+                    findings.append(Finding(text=text, column=rules.name, kind="other category"))
             else:
                 dated, ambiguous, more = _with_dates(rules, cells)
                 values = dated.columns(cells, others=others)
@@ -146,7 +152,7 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
                     findings.append(Finding(text=text, column=rules.name, kind="other category"))
             unknown = values[0] == UNKNOWN
             for code in np.unique(cells.codes[unknown])[:MAX_NAMED].tolist():
-                why = _why(cells.texts[code], rules.unit if isinstance(rules, NumberColumn) else None, name in numbers)
+                why = _why(cells.texts[code], rules)
                 if cells.texts[code] in ambiguous:
                     why = f"{cells.texts[code]!r} {_AMBIGUOUS}"
                 problems.append(f"{rules.name} {why}: {rows.places(cells.codes == code)}")
@@ -181,10 +187,12 @@ def _expected_sign(rules: NumberColumn, cells: Cells) -> str:
     return rules.decimal if rules.decimal == "," or rules.range is None else ""
 
 
-def _why(text: str, unit: str | None, numeric: bool) -> str:
+def _why(text: str, rules: ColumnReading) -> str:
     """Says why a text cannot be converted."""
-    if not numeric:
+    if isinstance(rules, ListColumn):
+        return f"{text[:40]!r} has a choice that was not in the training table"
+    if not isinstance(rules, NumberColumn):
         return f"{text[:40]!r} was not in the training table" if text else "is empty"
     form = number(text, "")
-    problem = f"is in {form.unit}, not in {unit}" if form and form.unit and unit else "is not a number"
+    problem = f"is in {form.unit}, not in {rules.unit}" if form and form.unit and rules.unit else "is not a number"
     return f"{text[:40]!r} {problem}"

@@ -1,11 +1,11 @@
-"""Warns of ``--read`` options that have no effect, because the user would otherwise rely on them.
+"""Warns of ``--read`` and ``--keep`` options that have no effect, because the user would otherwise rely on them.
 
 The warnings quote the options, and so cells of the table. They go to the screen or the caller, and are never saved.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from p2p_labeldp.data.user_tables.choices import ColumnChoice, column_choices
+from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
 from p2p_labeldp.data.user_tables.columns.category_columns import GROUP_THE_VALUES
 from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding
@@ -13,16 +13,32 @@ from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import warn_caller
 
 
-def warn(read: Iterable[str], rows: Rows, columns: Iterable[ColumnSummary], findings: Iterable[Finding]) -> None:
-    """Warns of each entry of ``read`` that did not change how ``rows`` were read, as ``columns`` describe that."""
-    warn_caller(_sentences(list(read), rows, columns, findings), UserWarning)
-
-
-def _sentences(
-    read: list[str], rows: Rows, columns: Iterable[ColumnSummary], findings: Iterable[Finding]
-) -> Iterator[str]:
+def warn(choices: Choices, rows: Rows, columns: Iterable[ColumnSummary], findings: Iterable[Finding]) -> None:
+    """Warns of each option that did not change how ``rows`` were read, as ``columns`` describe that."""
     unsettled = {finding.column for finding in findings if finding.open}
     summaries = {column.name: column for column in columns if column.name not in unsettled}
+    warn_caller([*_about_read(choices.read, rows, summaries), *_about_keep(choices, rows, summaries)], UserWarning)
+
+
+def _about_keep(choices: Choices, rows: Rows, summaries: Mapping[str, ColumnSummary]) -> Iterator[str]:
+    """A name that stands in both lists is left to ``config.hidden_columns``, which knows where each comes from."""
+    for entry in dict.fromkeys(choices.keep):
+        names = columns_named([entry], rows, "data.keep") if entry not in choices.leave_out else set()
+        named = [column for column in summaries.values() if column.name in names]
+        has_effect = any(column.kind not in ("label", "left out") for column in named)
+        for column in named:
+            is_excepted = has_effect and (column.kind == "label" or column.why == "as asked")  # from a pattern
+            if column.kind == "label" and not is_excepted:
+                yield f"keeping {column.name!r} has no effect, because it is the label, which is never a feature"
+            elif column.kind == "left out" and not is_excepted:
+                yield f"keeping {column.name!r} has no effect, because {_why_left_out(column)}"
+
+
+def _why_left_out(column: ColumnSummary) -> str:
+    return f"the column is left out ({column.why}){GROUP_THE_VALUES if 'of which none' in column.why else ''}"
+
+
+def _about_read(read: Sequence[str], rows: Rows, summaries: Mapping[str, ColumnSummary]) -> Iterator[str]:
     applied = column_choices(read, rows, absent=True)
     for entry in read:
         [(name, choice)] = column_choices([entry], rows, absent=True).items()
@@ -36,8 +52,7 @@ def _why_unused(choice: ColumnChoice, applied: ColumnChoice, column: ColumnSumma
         return "a later one contradicts it; give only one of them"
     has_removed_the_column = bool(choice.texts) and column.why in ("it is empty", "it never changes")
     if column.kind == "left out" and not has_removed_the_column:
-        advice = GROUP_THE_VALUES if choice.kind == "category" and "different texts" in column.why else ""
-        return f"the column is left out ({column.why}){advice}"
+        return _why_left_out(column)
     if column.kind == "label" and choice.kind == "number":
         return "a label always has classes; leave this reading out"
     words = [meant for meant in choice.texts.values() if meant and number(meant, "") is None]

@@ -5,7 +5,7 @@
 - ``promised_flips``: the fewest flips that the learner will sign, so that owners can limit their local epsilon
 - ``deployed_learner``: runs the round; ``kept_events`` limits what it keeps in memory
 - ``ignored_settings``: names the settings that come too late for a resumed round
-- ``signed_columns``: whether a resumed learner still reads its table as it did
+- ``signed_columns``: lets a resumed learner read its table as it did
 - ``organiser``: shows who has joined, and starts the round early; ``low_turnout`` tells what absent peers would cost
 - ``learner_status``: its lines of progress; ``waiting_lines`` says what the waiting clusters will do
 - ``deployed_result``: makes a result of the reports; ``result_so_far`` saves one while some clusters still wait

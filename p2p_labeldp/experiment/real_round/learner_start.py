@@ -17,16 +17,17 @@ import msgspec
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.origins import Origin
 from p2p_labeldp.config.resolved import Resolved
-from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data import copies
 from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.data.user_tables import kept_reading
 from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.experiment import default_count, stronger_noise
 from p2p_labeldp.experiment.preparation import PreparedRun, SignedTimes
 from p2p_labeldp.experiment.real_round import signed_columns
 from p2p_labeldp.experiment.real_round.public_round import PublicRound, prepare_deployed
-from p2p_labeldp.network import changed_settings
-from p2p_labeldp.network.collector_host import stored_round
+from p2p_labeldp.experiment.real_round.signed_columns import SignedRound
+from p2p_labeldp.network import changed_settings, stored_columns
+from p2p_labeldp.network.collector_host import LearnerSetup, pending_manifest_envelope, stored_round
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.results.run_directory import RunDirectory, claimed
@@ -66,18 +67,39 @@ def claim_directory(
     )
 
 
-@contextmanager
-def with_signed_columns(source: RoundSource, planned: _Plan, envelope: bytes | None, keys: Keys) -> Iterator[_Plan]:
-    """Yields the plan with the columns of the manifest in ``envelope``. The block reads its table in the same way."""
-    if envelope is not None and signed_columns.have_changed(planned, envelope, keys):
-        from p2p_labeldp.legacy import signed_rounds  # legacy: earlier versions read some tables otherwise
+def stored_round_of(setup: LearnerSetup) -> SignedRound | None:
+    """Returns the unfinished round or run in a learner's state file, or else its proposed round, or None."""
+    envelope = pending_manifest_envelope(setup)
+    if envelope is None:
+        return None
+    return SignedRound(envelope, setup.keys, stored_columns.of_round(setup.store, envelope))
 
-        if found := signed_rounds.earlier_version(planned, envelope, keys, source.plan):
-            version, warning = found
-            with signed_rounds.earlier_rules(version):
-                yield source.plan_with_warning(warning)
-            return
-    yield planned
+
+@contextmanager
+def with_signed_columns(source: RoundSource, planned: _Plan, signed: SignedRound | None) -> Iterator[_Plan]:
+    """Yields the plan with the columns of the ``signed`` round. The block reads its table in the same way."""
+    found = None if signed is None else signed_columns.find_reading(signed, planned, source.plan)
+    if found is None:
+        yield planned
+        return
+    reading, warning = found
+    with kept_reading.applied(reading):
+        yield source.plan_with_warning(warning)
+
+
+def plan_despite_table(source: RoundSource, signed: SignedRound | None) -> Any:
+    """Returns the plan of the ``signed`` round, for a table about which today's rules ask or which they refuse.
+
+    Returns None if there is no such round, or if the table does not fit it either.
+    """
+    found = None if signed is None else signed_columns.find_reading(signed, None, source.plan)
+    if found is None:
+        return None
+    reading, warning = found
+    with kept_reading.applied(reading):
+        planned = source.plan()
+        # A configuration's table is read again later, and ``with_signed_columns`` then warns.
+        return planned if isinstance(planned, Config) else source.plan_with_warning(warning)
 
 
 def with_signed_clusters(source: RoundSource, planned: _Labels, signed: Manifest | None) -> _Labels:

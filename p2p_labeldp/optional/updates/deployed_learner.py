@@ -115,6 +115,7 @@ async def lead(
                 join_seconds=run.join_seconds,
                 patience=run.patience,
                 on_start=status.watch,
+                columns=run.public.reading.columns,
             )
         finally:
             following.cancel()

@@ -19,7 +19,7 @@ from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, repeate
 from p2p_labeldp.data.user_tables.files.table_layout import unique
 from p2p_labeldp.data.user_tables.findings import Finding, about_several_rows
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.table import category_options, rows_of
+from p2p_labeldp.data.user_tables.table import rows_of
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.updates import table_split
 from p2p_labeldp.optional.updates.public_rows import PublicRows, Source
@@ -27,11 +27,18 @@ from p2p_labeldp.optional.updates.table_split import TableSplit
 
 
 def split(
-    given: Any, y: Any, *, public: tuple[Any, Any] | None, classes: Sequence[Any] | None, share: float, seed: int | None
+    given: Any,
+    y: Any,
+    *,
+    public: tuple[Any, Any] | None,
+    classes: Sequence[Any] | None,
+    share: float,
+    seed: int | None,
+    keep: tuple[str, ...] = (),
 ) -> tuple[TableSplit, list[Any]]:
     """Holds out a ``share`` of the rows, or takes the ``public`` features and labels in their place.
 
-    Returns the rows, and the classes as the values that the caller uses for them.
+    Returns the rows, and the classes as the values that the caller uses for them. ``keep`` is as in ``Choices``.
 
     Raises:
         ConfigurationError: The shapes do not match, or the unprotected rows are ambiguous or too few.
@@ -46,10 +53,10 @@ def split(
     else:
         public_table, public_labels = _convert_features_and_labels(*public, is_frame, "public")
     names = None if classes is None else tuple(map(text_of, classes))
-    categorical = category_options(given) if is_frame else ()  # depends on the declared types, and on no private cell
-    choices = Choices(classes=names, decimal=".", read=categorical)
+    choices = Choices(classes=names, decimal=".", keep=keep)
     if is_frame:
         label = unique([*table.names, "y"])[0][-1]  # a feature can be called y
+        public_table = replace(public_table, categorical=table.categorical)  # declared types, and no private cell
         public_rows = _add_label_column(public_table, public_labels, label)
         private_rows = _add_label_column(table.taken(order), labels[order], label)
         divided = table_split.of_rows(public_rows, private_rows, label=label, choices=choices, source=source)

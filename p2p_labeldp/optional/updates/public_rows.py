@@ -16,7 +16,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.data.user_tables import Choices, TableReading, UserTable, protected_rows, unused_readings
+from p2p_labeldp.data.user_tables import Choices, TableReading, UserTable, findings, protected_rows, unused_readings
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats, NumberColumn
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
 from p2p_labeldp.errors import ConfigurationError
@@ -40,6 +40,7 @@ class PublicRows(msgspec.Struct, frozen=True, kw_only=True):
         source: Whether the rows were held out of the protected table, or given separately.
         notes: How the columns were read, in words that files may hold.
         plain_notes: The words of the report page for each note that names an option.
+        columns_to_keep: The columns that are left out for their many values, and that ``--keep`` would use.
     """
 
     reading: TableReading
@@ -50,6 +51,7 @@ class PublicRows(msgspec.Struct, frozen=True, kw_only=True):
     source: Source = "public rows"
     notes: tuple[str, ...] = ()
     plain_notes: dict[str, str] | None = None
+    columns_to_keep: tuple[str, ...] = ()
 
     @classmethod
     def of(
@@ -73,7 +75,8 @@ class PublicRows(msgspec.Struct, frozen=True, kw_only=True):
     def of_examined(cls, table: UserTable, source: Source) -> PublicRows:
         """Describes a table that ``protected_rows.examined`` returned."""
         assert table.reading is not None
-        return cls.of(table.reading, table.features, table.labels, source, table.worded_notes)
+        public = cls.of(table.reading, table.features, table.labels, source, table.worded_notes)
+        return msgspec.structs.replace(public, columns_to_keep=findings.columns_to_keep(table.findings))
 
     @classmethod
     def of_table(cls, path: str | Path, *, label: str, choices: Choices | None = None) -> PublicRows:
@@ -81,7 +84,7 @@ class PublicRows(msgspec.Struct, frozen=True, kw_only=True):
         options = choices or Choices()
         rows = user_tables.read(path, choices=options, label=label)
         table = protected_rows.examined(rows, label=label, choices=options)
-        unused_readings.warn(options.read, rows, table.columns, table.findings)
+        unused_readings.warn(options, rows, table.columns, table.findings)
         return cls.of_examined(table, "public rows")
 
     @classmethod

@@ -15,6 +15,7 @@ import msgspec
 import numpy as np
 
 from p2p_labeldp.config import Config, Updates, config_hash
+from p2p_labeldp.data.user_tables.findings import advice_to_keep
 from p2p_labeldp.learning.calibration import Calibration
 from p2p_labeldp.learning.label_sums import LabelSums
 from p2p_labeldp.optional.updates import advice, guarantees
@@ -223,6 +224,6 @@ def _judge_on_public_rows(
     elif (rows := rows_to_be_sure(verdict)) is not None:
         remedies = [f"the AUC may be good enough already; about {rows:,} unprotected rows would show whether it is"]
     else:
-        remedies = advice.for_a_useful_model(public, parameters, chosen)
+        remedies = [*advice_to_keep(public.columns_to_keep), *advice.for_a_useful_model(public, parameters, chosen)]
     # The words for the mechanisms of labels never apply to private updates.
     return msgspec.structs.replace(verdict, plain_advice=None).advising(remedies)

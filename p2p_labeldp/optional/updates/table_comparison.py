@@ -12,7 +12,13 @@ import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables import Choices, Look, protected_rows, table_pairs
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.columns.column_readings import UNKNOWN, CategoryColumn, NumberColumn, missing_texts
+from p2p_labeldp.data.user_tables.columns.column_readings import (
+    UNKNOWN,
+    CategoryColumn,
+    ListColumn,
+    NumberColumn,
+    missing_texts,
+)
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, short
 from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.optional.updates import table_split
@@ -45,6 +51,10 @@ def look(protected: str, public: str, *, label: str, choices: Choices) -> Look:
         cells = rows.column(rows.find(column.name) or "")
         if isinstance(column, NumberColumn):
             findings += _check_numbers(column, cells, form)
+        elif isinstance(column, ListColumn):
+            remedy = f"only its choices {_format_examples(column.choices)} would count; spell them as it does"
+            what = "has choices that the public table lacks"
+            findings += _find_mismatch(column.name, cells, column.values(cells)[1], what, remedy)
         else:
             findings += _check_categories(column, cells)
     findings += [Finding(text=remark, kind="public table") for remark in split.remarks_with(split.findings)]

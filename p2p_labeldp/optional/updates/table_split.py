@@ -148,7 +148,7 @@ def of_config(config: Config, *, seed: int | None) -> TableSplit:
     assert rows.held_out is not None
     with naming("held-out rows", len(rows.held_out)):
         table = protected_rows.examined(rows.held_out, label=data.label, choices=choices, are_held_out=True)
-    unused_readings.warn(choices.read, rows.held_out, table.columns, table.findings)
+    unused_readings.warn(choices, rows.held_out, table.columns, table.findings)
     return _encode_rows(table, rows.protected, choices=choices, source="held-out rows", form=None)
 
 
@@ -158,7 +158,7 @@ def of_pair(pair: table_pairs.Pair, *, label: str) -> tuple[TableSplit, UserTabl
     public = pair.public
     with table_pairs.named(public.name, field=PUBLIC_TABLE):
         table = protected_rows.examined(public.rows, label=label, choices=public.choices, recoded=pair.recoded)
-    unused_readings.warn(public.choices.read, public.rows, table.columns, table.findings)
+    unused_readings.warn(public.choices, public.rows, table.columns, table.findings)
     assert table.reading is not None
     split = _encode_rows(
         table, protected.rows, choices=protected.choices, source="public rows", form=pair.number_form(table.reading)
@@ -170,6 +170,7 @@ def of_rows(public: Rows, protected: Rows, *, label: str, choices: Choices, sour
     """Takes the encoding from the ``public`` rows, and applies it to the ``protected`` ones."""
     with naming(source, len(public)):
         table = protected_rows.examined(public, label=label, choices=choices, are_held_out=source == "held-out rows")
+    unused_readings.warn(choices, public, table.columns, table.findings)
     form = NumberForm(sign=choices.decimal or ".", doubtful=",") if source == "public rows" else None
     return _encode_rows(table, protected, choices=choices, source=source, form=form)
 

@@ -7,7 +7,13 @@ from support.commands.scripted_dialogue import AGE, ScriptedTerminal
 
 from p2p_labeldp.cli.dialogue import public_answers
 from p2p_labeldp.cli.dialogue.quoting import quote
-from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import (
+    OTHER,
+    CategoryColumn,
+    ListColumn,
+    ManyCategoryColumn,
+    NumberColumn,
+)
 
 POSE = "Number of your private answer (hidden)"
 BLANKS = "\u3164\u115f\u2800\uffa0\u00a0\u3000\u200b\u202e\ufe0f\u034f\u2028"
@@ -24,11 +30,16 @@ def columns_on_screen(line):
 def test_every_line_with_the_organisers_text_begins_with_public_and_fits(filler, count):
     text = f"a{filler * count}{POSE}"
     scale = NumberColumn(name=text, unit=text, median=1.0, range=(1.0, 7.0), texts={text: 7.0})
-    columns = (scale, CategoryColumn(name=text, categories=(text, "1")))
+    columns = (
+        scale,
+        CategoryColumn(name=text, categories=(text, "1")),
+        ManyCategoryColumn(name=text, categories=(text, "1", OTHER)),
+        ListColumn(name=text, choices=(text, "1"), separator=";"),
+    )
     terminal = ScriptedTerminal({"public ": "1"})
     public_answers.ask_all(terminal, columns)
     start = next(place for place, line in enumerate(terminal.lines) if line.endswith("Enter."))
-    assert len(terminal.prompts) == 2
+    assert len(terminal.prompts) == len(columns)
     for line in terminal.lines[start + 1 :]:
         assert line.lstrip().startswith("public")
         assert line.isprintable()
@@ -57,6 +68,33 @@ def answers_to(column, typed):
 )
 def test_a_wrong_number_is_asked_again_and_an_unusual_one_is_confirmed(typed, age):
     assert answers_to(AGE, typed) == (age,)
+
+
+@pytest.mark.parametrize(
+    ("typed", "features"),
+    [
+        (["ohio"], (0, 1, 0)),
+        (["Alaska"], (0, 0, 1)),
+        ([""], (0, 0, 1)),
+        (["New", "New York"], (1, 0, 0)),
+        (["O", "O"], (0, 0, 1)),
+    ],
+)
+def test_an_answer_that_is_not_common_counts_as_other(typed, features):
+    assert answers_to(ManyCategoryColumn(name="state", categories=("New York", "Ohio", OTHER)), typed) == features
+
+
+@pytest.mark.parametrize(
+    ("typed", "features"),
+    [
+        (["car; Bus"], (1, 1, 0)),
+        (["Walk, or run, Bus"], (1, 0, 1)),
+        (["c;w"], (0, 1, 1)),
+        (["Bus;Boat", ""], (0, 0, 0)),
+    ],
+)
+def test_a_list_takes_several_choices_in_any_order(typed, features):
+    assert answers_to(ListColumn(name="way", choices=("Bus", "Car", "Walk, or run"), separator=","), typed) == features
 
 
 def test_a_scale_is_asked_with_the_names_of_its_ends():

@@ -11,6 +11,7 @@ from p2p_labeldp.data import class_lists, user_tables
 from p2p_labeldp.data.user_tables import Choices
 from p2p_labeldp.data.user_tables.cells import cleaned
 from p2p_labeldp.data.user_tables.findings import quoted, short
+from p2p_labeldp.data.user_tables.printed_names import PrintedColumns, short_forms
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.user_io.wording import printable, with_joiners
 
@@ -119,3 +120,12 @@ def test_the_answer_and_the_page_spell_a_persian_class(capsys):
     for text in (capsys.readouterr().out, Path("out/report.html").read_text(encoding="utf-8")):
         assert re.search(SMOKES.replace(" ", r"\s+"), text)
         assert "u200c" not in text
+
+
+def test_a_name_with_full_stops_for_spaces_is_shortened_in_words():
+    names = [
+        f"How.would.you.rate.the.following...The.overall.quality.of.{what}.in.your.area." for what in ("inns", "spas")
+    ]
+    shown = short_forms(names)
+    assert [form.replace("...", "").count(".") for form in shown] == [0, 0]
+    assert list(map(PrintedColumns(names).find, shown)) == names

@@ -1,4 +1,4 @@
-"""A ``--read`` option that has no effect gets a warning."""
+"""A ``--read`` or ``--keep`` option that has no effect gets a warning."""
 
 from pathlib import Path
 
@@ -8,20 +8,20 @@ from p2p_labeldp.cli.app import main
 from p2p_labeldp.data import user_tables
 
 LOOK = ["look", "t.csv", "--label", "ill"]
-TOO_MANY = "at most 20 categories, so group its values"
+TOO_MANY = "rows); group its values"
 
 
 @pytest.fixture(autouse=True)
 def _table(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    rows = [f"{i},{i * 7 % 25},{20 + i * 11 % 47},{i % 3},x,{i // 5 % 2}\n" for i in range(600)]
+    rows = [f"{i},r{i * 7},{20 + i * 11 % 47},{i % 3},x,{i // 5 % 2}\n" for i in range(600)]
     Path("t.csv").write_text("id,region,age,ward,site,ill\n" + "".join(rows))
     Path("public.csv").write_text("id,region,age,ward,site,ill\n" + "".join(rows[:200]))
     main(["keygen", "k"])
 
 
-def warnings_in(capsys):
-    return [line for line in capsys.readouterr().err.splitlines() if line.startswith("warning: the reading")]
+def warnings_in(capsys, start="warning: the reading"):
+    return [line for line in capsys.readouterr().err.splitlines() if line.startswith(start)]
 
 
 @pytest.mark.medium
@@ -62,14 +62,33 @@ def test_a_reading_that_applies_gets_none_even_if_repeated(capsys, read):
         "federate t.csv --label ill --engine population --set updates.rounds=1 --quiet",
     ],
 )
-def test_every_command_says_that_there_are_too_many_categories(capsys, line):
-    assert main([*line.split(), "--read", "region:category"]) == 0
-    [warning] = warnings_in(capsys)
-    assert TOO_MANY in warning
+def test_every_command_says_that_no_value_is_common(capsys, line):
+    assert main([*line.split(), "--read", "region:category", "--keep", "region"]) == 0
+    of_read, of_keep = warnings_in(capsys, ("warning: the reading", "warning: keeping"))
+    assert TOO_MANY in of_read
+    assert TOO_MANY in of_keep
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(
+    ("options", "reason"),
+    [
+        ("--keep region", TOO_MANY),
+        ("--keep site", "it never changes"),
+        ("--keep ill", "it is the label"),
+        ("--keep age --leave-out age", "left out too"),
+        ("--keep age --leave-out a*", "as asked"),
+        ("--keep *d --leave-out id --keep age", ""),
+    ],
+)
+def test_a_column_that_is_not_kept_gets_a_warning(capsys, options, reason):
+    assert main([*LOOK, *options.split()]) == 0
+    warnings = warnings_in(capsys, "warning")
+    assert [reason in warning for warning in warnings] == ([True] if reason else [])
 
 
 def test_a_caller_is_warned_and_the_column_stays_out():
-    with pytest.warns(UserWarning, match=TOO_MANY):
+    with pytest.warns(UserWarning, match="group its values"):
         table = user_tables.load("t.csv", label="ill", choices=user_tables.Choices(read=("region:category",)))
     assert table.names == ("age", "ward")
 

@@ -4,8 +4,10 @@
 - ``identifier_columns``: finds the columns that only number the rows
 - ``number_columns`` finds the numbers that mean "missing", such as 999; ``number_formats`` parses numbers, and
   ``decimal_signs`` tells 1.5 from 1,5
-- ``scales`` reads the named steps of a scale, ``refusals`` knows the texts that say "no value", and ``choice_lists``
-  tells two ticked boxes from a decimal comma
-- ``category_columns`` reads categories, and ``spellings`` finds those that mean the same
+- ``scales`` reads the named steps of a scale, and ``refusals`` knows the texts that say "no value"
+- ``category_columns`` reads categories, and ``spellings`` finds those that mean the same; ``common_values`` chooses
+  among too many
+- ``list_columns`` reads ticked boxes, which ``digit_lists`` and ``word_lists`` find; ``list_cells`` divides one cell
+- ``kept_columns``: applies the rules with which a resumed round began
 - ``column_readings``: the rule for one column, which can be saved; ``dates`` recognises a known date in another format
 """

@@ -1,61 +1,61 @@
-"""Reads a column with few distinct texts as a categorical feature."""
+"""Reads a column of texts as categories.
+
+With few distinct texts, each is a category. A column with more is left out, because it can identify people. If the user
+asks for it, its common values are categories, and all others share one.
+"""
 
 import re
 from collections import Counter
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import replace
 
-import numpy as np
-
-from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import OTHER, CategoryColumn, ManyCategoryColumn, is_missing
+from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES as MAX_CATEGORIES
+from p2p_labeldp.data.user_tables.columns.common_values import common_values, fewest_rows
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
-from p2p_labeldp.data.user_tables.columns.spellings import abbreviated, is_slip, merged, mistyped
+from p2p_labeldp.data.user_tables.columns.spellings import abbreviated, is_slip, merged, mistyped, normalised
+from p2p_labeldp.data.user_tables.disclosure.personal_columns import may_identify_people, names_people_clearly
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS, is_printed_vector
-from p2p_labeldp.user_io.remedies import remedy
+from p2p_labeldp.user_io.remedies import Wording, remedy
 from p2p_labeldp.user_io.wording import counted
 
-MAX_CATEGORIES = 20
-GROUP_THE_VALUES = f"; a column can have at most {MAX_CATEGORIES} categories, so group its values"
+GROUP_THE_VALUES = "; group its values, so that each has more rows"
 _MOST_SLIPS = 5  # rows of a text that can be a typing error
-_DATE = re.compile(r"(\d{1,4}[./-]\d{1,2}[./-]\d{1,4}|\d{1,2}\.? ?[^\W\d]{3,9}\.?,? \d{2,4})([ T].*)?")
+_DAY = r"(0?[1-9]|[12]\d|3[01])"  # or a month; the version 1.10.0 has neither a year nor a day
+_YEAR = r"(\d\d|\d{4})"
+_IN_DIGITS = rf"{_DAY}[./-]{_DAY}[./-]{_YEAR}|{_YEAR}[./-]{_DAY}[./-]{_DAY}"
+_DATE = re.compile(rf"({_IN_DIGITS}|\d{{1,2}}\.? ?[^\W\d]{{3,9}}\.?,? \d{{2,4}})([ T].*)?")
+_VERSION = re.compile(r"\d+\.\d+\.\d+")
 _DURATION = re.compile(r"-?\d+ days?(,? \+?\d\d?:\d\d:[\d.]+)?|\d+:\d\d:[\d.]+")  # as pandas and Python print them
 _ISO = re.compile(r"\d{4}-\d\d-\d\d.*")
 MOST_TEXTS = 1000
-"""Maximum number of distinct texts whose spellings are compared. A column with more is not categorical."""
+"""Maximum number of distinct texts whose spellings are compared."""
 FREE_TEXT = "; to learn from free texts or images, encode them as docs/guide/python.md#texts-and-images shows"
 """End of a message about values that only a pretrained encoder can turn into features."""
 _WORDS_OF_A_SENTENCE = 4  # identifiers and most names have fewer
 _IMAGE = re.compile(r".+\.(jpe?g|png|gif|bmp|tiff?|webp)", re.IGNORECASE)
 
 
-def category_column(column: Column, *, hint: str = "") -> Decision:
-    """Reads a column as categories. With too many distinct texts it is left out, and ``hint`` ends its note."""
+def category_column(column: Column, *, hint: str = "", why: str = "") -> Decision:
+    """Reads a column as categories. With too many distinct texts it is left out, unless the user asks for it.
+
+    ``hint`` ends the note about that, and ``why`` replaces its reason.
+    """
     replacements = column.choice.texts
-    counts: Counter[str] = Counter()
-    for code in np.flatnonzero(column.present).tolist():
-        text = column.cells.texts[code]
-        counts[replacements.get(text, text)] += int(column.counts[code])
-    spellings, ambiguous = merged(counts) if len(counts) <= MOST_TEXTS else ({}, [])
+    counts = column.most_frequent(MOST_TEXTS)
+    has_more = len(counts) == MOST_TEXTS
+    spellings, ambiguous = merged(counts)
     for text, meant in spellings.items():
         counts[meant] += counts.pop(text)
-    if len(counts) > MAX_CATEGORIES:
-        many = len(counts) > sum(counts.values()) / 2
-        why = f"{len(counts)} different texts, {'an identifier or free text' if many else 'too many for categories'}"
-        if any(map(_DATE.fullmatch, counts)):  # not quoted: a column that is left out is not public
-            hint = f"{hint}; to use its dates, add a column with a number of days"
-        elif any(map(_DURATION.fullmatch, counts)):
-            hint = f"{hint}; to use its durations, give them as numbers, for example of days"
-        elif all(map(is_printed_vector, counts)):
-            hint = f"{hint}; to use its vectors, {SPLIT_VECTORS}"
-        elif column.choice.kind == "category":
-            hint += GROUP_THE_VALUES
-        elif 2 * sum(map(_needs_encoder, counts)) > len(counts):
-            hint += remedy(FREE_TEXT, python=FREE_TEXT)
-        return column.left_out(why, hint=hint)
+    if has_more or len(counts) > MAX_CATEGORIES:
+        different = int(column.present.sum()) if has_more else len(counts)
+        return _many_categories(column, counts, different=different, hint=hint, why=why)
     if len(counts) == 1 and not column.missing:
         return column.left_out("it never changes")
     findings = [*_merge_notes(column, spellings), *_spelling_notes(column, ambiguous, counts)]
     categories = tuple(sorted(counts.keys() - ({"missing"} if column.missing else set())))
-    if date := next((text for text in categories if _DATE.fullmatch(text) and not _ISO.fullmatch(text)), None):
+    if date := next((text for text in _dates_among(categories) if not _ISO.fullmatch(text)), None):
         text = f"{column.name!r}: dates such as {date!r} are categories, named as they are written"
         findings.append(column.note(text, kind="dates"))
     reading = CategoryColumn(
@@ -66,6 +66,84 @@ def category_column(column: Column, *, hint: str = "") -> Decision:
     )
     summary = column.summary("category", categories=categories)
     return Decision(summary=summary, reading=reading, features=reading.columns(column.cells), findings=findings)
+
+
+def _many_categories(column: Column, counts: Counter[str], *, different: int, hint: str, why: str) -> Decision:
+    """Reads a column with too many ``different`` texts. ``counts`` has the most frequent ones."""
+    rows = len(column.cells)
+    named = {text: count for text, count in counts.items() if text != "missing" or not column.missing}
+    common = common_values(named, rows=rows, most=MAX_CATEGORIES - 1)
+    cause = "an identifier or free text" if 2 * different > rows - column.missing else "too many for categories"
+    why = why or f"{different} different texts, {cause}"
+    if not common and column.is_asked_for:
+        why = f"{different} different texts, of which none is in {fewest_rows(rows)} rows"
+        return column.left_out(why, hint=hint + (_other_use(counts) or GROUP_THE_VALUES))
+    if not common:
+        return column.left_out(why, hint=hint + _other_use(counts))
+    if not column.is_asked_for:
+        use = f"its {counted(len(common), 'most common value')}" if common[1:] else "its most common value"
+        return left_out_until_kept(column, common, why=why, use=use, hint=hint + _other_use(counts))
+
+    known = set(map(normalised, common))
+    reading = ManyCategoryColumn(
+        name=column.name,
+        categories=(*common, OTHER, "missing") if column.missing else (*common, OTHER),
+        texts=saved_replacements(column, is_common=lambda text: normalised(text) in known),
+        gaps=column.missing > 0,
+    )
+    features = reading.columns(column.cells)
+    others = int(features[reading.features.index(f"{column.name}={OTHER}")].sum())
+    text = f"{column.name!r} keeps {counted(len(common), 'common value')}"
+    text += f"; the others, in {counted(others, 'row')}, count as {OTHER!r}"
+    summary = column.summary("category", categories=reading.answers)
+    return Decision(summary=summary, reading=reading, features=features, findings=[column.note(text, kind="category")])
+
+
+def saved_replacements(column: Column, *, is_common: Callable[[str], bool]) -> dict[str, str]:
+    """Returns the user's replacements without the names of rare values, which must not be published."""
+    replacements = {}
+    for text, meant in column.choice.texts.items():
+        if not meant or is_common(meant):
+            replacements[text] = meant
+        elif is_common(text) or is_missing(text):
+            replacements[text] = OTHER
+    return replacements
+
+
+def left_out_until_kept(
+    column: Column, common: Sequence[str], *, why: str, use: str, hint: str = "", may_suggest: bool = False
+) -> Decision:
+    """Leaves a column out, with a note that ``--keep`` would ``use`` its ``common`` values.
+
+    If these may identify people, the note says so, and the command of ``look`` does not keep the column even if it
+    ``may_suggest`` that. If they clearly do, the advice for a poor model does not name it either.
+    """
+    keep = ("--keep", column.name)
+    is_doubtful = may_identify_people(column.name, common)
+    option = Wording(quoted(keep), python="naming it in data.keep")
+    caution = "; check first that they identify nobody" if is_doubtful else ""
+    hint = remedy("; " + option + f" publishes {use}{caution}") + hint
+    decision = column.left_out(why, *(keep if may_suggest and not is_doubtful else ()), hint=hint)
+    can_be_kept = not names_people_clearly(column.name, common)
+    decision.findings = [replace(note, can_be_kept=can_be_kept) for note in decision.findings]
+    return decision
+
+
+def _other_use(texts: Collection[str]) -> str:
+    """Returns advice for texts that say more than categories would. It quotes none, because they are not public."""
+    if _dates_among(texts):
+        return "; to use its dates, add a column with a number of days"
+    if any(map(_DURATION.fullmatch, texts)):
+        return "; to use its durations, give them as numbers, for example of days"
+    if all(map(is_printed_vector, texts)):
+        return f"; to use its vectors, {SPLIT_VECTORS}"
+    return remedy(FREE_TEXT, python=FREE_TEXT) if 2 * sum(map(_needs_encoder, texts)) > len(texts) else ""
+
+
+def _dates_among(texts: Collection[str]) -> list[str]:
+    """Returns the dates. Beside a version such as 1.10.0, the version 1.10.12 is none."""
+    has_versions = any(_VERSION.fullmatch(text) and not is_date(text) for text in texts)
+    return [text for text in texts if is_date(text) and not (has_versions and _VERSION.fullmatch(text))]
 
 
 def is_date(text: str) -> bool:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import re
+import unicodedata
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import repeat
 from types import MappingProxyType
 from typing import TypeAlias
@@ -12,6 +14,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.columns.list_cells import KnownChoices
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER, number, unit_of
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
 from p2p_labeldp.user_io.wording import straightened
@@ -31,6 +34,10 @@ MISSING_NUMBERS = frozenset({
 MISSING_FOR_PANDAS = frozenset({"None", "NA", "N/A", "n/a", "#N/A", "#NA", "<NA>", "NULL", "null", "NaN", "nan"})
 """Texts that ``pandas.read_csv`` turns into missing values by default."""
 
+OTHER = "(other)"
+"""The category or choice that stands for all rare ones."""
+
+_NOT_IN_OUTLINES = dict.fromkeys(code for code in range(1, 128) if chr(code) == "0" or not chr(code).isalnum())
 _PLAIN_GAPS = frozenset(text for text in MISSING if not text.strip(".-"))
 
 Floats: TypeAlias = npt.NDArray[np.float64]
@@ -46,7 +53,10 @@ def is_missing(cell: str) -> bool:
 
 def missing_texts(cells: Cells, said: Mapping[str, str] = MappingProxyType({})) -> npt.NDArray[np.bool_]:
     """Returns a mask of the ``cells.texts`` that mean a missing value. ``said`` maps texts to their replacements."""
-    if said or not cells.plain:
+    if not said and not cells.plain:  # as ``is_missing``, but without a call for each of very many texts
+        is_gap = map(MISSING.__contains__, map(str.lower, cells.texts))
+        return np.fromiter(is_gap, dtype=np.bool_, count=len(cells.texts))
+    if said:
         gaps = [said[text] == "" if text in said else is_missing(text) for text in cells.texts]
         return np.array(gaps, dtype=np.bool_)
     return np.array([text in _PLAIN_GAPS for text in cells.texts], dtype=np.bool_)
@@ -182,6 +192,11 @@ class CategoryColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind"
         first = 1 if len(self.categories) == 2 else 0
         return tuple(f"{self.name}={category}" for category in self.categories[first:])
 
+    @property
+    def answers(self) -> tuple[str, ...]:
+        """The categories without that of the missing values."""
+        return self.categories[:-1] if self.gaps else self.categories
+
     def places(self, cells: Cells) -> npt.NDArray[np.int64]:
         """Returns the index of the category of each of ``cells.texts``, or -1 for an unknown text."""
         place = {category: i for i, category in enumerate(self.categories)}
@@ -223,4 +238,87 @@ class CategoryColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind"
         ]
 
 
-ColumnReading: TypeAlias = NumberColumn | CategoryColumn
+class ManyCategoryColumn(CategoryColumn, frozen=True, kw_only=True, tag="many categories"):
+    """A categorical column in which only the common values are categories. Any other value has the category ``OTHER``.
+
+    It is a kind of its own, so that a program that does not know this rule refuses the column, and cannot misread it.
+    """
+
+    def places(self, cells: Cells) -> npt.NDArray[np.int64]:
+        """Returns the index of the category of each of ``cells.texts``."""
+        # Comparing spellings is slow, and most of the many texts are not even similar to a known one.
+        known = set(_outlines([text.replace("\0", "") for text in (*self.categories, *self.texts, *MISSING)]))
+        similar = [code for code, outline in enumerate(_outlines(cells.texts)) if outline in known]
+        places = np.full(len(cells.texts), -1, dtype=np.int64)
+        places[similar] = super().places(Cells([cells.texts[code] for code in similar], cells.codes[:0]))
+        return np.where(places < 0, self.categories.index(OTHER), places)
+
+
+def _outlines(texts: Sequence[str]) -> list[str]:
+    """Returns each text without case, punctuation and zeros, in which its spellings differ."""
+    whole = "\0".join(texts)  # no cell has this character
+    if not whole.isascii():
+        whole = re.sub(r"[^\w\0]", "", unicodedata.normalize("NFKC", straightened(whole)).casefold())
+    return whole.lower().translate(_NOT_IN_OUTLINES).split("\0")[: len(texts)]
+
+
+class ListColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", tag="list"):
+    """A column whose cells list choices. Each choice becomes a 0/1 feature, and an empty cell has none of them.
+
+    Args:
+        name: Name of the column.
+        choices: The texts, in the order of the features. If ``OTHER`` is among them, it stands for any further one.
+        separator: The sign between the choices of a cell in the training table.
+        texts: Maps whole cells to what they mean.
+        is_ranking: Whether the order in a cell counts. The feature of its first choice is then 1, and those of the
+            following ones fall in equal steps.
+    """
+
+    name: str
+    choices: tuple[str, ...]
+    separator: str
+    texts: dict[str, str] = {}
+    is_ranking: bool = False
+
+    @property
+    def features(self) -> tuple[str, ...]:
+        """Names of the features that come from this column."""
+        return tuple(f"{self.name}={choice}" for choice in self.choices)
+
+    def known_choices(self) -> KnownChoices:
+        """Returns what finds the choices in a cell."""
+        return KnownChoices(self.choices, self.separator)
+
+    def values(self, cells: Cells) -> tuple[Floats, npt.NDArray[np.bool_]]:
+        """Returns the features of each of ``cells.texts``, shape (texts, choices), and which name an unknown choice."""
+        known = self.known_choices()
+        other = self.choices.index(OTHER) if OTHER in self.choices else -1
+        step = 1 / len(self.choices) if self.is_ranking else 0.0
+        values = np.zeros((len(cells.texts), len(self.choices) + 1))  # the last column is for unknown choices
+        for row, text in zip(values, cells.texts, strict=True):
+            meant = self.texts.get(text, text)
+            if is_missing(meant) and meant not in self.choices:
+                continue
+            places = dict.fromkeys(other if place < 0 else place for place in known.places_in(meant))
+            for rank, place in enumerate(places):
+                row[place] = 1 if place < 0 else 1 - step * rank
+        return values[:, :-1], values[:, -1] > 0
+
+    def columns(self, cells: Cells, *, others: bool = False) -> list[Floats]:
+        """Converts the column to one array per feature. Cells with an unknown choice become ``UNKNOWN``.
+
+        With ``others``, that choice is ignored instead.
+        """
+        values, is_unknown = self.values(cells)
+        if not others:
+            values[is_unknown] = UNKNOWN
+        return [feature[cells.codes] for feature in values.T]
+
+    def cell_of(self, features: Iterable[float]) -> str:
+        """Returns a cell that gives these features."""
+        named = [(value, choice) for value, choice in zip(features, self.choices, strict=True) if value]
+        named.sort(key=lambda pair: -pair[0])
+        return "; ".join(choice for _, choice in named)
+
+
+ColumnReading: TypeAlias = NumberColumn | CategoryColumn | ManyCategoryColumn | ListColumn

@@ -79,6 +79,9 @@ def _signs(cells: Cells) -> Signs:
         texts = [text for text, typed in zip(texts, cells.typed.tolist(), strict=True) if not typed]
     if cells.plain:
         return signs(texts)
+    whole = "".join(texts)
+    if whole.isascii() and "," not in whole and "." not in whole:
+        return Signs()
     # The first texts would make the result depend on the order of rows. A checksum picks the same ones in any order.
     sample = heapq.nsmallest(SAMPLE, filter(None, texts), key=lambda text: zlib.crc32(text.encode(errors="replace")))
     numbers = sum(text[:1].isdecimal() or number(text, "") is not None for text in sample)

@@ -1,6 +1,9 @@
 """Input and result of the functions that decide how one column is read."""
 
+import zlib
+from collections import Counter
 from dataclasses import dataclass, field
+from itertools import compress
 from typing import TypeAlias
 
 import numpy as np
@@ -33,7 +36,8 @@ class Column:
     """One column of ``rows`` under examination, with the user's options for it and its number of missing values.
 
     ``decimal`` is its decimal sign; empty if that differs from text to text. ``choice`` has its ``--read`` options, and
-    ``keep`` says whether ``--keep`` names it. ``has_label`` is false for a learner's table.
+    ``keep`` says whether ``--keep`` names it. ``has_label`` is false for a learner's table. ``is_asked_for`` says that
+    the user wants it even if it has many values; by default, ``keep`` says so.
     """
 
     def __init__(
@@ -46,6 +50,7 @@ class Column:
         choice: ColumnChoice,
         keep: bool,
         has_label: bool = True,
+        is_asked_for: bool = False,
     ) -> None:
         self.name = name
         self.cells = cells
@@ -54,9 +59,28 @@ class Column:
         self.choice = choice
         self.keep = keep
         self.has_label = has_label
+        self.is_asked_for = is_asked_for or keep
         self.counts = cells.counts()
         self.present: Mask = ~missing_texts(cells, choice.texts)
         self.missing = len(cells) - int(self.counts[self.present].sum())
+
+    def rows_of_texts(self) -> Counter[str]:
+        """Counts the rows of each value, after the user's replacements."""
+        return self._rows_of(self.present)
+
+    def most_frequent(self, count: int) -> Counter[str]:
+        """Like ``rows_of_texts``, for the ``count`` most frequent values. Ties do not follow the order of the rows."""
+        fewest = np.sort(self.counts[self.present])[-count:].min(initial=len(self.cells))
+        rows = self._rows_of(self.present if self.choice.texts else self.present & (self.counts >= fewest))
+        ranked = sorted(rows, key=lambda text: (-rows[text], zlib.crc32(text.encode(errors="replace")), text))
+        return Counter({text: rows[text] for text in ranked[:count]})
+
+    def _rows_of(self, chosen: Mask) -> Counter[str]:
+        texts = compress(self.cells.texts, chosen.tolist())
+        rows: Counter[str] = Counter()
+        for text, count in zip(texts, self.counts[chosen].tolist(), strict=True):
+            rows[self.choice.texts.get(text, text)] += count
+        return rows
 
     def place(self, code: int) -> str:
         """Returns the location, such as "line 7", of the first cell that has the text with index ``code``."""

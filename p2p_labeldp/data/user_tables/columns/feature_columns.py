@@ -1,10 +1,11 @@
 """Decides how each feature column of a table is read. The decisions never depend on labels.
 
 A numeric column becomes one feature. Its missing values are replaced by the median and marked in an extra feature. A
-column of a few texts becomes a 0/1 column for each text, or one column if there are two. Five kinds of columns are left
-out, each with a note: hidden ones, the index of a data frame, those that never change, identifiers, and those of too
-many texts. A question is asked where only the owner of the table can know the answer: numbers mixed with strings, and
-mostly empty columns.
+column of a few texts becomes a 0/1 column for each text, or one column if there are two. A list of choices becomes one
+for each choice. Five kinds of columns are left out, each with a note: hidden ones, the index of a data frame, those
+that never change, identifiers, and those of too many texts, unless the user asks for them. A question is asked where
+only the owner of the table can know the answer: numbers mixed with strings, numbers that can be lists, and mostly empty
+columns.
 """
 
 import re
@@ -13,25 +14,34 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
+from p2p_labeldp.data.user_tables import kept_reading
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
+from p2p_labeldp.data.user_tables.columns import digit_lists, list_columns
 from p2p_labeldp.data.user_tables.columns.category_columns import (
     FREE_TEXT,
     GROUP_THE_VALUES,
     MAX_CATEGORIES,
     category_column,
 )
-from p2p_labeldp.data.user_tables.columns.choice_lists import doubts_about_numbers, list_column, list_columns
 from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, Floats
 from p2p_labeldp.data.user_tables.columns.decimal_signs import decimal_signs
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
+from p2p_labeldp.data.user_tables.columns.digit_lists import Meaning
+from p2p_labeldp.data.user_tables.columns.kept_columns import kept_column
 from p2p_labeldp.data.user_tables.columns.number_columns import number_column
 from p2p_labeldp.data.user_tables.disclosure.personal_columns import identifies_people
-from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES, EARLIER_SURVEY_RULES
 from p2p_labeldp.data.user_tables.files.header_evidence import is_short
 from p2p_labeldp.data.user_tables.files.records import check_features
 from p2p_labeldp.data.user_tables.files.table_layout import ROW_NAMES
-from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable, quoted, table_error
+from p2p_labeldp.data.user_tables.findings import (
+    ColumnSummary,
+    Finding,
+    UnsettledTable,
+    columns_to_keep,
+    quoted,
+    table_error,
+)
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS
 from p2p_labeldp.user_io.remedies import Wording, joined, remedy
@@ -88,8 +98,11 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
     kept = columns_named(choices.keep, rows, "data.keep")
     choice_of_column = column_choices(choices.read, rows, absent=part)
     candidates = {name: cells for name, cells in zip(rows.names, rows.columns, strict=True) if name != label}
+    asked_for = kept | {name for name, choice in choice_of_column.items() if choice.kind == "category"}
+    for name in rows.categorical:
+        choice_of_column.setdefault(name, ColumnChoice(kind="category"))
     used = {name: choice_of_column.get(name, ColumnChoice()) for name in candidates if name not in left_out}
-    lists = list_columns(rows, used, decimal=choices.decimal)
+    lists = digit_lists.list_columns(rows, used, decimal=choices.decimal)
     decimals, findings = decimal_signs(
         {name: candidates[name] for name in used if name not in lists},
         given=choices.decimal,
@@ -98,20 +111,25 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
     hidden = set(rows.hidden_columns) - kept
     index = index_columns(rows) - kept
 
-    result = Features(findings=findings)
+    of_round = _columns_of_resumed_round(rows, label, choices)
+
+    result = Features(findings=findings if of_round is None else [])
     for name, cells in candidates.items():
-        choice = _with_signs(cells, choice_of_column.get(name, ColumnChoice()))
+        choice = with_signs(cells, choice_of_column.get(name, ColumnChoice()))
         decimal = decimals.get(name, ".")
-        column = Column(name, cells, rows, decimal=decimal, choice=choice, keep=name in kept, has_label=bool(label))
+        wishes = {"keep": name in kept, "is_asked_for": name in asked_for}
+        column = Column(name, cells, rows, decimal=decimal, choice=choice, has_label=bool(label), **wishes)
         if name in left_out:
             result.summaries.append(column.summary("left out", why="as asked"))
             continue
-        if name in hidden:
+        if of_round is not None and (as_begun := kept_column(column, of_round.get(name), decimal=choices.decimal)):
+            decision = as_begun
+        elif name in hidden:
             decision = _leave_out_hidden(column)
         elif name in index:
             decision = _leave_out_index(column)
         else:
-            decision = _decide_by_content(column, has_lists=name in lists)
+            decision = _decide_by_content(column, digits=lists.get(name))
         result.summaries.append(decision.summary)
         result.findings += decision.findings
         if decision.reading is not None:
@@ -130,6 +148,14 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
     return result
 
 
+def _columns_of_resumed_round(rows: Rows, label: str, choices: Choices) -> dict[str, ColumnReading] | None:
+    """Returns the columns with which a round began, by their names; None unless a learner resumes one."""
+    kept = kept_reading.current()
+    if kept is None:
+        return None
+    return {rules.name: rules for rules in kept.columns_of(rows, label=label, choices=choices)}
+
+
 def _why_none_is_left(result: Features, rows: Rows, as_asked: set[str]) -> str:
     """Returns the end of the error for a table without features: which columns were left out and why, and advice."""
     reasons = [note for note in rows.notes if note.startswith("left out ")]
@@ -139,13 +165,13 @@ def _why_none_is_left(result: Features, rows: Rows, as_asked: set[str]) -> str:
     if len(reasons) > len(shown):
         shown.append(f"left out {len(reasons) - len(shown)} more")
     text = joined("", ("; " + reason for reason in shown))
-    if SPLIT_VECTORS in text or FREE_TEXT in text or GROUP_THE_VALUES in text:
+    if SPLIT_VECTORS in text or FREE_TEXT in text or GROUP_THE_VALUES in text or columns_to_keep(result.findings):
         return text
     has_texts = any("different texts" in summary.why for summary in result.summaries)
     return text + (FREE_TEXT if has_texts else "; add a column whose values vary")
 
 
-def _with_signs(cells: Cells, choice: ColumnChoice) -> ColumnChoice:
+def with_signs(cells: Cells, choice: ColumnChoice) -> ColumnChoice:
     """Makes a minus a category, not a missing value, in a column of test results such as -, + and ++.
 
     The same holds for a scale from -- over 0 to ++.
@@ -153,7 +179,7 @@ def _with_signs(cells: Cells, choice: ColumnChoice) -> ColumnChoice:
     if len(cells.texts) > MAX_CATEGORIES or choice.kind == "number":
         return choice
     numbers = set(filter(str.isdecimal, cells.texts))
-    is_scale = numbers == {"0"} and "+" in cells.texts and not EARLIER_SURVEY_RULES.get()
+    is_scale = numbers == {"0"} and "+" in cells.texts
     if numbers and not is_scale:
         return choice
     minus: dict[str, str] = {text: text for text in ("-", "--") if text in cells.texts}
@@ -175,7 +201,8 @@ def _leave_out_index(column: Column) -> Decision:
     return column.left_out("the index of a data frame", hint=hint)
 
 
-def _decide_by_content(column: Column, *, has_lists: bool) -> Decision:
+def _decide_by_content(column: Column, *, digits: Meaning | None) -> Decision:
+    """``digits`` says whether the column lists choices in digits."""
     present = len(column.cells) - column.missing
     if not present:
         in_workbook = column.rows.lines is not None and not column.rows.separator
@@ -185,22 +212,29 @@ def _decide_by_content(column: Column, *, has_lists: bool) -> Decision:
         return column.left_out("it never changes")
     is_list_of_answers = not column.has_label and is_short(len(column.cells))  # a question can have fewer than another
     if column.missing > MAX_MISSING * len(column.cells) and not (column.keep or is_list_of_answers):
-        why = f"empty in {column.missing / len(column.cells):.0%} of the rows"
+        why = f"empty in {_percent_above_limit(column.missing / len(column.cells))} of the rows"
         question = column.note(why, "--leave-out", column.name, open=True, kind="mostly empty")
         return Decision(summary=column.summary("left out", why=why), findings=[question])
-    if has_lists and column.choice.kind is None:
-        return list_column(column)
-    decision = None if column.choice.kind == "category" else number_column(column)
-    decision = decision or category_column(column)
-    if decision.reading is None or column.keep or column.choice.kind is not None or EARLIER_RULES.get():
+    if column.choice.kind == "category":
+        return category_column(column)
+    if digits is not None:
+        return list_columns.of_digits(column) if digits is Meaning.LISTS else digit_lists.question_about_lists(column)
+    decision = number_column(column) or list_columns.of_words(column) or category_column(column)
+    if decision.reading is None or column.keep or column.choice.kind is not None:
         return decision
     is_numeric = decision.summary.kind == "number"
     if is_numeric:
-        decision.findings += doubts_about_numbers(column)
+        decision.findings += digit_lists.doubts_about_numbers(column)
     if identifies_people(column, is_numeric=is_numeric):
         keep = Wording(quoted(["--keep", column.name]), python="the type 'category' keeps it,")
         return column.left_out("it identifies people", hint=remedy(" (" + keep + " if its values may be public)"))
     return decision
+
+
+def _percent_above_limit(share: float) -> str:
+    """Writes a share with enough decimals to show that it is above ``MAX_MISSING``."""
+    decimals = next((places for places in range(6) if round(100 * share, places) > 100 * MAX_MISSING), 6)
+    return f"{share:.{decimals}%}"
 
 
 def _merge_questions_on_empty_columns(findings: list[Finding], empty_shares: dict[str, float]) -> list[Finding]:
@@ -215,7 +249,9 @@ def _merge_questions_on_empty_columns(findings: list[Finding], empty_shares: dic
     if len(empty) == 1:
         text = f"column {names[0]!r} is {empty[0].text}, more than {MAX_MISSING:.0%}; fill it in, or "
     else:
-        listed = ", ".join(f"{name!r} ({empty_shares[name]:.0%})" for name in names[:_MOST_NAMED]) + more
+        listed = (
+            ", ".join(f"{name!r} ({_percent_above_limit(empty_shares[name])})" for name in names[:_MOST_NAMED]) + more
+        )
         text = f"{len(names)} columns are empty in more than {MAX_MISSING:.0%} of the rows: {listed}; fill them in, or "
     text += Wording(quoted(answer[: 2 * _MOST_NAMED]) + more, python=python)
     first = findings.index(empty[0])

@@ -12,8 +12,6 @@ import re
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES, EARLIER_SURVEY_RULES
-
 FEW = 10  # with fewer distinct values, an identifier needs both: consecutive values, and a name like an id
 MIN_ROWS = 20  # with fewer rows, values are often all distinct by chance
 EXPECTED_REPEATS = 3
@@ -68,18 +66,16 @@ def is_identifier(name: str, values: npt.NDArray[np.float64], *, rows: int, has_
     whole = _whole(values)
     consecutive = whole and distinct == rows and np.ptp(values) == rows - 1
     normalised = words(name)
-    if distinct < FEW and EARLIER_SURVEY_RULES.get():
-        return bool(consecutive and (is_numbered(name) or _COUNTER.fullmatch(normalised) or EARLIER_RULES.get()))
-    can_be_scale = consecutive and rows < MIN_ROWS and not (has_label or EARLIER_SURVEY_RULES.get())
+    can_be_scale = consecutive and rows < MIN_ROWS and not has_label
     if distinct < FEW or can_be_scale:
-        return bool(consecutive and (_counts_rows(normalised) or EARLIER_RULES.get()))
+        return bool(consecutive and counts_rows(normalised))
     if consecutive or _ROW.match(normalised) or (whole and _PERSON.search(normalised)):
         return True
     # a count such as ``lymph_nodes_num`` has small, repeated values; an id such as ``study_num`` has not
     return bool(whole and _NUMBERED.search(normalised) and (2 * distinct > rows or values[0] >= rows))
 
 
-def _counts_rows(name: str) -> bool:
+def counts_rows(name: str) -> bool:
     """Returns whether a name, as ``words`` gives it, numbers the rows. "Semester number" is a question instead."""
     return bool(_ROW.match(name) or _PERSON.search(name) or _COUNTER.fullmatch(name) or _NUMBER_OF_ROW.fullmatch(name))
 

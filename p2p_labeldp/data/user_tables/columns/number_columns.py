@@ -13,7 +13,7 @@ import msgspec
 import numpy as np
 
 from p2p_labeldp.data.user_tables.choices import READ
-from p2p_labeldp.data.user_tables.columns.category_columns import category_column
+from p2p_labeldp.data.user_tables.columns.category_columns import MOST_TEXTS, category_column
 from p2p_labeldp.data.user_tables.columns.column_readings import UNKNOWN, Floats, NumberColumn
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, may_be_identifier
@@ -39,12 +39,15 @@ NEIGHBOURS = 3.0
 """Distance up to which values near a code are codes too: 998 and 997 often mean "refused" or "does not apply"."""
 FAR = 3.0
 """Factor by which a positive code must exceed all ordinary values. For a negative code, none may be negative."""
+_TRIED_ROWS = 200
 MIN_VALUES = 5  # with fewer other values, the column itself probably consists of category codes
 
 
 def number_column(column: Column) -> Decision | None:
     """Reads a column as numbers, or returns None if it holds something else."""
     reading = NumberColumn(name=column.name, decimal=column.decimal, texts=_replacements(column), unit="")
+    if column.choice.kind != "number" and _has_hardly_any_number(column, reading):
+        return None
     reading, labelled = _with_steps(column, reading, named_steps(column, reading))
     values = reading.values(column.cells)
     unusual = _unusual(column, reading, values)
@@ -164,6 +167,15 @@ def _unusual(column: Column, reading: NumberColumn, values: Floats) -> _Forms:
     return forms
 
 
+def _has_hardly_any_number(column: Column, reading: NumberColumn) -> bool:
+    """Tries some rows, to spare a column of very many texts the parser. If half were numbers, these would show it."""
+    if column.cells.plain or len(column.cells.texts) <= MOST_TEXTS:
+        return False
+    tried = column.cells.rows(np.random.default_rng(0).integers(len(column.cells), size=_TRIED_ROWS))
+    values = reading.values(tried)[tried.codes]
+    return not np.isfinite(values).any() and 2 * int((values == UNKNOWN).sum()) > _TRIED_ROWS
+
+
 def _is_numeric(column: Column, values: Floats, unusual: _Forms) -> bool:
     """Whether at least half of the rows with a value have numbers. Words such as 'unknown' count for neither side.
 
@@ -222,7 +234,7 @@ def _can_be_categories(column: Column) -> bool:
 def _codes(column: Column) -> Decision | None:
     """Reads a column of codes that look like numbers (1E2, 0100) as categories. Returns None for a numeric column.
 
-    With more than ``MAX_CODES`` distinct texts, codes like 0100 count as numeric, and codes like 1E2 are left out.
+    With more than ``MAX_CODES`` distinct texts, codes like 0100 are numbers, and codes like 1E2 need ``--keep``.
     """
     matches = _CODE.findall("\n".join(column.cells.texts))
     if not matches:
@@ -235,7 +247,7 @@ def _codes(column: Column) -> Decision | None:
         return decision
     if any(code[0] != "0" for code in matches):
         hint = remedy(f" ({column.say_read('number')} if it is a number)")
-        return column.left_out("codes with an E between digits", hint=hint)
+        return category_column(column, hint=hint, why="codes with an E between digits")
     return None
 
 

@@ -39,6 +39,19 @@ _PHRASES = (
 _NO_VALUE = re.compile("|".join(_PHRASES))
 _DOUBT = re.compile(r"not sure|unsure|no opinion|does not apply")
 """Phrases that can be steps of a scale. They count only beside another one, as in "Don't know/Not sure"."""
+_LOWEST_STEP = re.compile(r"not sure|unsure|(does not|doesnt) apply( to me)?|trifft( auf mich)? nicht zu|unsicher")
+"""Phrases that can also begin a scale, whose other end is then "very sure" or "applies fully"."""
+_NO_RATING = re.compile(
+    r"(i )?(have )?no (opinion|idea|view|experience|comment|preference)|others?( please specify)?|something else"
+    r"|undecided|not (relevant|used)|irrelevant|(i )?(cannot|cant|unable to) (judge|rate|tell|assess|choose|decide)"
+    r"|(hard|difficult) to say|none of (these|the above)"
+    r"|keine (meinung|ahnung)|sonstiges?|anderes?|unentschieden|kann ich nicht (beurteilen|sagen)|nicht zutreffend"
+    r"|sans (opinion|avis)|autres?|ne sapplique pas|non concernee?|sin opinion|otr[oa]s?|nessuna opinione|altro"
+    r"|sem opiniao|outr[oa]s?|geen mening|anders|niet van toepassing"
+    r"|vet (ej|inte|ikke)|ved ikke|en (osaa sanoa|tieda)|ei osaa sanoa|nie wiem|trudno powiedziec|nevim|nem tudom"
+    r"|nu stiu|bilmiyorum|fikrim yok|не знаю|затрудняюсь ответить|不知道"
+)
+"""Phrases that give no rating. Only their place tells whether they are the middle of a scale, or stand beside it."""
 _ALTERNATIVES = re.compile(r"[/,;]| or ")
 _CODE = re.compile(r"^[\W\d]*\d[^\w<>]*|[\s(\[=:-]+\d+\W*$")  # as in "-99 = Refused" and "Refused (9)"
 
@@ -55,6 +68,17 @@ def says_missing(text: str) -> bool:
     parts = [part.strip() for part in _ALTERNATIVES.split(words)]
     certain = [part for part in parts if not _DOUBT.fullmatch(_letters(part))]
     return bool(certain) and all(map(_is_phrase, certain))
+
+
+def gives_no_rating(text: str) -> bool:
+    """Returns whether a text such as "6 - No opinion" can be an answer beside the steps of a scale."""
+    parts = [_letters(part) for part in _ALTERNATIVES.split(_CODE.sub("", text[:_LONGEST]).casefold())]
+    return any(_NO_RATING.fullmatch(part) or _LOWEST_STEP.fullmatch(part) for part in parts)
+
+
+def can_be_lowest_step(text: str) -> bool:
+    """Returns whether a text that ``gives_no_rating`` can also name the lower end of a scale."""
+    return bool(_LOWEST_STEP.fullmatch(_letters(_CODE.sub("", text[:_LONGEST]).casefold())))
 
 
 def _is_phrase(words: str) -> bool:

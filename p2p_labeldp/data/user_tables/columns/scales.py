@@ -10,15 +10,21 @@ import unicodedata
 from collections.abc import Collection, Mapping
 from itertools import pairwise
 
+import msgspec
 import numpy as np
 
 from p2p_labeldp.data.user_tables.columns.column_readings import MISSING_NUMBERS, UNKNOWN, Floats, NumberColumn
 from p2p_labeldp.data.user_tables.columns.decisions import Column
-from p2p_labeldp.data.user_tables.columns.refusals import says_missing
-from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_SURVEY_RULES
+from p2p_labeldp.data.user_tables.columns.refusals import can_be_lowest_step, gives_no_rating, says_missing
 
 MAX_STEP = 100  # the end of the longest usual scale, a slider
 _USUAL_ENDS = (3, 4, 5, 6, 7, 10, 20, MAX_STEP)  # 8 and 9 are often codes, as in "9 - Other"
+_WHOLE_SCALES = ((1, 5), (1, 7), (0, 10), (1, 10))
+_DEGREE = re.compile(
+    r"(?i)\b(very|extreme|complete|total|strong|full|high|great|excellent|always|definite|most|more|best|worst|sehr"
+    r"|voll|völlig|immer|très|tout|muy|molto|muito|zeer)"
+)
+"""Words that name the end of a scale."""
 _MOST_TEXTS = 2 * MAX_STEP + 20  # the steps from -100 to 100, and some refusals
 _LONGEST = 200  # characters of a named step
 _NUMBER = r"(?P<number>[-+−]?\d{1,3})"
@@ -54,8 +60,39 @@ def value_labels(column: Column, reading: NumberColumn) -> dict[str, float]:
 
 def named_steps(column: Column, reading: NumberColumn) -> dict[str, float]:
     """Returns the numbers for those texts of a training table that are steps of a scale, but no plain numbers."""
-    if EARLIER_SURVEY_RULES.get():
-        return value_labels(column, reading)
+    numbered = numbered_texts(column, reading)
+    if not numbered:
+        return {}
+    names = {text: value for text, value in numbered.items() if any(map(str.isalpha, text))}
+    values = msgspec.structs.replace(reading, texts={**numbered, **reading.texts}).values(column.cells)
+    steps = set(_finite(values).tolist())
+    plain = steps - set(names.values())
+    beside = {text for text, value in names.items() if _is_beside_scale(text, value, names, plain)}
+    return {text: value for text, value in numbered.items() if text not in beside}
+
+
+def _is_beside_scale(text: str, value: float, names: Mapping[str, float], plain: Collection[float]) -> bool:
+    """Returns whether a name outside the ``plain`` numbers may be no step, like "6 - No opinion" beside 1 to 5."""
+    if not plain or min(plain) < value < max(plain):
+        return False
+    highest = [other for other, step in names.items() if step > max(plain)]
+    if value < min(plain) and highest and can_be_lowest_step(text):
+        may_be_code = value == 0 and max(plain) < 9  # a scale up to 10 usually begins at 0
+        return may_be_code and _stems(text).isdisjoint(_stems(highest[0]))
+    if gives_no_rating(text):
+        return True
+    # No list has all languages. But a complete scale seldom has one more step, with the only name of all.
+    follows_whole_scale = len(names) == 1 and (min(plain), max(plain)) in _WHOLE_SCALES and value > max(plain)
+    return follows_whole_scale and not _DEGREE.search(text)
+
+
+def _stems(text: str) -> set[str]:
+    """Returns the beginnings of the words, which both ends share in "0 - Does not apply" and "4 - Applies fully"."""
+    return {word[:4] for word in re.findall(r"[^\W\d_]{4,}", text.casefold())}
+
+
+def numbered_texts(column: Column, reading: NumberColumn) -> dict[str, float]:
+    """Returns the numbers for the texts that continue a column's plain numbers, whatever their words say."""
     if column.name in column.rows.value_labels:
         return {text: value for text, value in value_labels(column, reading).items() if not says_missing(text)}
     if column.cells.plain or len(column.cells.texts) > _MOST_TEXTS:

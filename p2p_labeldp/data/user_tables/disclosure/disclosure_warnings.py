@@ -16,10 +16,10 @@ import numpy.typing as npt
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.columns.column_readings import is_missing
 from p2p_labeldp.data.user_tables.columns.feature_columns import Features
-from p2p_labeldp.data.user_tables.columns.identifier_columns import PERSON_WORDS, PLACE, words
+from p2p_labeldp.data.user_tables.columns.identifier_columns import PERSON_WORDS, words
 from p2p_labeldp.data.user_tables.disclosure import equal_rows, repeated_people
 from p2p_labeldp.data.user_tables.disclosure.label_ranges import Ranges, telling_ranges
-from p2p_labeldp.data.user_tables.disclosure.personal_columns import is_contact
+from p2p_labeldp.data.user_tables.disclosure.personal_columns import is_contact, is_named_as_personal
 from p2p_labeldp.data.user_tables.disclosure.revealing_columns import (
     column_of,
     revealed_by,
@@ -45,7 +45,6 @@ _SHORT_NAME = 5  # letters
 _PREFIX = r"(is|has|had|was|no[nt]?|un|sub|pre|post|prev|old|new|true)"
 _MOST_LINES = 5  # columns that give some labels away and get a line of their own
 YES_OR_NO = re.compile(r"(?i)yes|no( [a-z ]+)?|true|false|ja|nein|oui|non|s[ií]|none|unknown|[ynjtf]|[012](\.0)?")
-_PERSONAL = re.compile(r"(?i)(name|mail|phone|telefon|address|adresse|street|stra(ss|ß)e|birth(?!s)|ssn|iban|passport)")
 
 
 def warnings(rows: Rows, found: Features, *, label: str, remedy: str = "") -> list[str]:
@@ -84,11 +83,6 @@ def about_repeats(features: npt.NDArray[np.float64], names: Sequence[str]) -> li
     """Returns the warnings of an array, shape (n, d), that seems to have several rows of one person."""
     hashes = row_hashes(features.T)
     return [*repeated_people.in_array(features, names, hashes), *_equal_rows(features.T, hashes)]
-
-
-def is_named_as_personal(name: str) -> bool:
-    """Returns whether a part of a column's name suggests that it identifies a person or a home."""
-    return bool(_PERSONAL.search(name) or PLACE.search(words(name)))
 
 
 def named_like_the_label(columns: Iterable[str], label: str, *, remedy: str = "") -> list[str]:

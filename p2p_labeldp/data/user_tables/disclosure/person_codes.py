@@ -125,7 +125,7 @@ def _columns_of_codes(
         if FEW <= len(cells.texts) < len(cells) and _can_name_people(name):
             is_missing = missing_texts(cells)
             order = sorted(np.flatnonzero(~is_missing).tolist(), key=cells.texts.__getitem__)
-            order.sort(key=lambda index: len(cells.texts[index]))  # P9 comes before P10
+            order.sort(key=list(map(len, cells.texts)).__getitem__)  # P9 comes before P10
             if order and not is_date(cells.texts[order[len(order) // 2]]):
                 ranks = np.full(len(cells.texts), np.nan)
                 ranks[order] = np.arange(len(order))

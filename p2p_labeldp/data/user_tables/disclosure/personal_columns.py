@@ -10,11 +10,10 @@ import re
 from collections.abc import Sequence
 from itertools import compress
 
-from p2p_labeldp.data.user_tables.columns.category_columns import MAX_CATEGORIES
+from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES
 from p2p_labeldp.data.user_tables.columns.decisions import Column
-from p2p_labeldp.data.user_tables.columns.identifier_columns import words
+from p2p_labeldp.data.user_tables.columns.identifier_columns import PERSON_WORDS, PLACE, words
 from p2p_labeldp.data.user_tables.columns.spellings import ABBREVIATIONS, folded
-from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_SURVEY_RULES
 
 _LONGEST_TEXT = 300  # of a cell, only this much is searched
 _CONTACT = re.compile(
@@ -28,6 +27,13 @@ _RANDOM_ID = re.compile(r"(?=.*[a-f])[0-9a-f-]{24,}|R_[0-9a-z]{15}", re.IGNORECA
 _DATE_AND_TIME = re.compile(r"(\d{4}|\d[./-]\d\d?[./-]\d\d)\D.*?\d:(?P<minutes>\d\d)(:(?P<seconds>\d\d))?")
 _LONG_NUMBER = re.compile(r"\+?\d{5,}(\.0)?")
 
+_PERSONAL = re.compile(r"(?i)(name|mail|phone|telefon|address|adresse|street|stra(ss|ß)e|birth(?!s)|ssn|iban|passport)")
+_PEOPLE = re.compile(rf"(^|_){PERSON_WORDS}s?(_?(id|code|no|nr|number|name))?$|^([pu]?id|[gu]uid)$")
+_ROLES = re.compile(
+    r"(^|_)(who|whom|people|friend|author|contact|colleague|attendee|team|staff|doctor|physician|surgeon|nurse|teacher"
+    r"|manager|owner|partner|child|children|relative|guest|player|cast|freunde|arzt)s?(_|$)"
+)
+_FULL_NAME = re.compile(r"[^\W\d_]+\.?([ ,'-]+[^\W\d_]+\.?){1,3}")
 _WHO = r"(student|participant|respondent|response|submission|person|patient|user|employee|member|customer|recipient)"
 _QUESTION = r"(\d+_)?(please_)?(what_is_|what_s_|enter_)?(your_|ihre?_|deine?_|votre_|[ts]u_)?"
 _PERSONAL_NAME = re.compile(
@@ -55,6 +61,25 @@ def names_personal_number(name: str) -> bool:
     return bool(_PERSONAL_NUMBER.fullmatch(words(name)))
 
 
+def is_named_as_personal(name: str) -> bool:
+    """Returns whether a part of a column's name suggests that it identifies a person or a home."""
+    return bool(_PERSONAL.search(name) or PLACE.search(words(name)))
+
+
+def names_people_clearly(name: str, texts: Sequence[str]) -> bool:
+    """Returns whether the name of a column or the form of its common ``texts`` shows that they identify people."""
+    spelled = words(name)
+    has_such_name = _PERSONAL_NAME.fullmatch(spelled) or _PERSONAL_NUMBER.fullmatch(spelled) or _PEOPLE.search(spelled)
+    return bool(has_such_name) or any(map(_has_personal_form, texts))
+
+
+def may_identify_people(name: str, texts: Sequence[str]) -> bool:
+    """Like ``names_people_clearly``, but also for a doubtful column. Many places have the form of a full name too."""
+    if names_people_clearly(name, texts) or is_named_as_personal(name) or _ROLES.search(words(name)):
+        return True
+    return _most([bool(_FULL_NAME.fullmatch(text)) and text.istitle() for text in texts])
+
+
 def identifies_people(column: Column, *, is_numeric: bool) -> bool:
     """Returns whether a column with few values clearly identifies people. Some of them can have answered twice."""
     distinct = int(column.present.sum())
@@ -64,7 +89,7 @@ def identifies_people(column: Column, *, is_numeric: bool) -> bool:
     texts = [column.choice.texts.get(text, text) for text in compress(column.cells.texts, column.present)]
     if is_numeric:
         return names_personal_number(column.name) and all(map(_LONG_NUMBER.fullmatch, texts))
-    if all(folded(text) in ABBREVIATIONS for text in texts) and not EARLIER_SURVEY_RULES.get():  # such as yes and no
+    if all(folded(text) in ABBREVIATIONS for text in texts):  # such as yes and no
         return False
     if _PERSONAL_NAME.fullmatch(words(column.name)):
         return True

@@ -10,10 +10,21 @@ from collections.abc import Iterator
 import numpy as np
 
 from p2p_labeldp.data.user_tables.column_description import Columns, iter_texts, quote, quote_list
-from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ColumnReading, Floats, NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import (
+    OTHER,
+    ColumnReading,
+    Floats,
+    ListColumn,
+    ManyCategoryColumn,
+    NumberColumn,
+)
 from p2p_labeldp.data.user_tables.columns.identifier_columns import is_numbered
-from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import is_named_as_personal
-from p2p_labeldp.data.user_tables.disclosure.personal_columns import is_contact, names_personal_number
+from p2p_labeldp.data.user_tables.disclosure.personal_columns import (
+    is_contact,
+    is_named_as_personal,
+    names_people_clearly,
+    names_personal_number,
+)
 from p2p_labeldp.user_io.remedies import remedy
 
 _EVERYBODY = "everybody who has the learner's address can see"
@@ -29,7 +40,7 @@ def warnings(columns: Columns, features: Floats) -> list[str]:
     lines: list[str] = []
     for column, single_texts in _with_single_texts(columns, features):
         if _is_personal(column, single_texts):
-            cells = "all its texts" if isinstance(column, CategoryColumn) else "its smallest, median and largest value"
+            cells = "its smallest, median and largest value" if isinstance(column, NumberColumn) else "all its texts"
             advice = remedy("; --leave-out removes it", python="; drop this column")
             lines.append(f"{quote(column.name)} may be personal, and {_EVERYBODY} {cells}" + advice)
     return lines
@@ -51,14 +62,15 @@ def notes(columns: Columns, features: Floats) -> list[str]:
 def _with_single_texts(columns: Columns, features: Floats) -> Iterator[tuple[ColumnReading, list[str]]]:
     """Yields each column with those of its categories that only one row has."""
     ends = np.cumsum([len(column.features) for column in columns])
-    for column, sums in zip(columns, np.split(features.sum(axis=0), ends[:-1]), strict=True):
+    for column, sums in zip(columns, np.split(np.count_nonzero(features, axis=0), ends[:-1]), strict=True):
         if isinstance(column, NumberColumn):
             yield column, []
             continue
         counts = sums.tolist()
-        if len(column.categories) == 2:  # they share one feature
+        texts = column.choices if isinstance(column, ListColumn) else column.categories
+        if len(counts) < len(texts):  # two categories share one feature
             counts.insert(0, len(features) - counts[0])
-        yield column, [text for text, count in zip(column.categories, counts, strict=True) if count == 1]
+        yield column, [text for text, count in zip(texts, counts, strict=True) if count == 1 and text != OTHER]
 
 
 def _is_personal(column: ColumnReading, single_texts: list[str]) -> bool:
@@ -71,6 +83,8 @@ def _is_personal(column: ColumnReading, single_texts: list[str]) -> bool:
         if column.extremes is None:
             return False
         return bool(_COORDINATE.search(column.name)) or (has_personal_name and column.median >= _SMALLEST_ID)
+    if isinstance(column, ManyCategoryColumn) and names_people_clearly(column.name, column.answers):
+        return True
     if any(len(text.split()) >= _WORDS_OF_A_COMMENT for text in single_texts):
         return True
     if len(single_texts) < _FEW_TEXTS:

@@ -12,7 +12,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.columns.column_readings import Floats, missing_texts
+from p2p_labeldp.data.user_tables.columns.column_readings import Floats, ManyCategoryColumn, missing_texts
 from p2p_labeldp.data.user_tables.columns.feature_columns import Features
 from p2p_labeldp.data.user_tables.columns.identifier_columns import FEW, PERSON_WORDS, is_numbered, words
 from p2p_labeldp.data.user_tables.disclosure import person_codes
@@ -39,9 +39,11 @@ def in_table(rows: Rows, found: Features, row_hashes: _Hashes, *, label: str) ->
     features: defaultdict[str, list[Floats]] = defaultdict(list)
     for source, feature in zip(found.source, found.columns, strict=True):
         features[source].append(feature)
-    categories = {summary.name for summary in found.summaries if summary.kind == "category"}
+    categories = {summary.name for summary in found.summaries if summary.kind in ("category", "list")}
     public = {name: PublicColumn(own, is_category=name in categories) for name, own in features.items()}
-    return _by_values(public, {name: cells for name, cells in columns.items() if name not in public}, row_hashes)
+    # The features of such a column show only its common values, and the code of a person is seldom one of them.
+    shown = public.keys() - {rules.name for rules in found.readings if isinstance(rules, ManyCategoryColumn)}
+    return _by_values(public, {name: cells for name, cells in columns.items() if name not in shown}, row_hashes)
 
 
 def in_array(features: Floats, names: Sequence[str], row_hashes: _Hashes) -> list[str]:

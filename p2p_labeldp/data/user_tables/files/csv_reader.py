@@ -35,7 +35,6 @@ from statistics import mode
 import numpy as np
 
 from p2p_labeldp.data.user_tables.columns.number_formats import number
-from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES, EARLIER_SURVEY_RULES
 from p2p_labeldp.data.user_tables.files.encodings import encoding_of, text_of
 from p2p_labeldp.data.user_tables.files.records import Body, Part, Record, check_size
 from p2p_labeldp.data.user_tables.files.table_layout import (
@@ -155,8 +154,6 @@ def _separator_of_one_column(sample: list[str], known: Known) -> str | None:
     """Returns a separator that keeps the lines whole if the table has only one column, and otherwise None."""
     if isinstance(known, str) or len(known or ()) > 1:  # a label needs a feature beside it
         return None
-    if EARLIER_RULES.get():
-        return None
     records_by_separator: dict[str, list[Record]] = {}
     for candidate in [*SEPARATORS, " "]:
         with suppress(ConfigurationError):
@@ -189,7 +186,7 @@ def _words_form_columns(records: list[Record]) -> bool:
     if width < 2 or (varying_columns < 2 and len(rows) > 1):
         return False
     phrases = sum(width in (3, 4) and row[1] in _JOINING_WORDS for row in rows)
-    if 2 * phrases > len(rows) and not EARLIER_SURVEY_RULES.get():
+    if 2 * phrases > len(rows):
         return False
     if all(len(record) == width for record in records):
         return True

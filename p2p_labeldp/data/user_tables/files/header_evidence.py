@@ -25,7 +25,6 @@ from p2p_labeldp.data.user_tables.columns.column_readings import MISSING_NUMBERS
 from p2p_labeldp.data.user_tables.columns.identifier_columns import names_people
 from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
-from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_SURVEY_RULES
 
 ENOUGH_ROWS = 20
 """Fewer rows are often a list of the possible answers, in which a text that occurs once is nothing special."""
@@ -184,7 +183,7 @@ def _has_signs_of_header(line: Sequence[str], columns: _Columns, vote_at: _Votes
 
 def is_short(rows: int, enough: int = ENOUGH_ROWS) -> bool:
     """Returns whether a table has too few rows to show what is usual in its columns."""
-    return rows < enough and not EARLIER_SURVEY_RULES.get()
+    return rows < enough
 
 
 def can_be_answer(word: str, column: Iterable[str]) -> bool:

@@ -15,7 +15,6 @@ import numpy.typing as npt
 from p2p_labeldp.data.user_tables.cells import Cells, cleaned, plain
 from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, is_numbered, may_be_identifier
 from p2p_labeldp.data.user_tables.columns.number_formats import number
-from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
 from p2p_labeldp.data.user_tables.files.header_evidence import Evidence, evidence_of
 from p2p_labeldp.data.user_tables.files.other_lines import real_rows
 from p2p_labeldp.data.user_tables.files.records import Part, Record, Records, check_size, collected
@@ -217,7 +216,7 @@ def table_of(parts: Iterable[Part], header: Header, *, separator: str = "", clas
     ``parts`` are all records of the file, with the header. ``separator`` is the name of the field separator, for error
     messages. The user's ``classes`` are neither missing values nor marks of a row of totals.
     """
-    if header.is_row and not EARLIER_RULES.get():
+    if header.is_row:
         raise table_error(NO_HEADER)
     notes = list(header.notes)
     body = collected(_below(parts, header.line), len(header.names))

@@ -113,22 +113,19 @@ def test_a_scale_keeps_its_answers(tmp_path, form):
 
 
 @pytest.mark.parametrize("between", [",", ", ", " ", ";", "|"])
-def test_lists_of_choices_are_categories_or_left_out(tmp_path, between):
+def test_lists_in_digits_have_a_feature_for_each_choice(tmp_path, between):
     random = Random(between)
     for boxes, most in [(4, 2), (5, 2), (4, 3), (4, 4), (6, 3), (12, 2)]:
         lists = [some for size in range(1, most + 1) for some in combinations(range(1, boxes + 1), size)]
         answers = [between.join(map(str, some)) for some in lists]
-        cells = drawn(random, answers)
+        cells = drawn(random, answers) + answers  # look suggests no list whose answers single people out
         file = random.choice(FILES)
-        weights = [f"{60 + i % 30}{',' if file[1] == ';' else '.'}5" for i in range(ROWS)]
+        weights = [f"{60 + i % 30}{',' if file[1] == ';' else '.'}5" for i in range(len(cells))]
         first = written(tmp_path, cells, file, **random.choice([{}, {"weight": weights}]))
-        table = followed(first)
-        if len(answers) > 20:
-            assert rules_of(table) is None
-            assert any(one.column == "x" and "lists choices" in one.text for one in first.findings)
-        else:
-            assert isinstance(rules_of(table), CategoryColumn)
-            assert_answers_are_kept(table, cells, answers)
+        assert (rules_of(first.table) is None) == (len(answers) > 20)
+        features = features_by_answer(followed(first), cells)
+        for answer, ticked in zip(answers, lists, strict=True):
+            assert features[answer] == tuple(box in ticked for box in range(1, boxes + 1))
 
 
 @pytest.mark.parametrize(
@@ -145,6 +142,11 @@ def test_lists_of_choices_are_categories_or_left_out(tmp_path, between):
         ([*range(30), "12,5"], ",", "7.5"),
         (["900", "1,200", "2,450"], ",", "7.5"),
         (["900", "1 200", "2 450"], ";", "7"),
+        (["200", "450", "600", "1,200", "1,450", "2,600"], ",", "7.5"),
+        (["0,6", "0,7", "0,9", "1", "1,2", "1,4"], ",", "7"),
+        (["1", "1,3", "1,7", "2", "2,3", "2,7", "3", "4"], ",", "7"),
+        (["3,5", "3,8", "4", "4,2", "4,6"], ",", "7.5"),
+        (["4", "5", "6", "7", "6,5", "7,5"], ",", "7"),
     ],
 )
 def test_decimal_commas_and_thousands_stay_numbers(tmp_path, answers, separator, other):
@@ -154,7 +156,16 @@ def test_decimal_commas_and_thousands_stay_numbers(tmp_path, answers, separator,
 
 @pytest.mark.parametrize("answers", [["1", "2", "4", "2,1", "4,2"], ["01", "02", "03", "01,02", "02,03"]], ids=" ".join)
 def test_lists_can_have_any_order_and_leading_zeros(tmp_path, answers):
-    assert set(rules_of(written(tmp_path, repeated(answers)).table).categories) == set(answers)
+    assert rules_of(written(tmp_path, repeated(answers)).table).choices == tuple(answers[:3])
+
+
+@pytest.mark.parametrize("answers", ["1 2 3 4 5 4,5", "1 1,3 2 2,3 3", "1,2 2,1 2,4 3,2 4,3 2"])
+def test_pairs_that_can_be_numbers_or_lists_get_a_question_without_a_guess(tmp_path, answers):
+    first = written(tmp_path, repeated(answers.split()))
+    assert "can be a number or a list" in first.questions[0].text
+    assert followed(first) is None
+    for kind, rules in (("number", NumberColumn), ("category", CategoryColumn)):
+        assert isinstance(rules_of(first.again(Choices(read=(f"x:{kind}",))).table), rules)
 
 
 def test_doubtful_pairs_in_a_file_with_semicolons_get_a_note(tmp_path):
@@ -164,7 +175,7 @@ def test_doubtful_pairs_in_a_file_with_semicolons_get_a_note(tmp_path):
 
 
 def test_a_list_says_nothing_about_the_decimal_sign_of_other_columns(tmp_path):
-    first = written(tmp_path, repeated(["1", "2", "2,5", "5"]), height=repeated(["1.853", "1.712"]))
+    first = written(tmp_path, repeated(["1", "2", "2,5", "1,2", "5"]), height=repeated(["1.853", "1.712"]))
     assert rules_of(first.table, "height").range == (1.712, 1.853)
 
 
@@ -173,8 +184,8 @@ def test_a_single_column_of_grades_has_no_separator_that_speaks_for_lists():
 
 
 def test_a_data_frame_has_lists_too():
-    frame = pytest.importorskip("pandas").DataFrame({"x": repeated(["1", "2", "2,5", "5"])})
-    assert look_at(rows_of(frame), label=None, choices=Choices()).columns[0].kind == "category"
+    frame = pytest.importorskip("pandas").DataFrame({"x": repeated(["1", "2", "2,5", "1,2", "5"])})
+    assert look_at(rows_of(frame), label=None, choices=Choices()).columns[0].kind == "list"
 
 
 @pytest.mark.parametrize("read", ["x:number", "x:2,5=2,5"])
@@ -194,12 +205,49 @@ def test_the_user_can_say_that_lists_are_numbers(tmp_path, read):
         ["1", "2", "Not sure", "4", "5"],
         ["0", "1", "2", "3", ">3"],
         ["--", "-", "0", "+", "++"],
+        ["1", "2", "3", "4", "5", "6 - No opinion"],
+        ["1 - low", "2", "3", "4", "5", "No opinion (6)"],
+        ["0 - Does not apply", "1", "2", "3", "4", "5"],
+        ["0 - Does not apply", "1", "2", "3", "4", "5 - Excellent"],
+        ["1", "2", "3", "4 - Other"],
+        ["1", "2", "3", "4", "5", "6 - Ei tietoa"],
     ],
     ids=" ".join,
 )
 def test_a_scale_whose_numbers_are_not_certain_becomes_categories(tmp_path, answers):
     table = followed(written(tmp_path, repeated(answers)))
     assert set(rules_of(table).categories) == set(answers)
+
+
+@pytest.mark.parametrize(
+    "answers",
+    [
+        ["0 - No pain", "1", "2", "3", "4", "5"],
+        ["1", "2", "3 - No opinion", "4", "5"],
+        ["1", "2", "3", "4", "5", "6 - Very much"],
+        ["0 - Does not apply", "1", "2", "3", "4 - Applies fully"],
+    ],
+    ids=" ".join,
+)
+def test_a_name_within_a_scale_or_at_its_end_is_a_step(tmp_path, answers):
+    features = written(tmp_path, repeated(answers)).table.features
+    assert features[: len(answers), 0].tolist() == [int(answer[0]) for answer in answers]
+
+
+def test_a_value_label_without_a_rating_is_no_step():
+    cells = repeated(["1", "2", "3", "4", "5", "No opinion"])
+    rows = Rows(names=["x"], columns=[cells], separator="", notes=[], value_labels={"x": {"No opinion": 6.0}})
+    assert [one.kind for one in look_at(rows, label=None, choices=Choices()).questions] == ["words"]
+
+
+def test_versions_are_no_dates(tmp_path):
+    first = written(tmp_path, repeated(["1.10.0", "1.2.10", "2.0.1"]), day=repeated(["1.10.24", "2.10.24"]))
+    assert [one.column for one in first.findings if one.kind == "dates"] == ["day"]
+
+
+def test_a_column_just_over_the_limit_of_gaps_is_not_said_to_be_at_it(tmp_path):
+    first = written(tmp_path, [""] * 301 + ["1", "2", "3"] * 233)
+    assert "empty in 30.1% of the rows, more than 30%" in first.questions[0].text
 
 
 def test_no_command_is_suggested_if_only_the_user_knows_the_number_of_an_answer(tmp_path):

@@ -1,0 +1,120 @@
+"""Reads a column that lists choices, with one feature for each choice.
+
+``digit_lists`` and ``word_lists`` find such columns. A few different cells could also be categories, so their column is
+used without being asked for, and all its choices are features. With more, the column is treated like one of many
+categories: it needs ``--keep``, and only its common choices are named, because people can add their own words.
+"""
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Mapping
+
+from p2p_labeldp.data.user_tables.columns import digit_lists, word_lists
+from p2p_labeldp.data.user_tables.columns.category_columns import (
+    MAX_CATEGORIES,
+    MOST_TEXTS,
+    category_column,
+    left_out_until_kept,
+    saved_replacements,
+)
+from p2p_labeldp.data.user_tables.columns.column_readings import OTHER, ListColumn
+from p2p_labeldp.data.user_tables.columns.common_values import common_values
+from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
+from p2p_labeldp.data.user_tables.columns.identifier_columns import words
+from p2p_labeldp.data.user_tables.columns.list_cells import SEPARATORS, key_of
+from p2p_labeldp.data.user_tables.columns.spellings import merged
+from p2p_labeldp.data.user_tables.columns.word_lists import Ticks
+from p2p_labeldp.user_io.remedies import remedy
+
+MAX_CHOICES = 50  # as many as the dialogue shows
+_MOST_UNIQUE_ANSWERS = 0.1  # share of the rows, in a column that the command of ``look`` keeps
+_NAME_OF_A_RANKING = re.compile(r"rank|priorit|preference|reihenfolge|(^|_)(order|top\d*|rang)(_|$)")
+
+
+def of_digits(column: Column) -> Decision:
+    """Reads a column that ``digit_lists`` has found."""
+    counts = column.rows_of_texts()
+    ticks = {text: digit_lists.choices_in(text) for text in counts}
+    whole = "".join(text for text, choices in ticks.items() if choices[1:])
+    separator = next((sign for sign in SEPARATORS if sign in whole), " ")
+    return _list_column(column, counts, ticks, separator)
+
+
+def of_words(column: Column) -> Decision | None:
+    """Reads a column of texts as lists, or returns None if it holds something else."""
+    separator = word_lists.separator_of(column.most_frequent(MOST_TEXTS))
+    if separator is None:
+        return None
+    counts = column.rows_of_texts()
+    return _list_column(column, counts, word_lists.ticks_in(counts, separator), separator)
+
+
+def _list_column(column: Column, counts: Mapping[str, int], ticks: Ticks, separator: str) -> Decision:
+    has_few_cells = len(counts) <= MOST_TEXTS and len(counts) - len(merged(counts)[0]) <= MAX_CATEGORIES
+    is_ranking = _is_ranking(column.name, ticks)
+    if is_ranking and has_few_cells:
+        return category_column(column)
+    rows_of_choices = _rows_of_choices(counts, ticks)
+    choices = sorted(rows_of_choices)
+    if not has_few_cells:
+        choices = common_values(rows_of_choices, rows=len(column.cells), most=MAX_CHOICES)
+    if not choices or len(choices) > MAX_CHOICES:
+        return category_column(column)
+    has_rare_choices = len(choices) < len(rows_of_choices)
+    if not (has_few_cells or column.is_asked_for):
+        why = f"it {'ranks' if is_ranking else 'lists'} choices, in more than {MAX_CATEGORIES} combinations"
+        use = f"a feature for each of {len(choices)} choices"
+        may_suggest = len(choices) < MAX_CHOICES and not _singles_people_out(counts, ticks, is_ranking=is_ranking)
+        return left_out_until_kept(column, choices, why=why, use=use, may_suggest=may_suggest)
+
+    choices.sort(key=lambda choice: int(choice) if choice.isdecimal() and len(choice) < 10 else 10**10)
+    known = ListColumn(name=column.name, choices=tuple(choices), separator=separator).known_choices()
+    reading = ListColumn(
+        name=column.name,
+        choices=(*choices, OTHER) if has_rare_choices else tuple(choices),
+        separator=separator,
+        texts=saved_replacements(column, is_common=lambda text: -1 not in known.places_in(text)),
+        is_ranking=is_ranking,
+    )
+    kind, features = ("ranks", "a feature for the rank of each") if is_ranking else ("lists", "a feature for each")
+    text = f"{column.name!r} {kind} choices, with {features}"
+    text += f"; rare ones count as {OTHER!r}" if has_rare_choices else ""
+    note = column.note(text + remedy(f"; {column.say_read('category')} reads whole cells"), kind="lists")
+    summary = column.summary("list", categories=reading.choices)
+    return Decision(summary=summary, reading=reading, features=reading.columns(column.cells), findings=[note])
+
+
+def _rows_of_choices(counts: Mapping[str, int], ticks: Ticks) -> dict[str, int]:
+    """Returns the number of rows of each choice, under its most frequent spelling."""
+    spellings: defaultdict[str, Counter[str]] = defaultdict(Counter)
+    for text, choices in ticks.items():
+        for choice in set(choices):
+            spellings[key_of(choice)][choice] += counts[text]
+    return {min(rows, key=lambda choice: (-rows[choice], choice)): rows.total() for rows in spellings.values()}
+
+
+def _singles_people_out(counts: Mapping[str, int], ticks: Ticks, *, is_ranking: bool) -> bool:
+    """Returns whether many rows have an answer that no other row has, so that the column alone can identify them."""
+    rows_of_answers: Counter[tuple[str, ...]] = Counter()
+    for text, choices in ticks.items():
+        keys = map(key_of, choices)
+        rows_of_answers[tuple(keys if is_ranking else sorted(keys))] += counts[text]
+    unique_rows = sum(rows == 1 for rows in rows_of_answers.values())
+    return unique_rows > _MOST_UNIQUE_ANSWERS * rows_of_answers.total()
+
+
+def _is_ranking(name: str, ticks: Ticks) -> bool:
+    """Returns whether the order in a cell is the answer: every cell has all choices, or the column's name says so.
+
+    A cell with a single text that is none of the choices, such as a refusal, does not count.
+    """
+    orders = {tuple(map(key_of, choices)) for choices in ticks.values()}
+    several = {order for order in orders if order[1:]}
+    combinations = set(map(frozenset, several))
+    if len(combinations) == len(several):
+        return False
+    ranked = frozenset().union(*combinations)
+    if any(order[0] in ranked for order in orders - several if order):
+        return False
+    has_one_length = len(set(map(len, several))) == 1
+    return len(combinations) == 1 or (has_one_length and bool(_NAME_OF_A_RANKING.search(words(name))))

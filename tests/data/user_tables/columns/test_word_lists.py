@@ -1,0 +1,134 @@
+"""Ticked boxes in words give a feature for each choice, and other texts with separators stay categories."""
+
+from itertools import permutations
+from random import Random
+
+import pytest
+
+from p2p_labeldp.data.user_tables import Choices, TableReading, own_row, protected_rows, ready_command
+from p2p_labeldp.data.user_tables.columns.column_readings import OTHER, ListColumn
+from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.data.user_tables.table import look_at
+
+WITH_COMMAS = ["Books, films or music", "Radio", "Social media (blogs, chats, etc.)", "Yes, at home", "Yes, at work"]
+WORDS = ["bike", "car", "fridge", "radio", "table"]
+ROWS = 200
+
+
+def rows_of(cells, name="x"):
+    ages = [str(20 + row * 7 % 41) for row in range(len(cells))]
+    return Rows(
+        names=[name, "age", "ill"],
+        columns=[cells, ages, [(age[-1] in "036" and "y") or "n" for age in ages]],
+        separator=",",
+        notes=[],
+    )
+
+
+def looked_at(cells, name="x", **choices):
+    return look_at(rows_of(cells, name), label="ill", choices=Choices(**choices))
+
+
+def ticks(choices, *, share=0.4, is_shuffled=False):
+    random = Random(0)
+    rows = [[one for one in choices if random.random() < share] or [random.choice(choices)] for _ in range(ROWS)]
+    return [random.sample(row, len(row)) if is_shuffled else row for row in rows]
+
+
+def of_peer(rules, value):
+    return own_row.converted(own_row.OwnRow.of([value], ["x"], is_raw=True), (rules,))
+
+
+@pytest.mark.parametrize("is_shuffled", [False, True])
+@pytest.mark.parametrize(
+    ("choices", "write"),
+    [
+        (WITH_COMMAS, ", ".join),
+        (WITH_COMMAS, lambda row: ";".join(row) + ";"),
+        (WITH_COMMAS, "\n".join),
+        (WITH_COMMAS, str),
+        (WORDS, " ".join),
+        (WORDS, "|".join),
+        (WORDS[:2], ",".join),
+    ],
+)
+def test_each_choice_is_a_feature_whatever_the_order(choices, write, is_shuffled):
+    rows = ticks(choices, is_shuffled=is_shuffled)
+    table = looked_at(list(map(write, rows)), keep=("x",)).table
+    rules = table.reading.columns[0]
+    assert rules.choices == tuple(choices)
+    assert table.features[:, :-1].tolist() == [[choice in row for choice in choices] for row in rows]
+    assert of_peer(rules, "; ".join(reversed(choices)).upper()).features == (1.0,) * len(choices)
+
+
+def test_a_list_is_found_if_nobody_has_ticked_only_one_box():
+    cells = [", ".join(row) for row in ticks(list("ABCDEFGH"), share=0.8)]
+    assert looked_at(cells, keep=("x",)).columns[0].categories == tuple("ABCDEFGH")
+
+
+@pytest.mark.parametrize(
+    "answers",
+    [
+        "Yes, often/Yes, rarely/Yes/No/No, never",
+        "very good/good/not very good/bad/very bad/not good",
+        "north/north east/east/south east/south/south west/west/north west",
+        "Graz, Austria/Linz, Austria/Rome, Italy/Austria/Italy/Paris, France",
+        "A|A/A|G/G|A/G|G",
+        "Smith, Anna/Smith, Thomas/Thomas, Anna/Lee, Ben",
+    ],
+)
+def test_other_texts_with_separators_are_categories(answers):
+    assert looked_at(answers.split("/") * 5).columns[0].kind == "category"
+
+
+@pytest.mark.parametrize(
+    ("name", "choices", "is_suggested"),
+    [
+        ("x", WORDS, True),
+        ("best friends", WORDS, False),
+        ("x", [f"{word}@example.org" for word in WORDS], False),
+        ("x", [f"{word}{number}" for word in WORDS for number in (1, 2)], False),  # most combinations occur once
+        ("x", [f"Anna {word.title()}" for word in WORDS], False),
+    ],
+)
+def test_many_combinations_need_keep_which_is_suggested_unless_they_may_identify_people(name, choices, is_suggested):
+    first = looked_at([";".join(row) for row in ticks(choices)], name)
+    assert first.table.names == ("age",)
+    assert any("lists choices" in one.text and "--keep" in one.text for one in first.findings)
+    assert ready_command.previewed(first, Choices())[1].keep == ((name,) if is_suggested else ())
+
+
+def test_a_persons_own_words_count_as_other_and_are_not_published():
+    cells = [";".join(row + [f"my aunt {number}"] * (number % 10 == 0)) for number, row in enumerate(ticks(WORDS))]
+    table = looked_at(cells, keep=("x",)).table
+    assert table.reading.columns[0].choices == (*WORDS, OTHER)
+    assert "aunt" not in repr((table.names, table.notes, table.reading.columns))
+    assert of_peer(table.reading.columns[0], "car;my uncle").features == (0, 1, 0, 0, 0, 1)
+
+
+def test_an_unknown_choice_is_a_mistake_except_in_a_protected_row():
+    rules = ListColumn(name="x", choices=("a", "b"), separator=";")
+    reading = TableReading(label="", classes=(), columns=(rules,))
+    rows = rows_of(["a;c", "", "b"])
+    assert of_peer(rules, "a;c").mistakes
+    assert reading.apply(rows).features.tolist() == [[0, 0], [0, 1]]
+    assert "has a choice that was not in the training table" in reading.apply(rows).problems[0]
+    assert protected_rows.features_of(rows, reading).tolist() == [[1, 0], [0, 0], [0, 1]]
+
+
+@pytest.mark.parametrize(
+    ("name", "choices", "length"), [("x", WORDS[:3], 3), ("x", WORDS, 5), ("x", "1234", 4), ("top 3", WORDS, 3)]
+)
+def test_a_ranking_keeps_its_order(name, choices, length):
+    orders = [";".join(order) for order in permutations(choices, length)]
+    features = looked_at(orders * 2, name, keep=(name,)).table.features[: len(orders), :-1]
+    assert len(set(map(tuple, features.tolist()))) == len(orders)
+
+
+def test_the_user_can_say_that_whole_cells_are_categories():
+    assert looked_at(["a", "b", "a;b", "b;a"] * 5, read=("x:category",)).columns[0].categories == (
+        "a",
+        "a;b",
+        "b",
+        "b;a",
+    )
