@@ -118,7 +118,7 @@ def within_limit(
 
     most_centres = manifest_size.max_clusters(fitted.clustering.dimension, split.label_space.classes)
     divided = division.applied(fitted, most_centres=most_centres)
-    option = Wording("--cluster-size", python="cluster_size", plain="clusters.size")
+    option = Wording("--cluster-size", python="clusters.size", plain="clusters.size")
     problem = f"a cluster of {largest:,} is too large for {limit.purpose}"
     outcome = f"so the clusters are divided into ones of about {division.size:,}"
     delta = f", with a delta of about 1/{division.size**2:,}" if config.resamples else ""
@@ -133,7 +133,7 @@ def remedy_for_large_cluster(config: Config, split: Split, *, rows: int) -> str:
     limit = limit_of(config, Peers.DEPLOYED)
     assert limit is not None
     if size < min(limit.members, config.clusters.size or math.inf):
-        option = Wording(f"--cluster-size {size}", python=f"cluster_size={size}", plain=f"clusters.size={size}")
+        option = Wording(f"--cluster-size {size}", python=f"clusters.size={size}", plain=f"clusters.size={size}")
         return "use " + option + " as the only setting of the clusters"
     if size == max(config.clusters.minimum_size, config.policy.minimum_size):
         return "lower the minimum size of the clusters, and their size"

@@ -6,6 +6,7 @@ import warnings
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 from support.commands.printed_output import next_commands
 from support.inputs.table_mistakes import lines, write
 
@@ -243,8 +244,23 @@ def test_run_on_a_lossy_network_suggests_no_command_that_refuses_its_file(told):
     assert "--set conditions.message_loss=0.0 takes it back" in told("measure first --out sizes", status=2).err
 
 
+WITH_IGNORED_KEEP = sorted(STORED.glob("stored-0.13.0/columns/*/config.json"))
+
+
+@pytest.mark.filterwarnings("ignore:data.keep has no effect")
+@pytest.mark.parametrize("file", WITH_IGNORED_KEEP, ids=lambda f: f.parent.name)
+def test_configuration_with_an_ignored_keep_changes_only_in_how_its_columns_are_read(file):
+    stored = json.loads(file.read_text())["data"]
+    loaded = config.load(file.parent, [f"data.csv={stored['csv']}"])
+    assert "state" in loaded.data.leave_out
+    as_saved = replace(loaded.data, leave_out=(), read=tuple(stored.get("read", ())))
+    assert config.config_hash(replace(loaded, data=as_saved)) == saved(file.parent)["config_hash"]
+
+
 @pytest.mark.parametrize(
-    "file", sorted(STORED.glob("stored-*/**/config.json")), ids=lambda f: str(f.relative_to(STORED))
+    "file",
+    sorted(set(STORED.glob("stored-*/**/config.json")) - set(WITH_IGNORED_KEEP)),
+    ids=lambda f: str(f.relative_to(STORED)),
 )
 def test_configuration_of_every_release_is_read_whole(file, tmp_path):
     stored = json.loads(file.read_text())

@@ -52,4 +52,6 @@ def test_the_column_is_published_once_the_user_asks_again():
 
 def test_a_repeat_of_private_updates_names_no_value_of_the_column():
     assert main(["federate", "federated", "--out", "same"]) == 0
-    assert columns_in("same") == columns_in("federated")
+    assert "age" in columns_in("same")
+    assert "state" not in columns_in("same")  # the others can differ, because the repeat holds out other rows
+    assert not any(b"state 1" in file.read_bytes() for file in Path("same").iterdir())
