@@ -131,7 +131,7 @@ def test_a_simulation_without_a_size_is_divided_only_where_it_would_be_refused(m
     assert not caplog.messages
     assert len(simulate(settings=ALL_ROWS | {"exchange.adversary": "malicious"}, **options).result.clusters) == 16
     [note] = caplog.messages
-    assert "divided into ones of about 50, with a delta of about 1/2,500; cluster_size chooses" in note
+    assert "divided into ones of about 50, with a delta of about 1/2,500; clusters.size chooses" in note
 
 
 @pytest.mark.slow
