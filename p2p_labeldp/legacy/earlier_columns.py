@@ -23,13 +23,14 @@ from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
 from p2p_labeldp.data.user_tables.column_description import Columns
 from p2p_labeldp.data.user_tables.columns import digit_lists, feature_columns, identifier_columns, scales
-from p2p_labeldp.data.user_tables.columns.category_columns import MAX_CATEGORIES, category_column
+from p2p_labeldp.data.user_tables.columns.category_columns import category_column
 from p2p_labeldp.data.user_tables.columns.column_readings import (
     ColumnReading,
     ManyCategoryColumn,
     NumberColumn,
     missing_texts,
 )
+from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES
 from p2p_labeldp.data.user_tables.columns.decimal_signs import decimal_signs, evident_signs
 from p2p_labeldp.data.user_tables.columns.decisions import Column
 from p2p_labeldp.data.user_tables.columns.digit_lists import DigitLists
@@ -128,10 +129,8 @@ class _EarlierReading:
             has_label = column.has_label or self.minor < 13
             return identifier_columns.is_identifier(column.name, values, rows=rows, has_label=has_label)
         is_consecutive = len(values) == rows and np.ptp(values) == rows - 1 and not (values % 1).any()
-        name = column.name
-        has_name = identifier_columns.is_numbered(name) or identifier_columns.counts_rows(
-            identifier_columns.words(name)
-        )
+        spelled = identifier_columns.words(column.name)
+        has_name = identifier_columns.is_numbered(column.name) or identifier_columns.counts_rows(spelled)
         return bool(is_consecutive and (has_name or self.minor == 7))
 
     def _identifies_people(self, column: Column, reading: ColumnReading) -> bool:

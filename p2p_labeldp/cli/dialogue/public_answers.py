@@ -23,6 +23,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
     ManyCategoryColumn,
     NumberColumn,
 )
+from p2p_labeldp.data.user_tables.columns.common_values import MAX_CHOICES
 from p2p_labeldp.data.user_tables.columns.list_cells import parts_of
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.wording import counted
@@ -32,7 +33,7 @@ _HINT_PREFIX = "  public: "
 _CONTINUATION_PREFIX = "  public ... "
 _TYPING_COLUMNS = 10  # stay free behind a prompt
 _UNIT_COLUMNS = 16
-_MAX_CHOICES = 51  # as many as a learner reads from a table; further ones would push the warning off the screen
+_MAX_SHOWN = MAX_CHOICES + 1  # no table gives more choices, and further ones would push the warning off the screen
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -73,9 +74,9 @@ def _ask(terminal: Terminal, column: ColumnReading) -> PublicAnswer:
 
 
 def _hints_for(terminal: Terminal, choices: Sequence[str]) -> list[list[str]]:
-    hints = [quote_lines(choice, terminal.columns - len(_CONTINUATION_PREFIX)) for choice in choices[:_MAX_CHOICES]]
-    if len(choices) > _MAX_CHOICES:
-        hints.append([f"and {len(choices) - _MAX_CHOICES:,} more"])
+    hints = [quote_lines(choice, terminal.columns - len(_CONTINUATION_PREFIX)) for choice in choices[:_MAX_SHOWN]]
+    if len(choices) > _MAX_SHOWN:
+        hints.append([f"and {len(choices) - _MAX_SHOWN:,} more"])
     return hints
 
 
@@ -98,7 +99,7 @@ def _ask_choice(terminal: Terminal, column: CategoryColumn) -> PublicAnswer:
 
 def _ask_common_value(terminal: Terminal, column: ManyCategoryColumn) -> PublicAnswer:
     """Accepts any answer. One that is not listed counts as ``OTHER``, and the summary shows that."""
-    common = tuple(text for text in column.answers if text != OTHER)
+    common = column.common_values
     prompt = _introduce(terminal, column.name, [*_hints_for(terminal, common), ["or any other answer"]])
     doubted_text = None
     while True:

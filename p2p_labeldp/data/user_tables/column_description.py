@@ -16,6 +16,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
     ManyCategoryColumn,
     NumberColumn,
 )
+from p2p_labeldp.data.user_tables.columns.common_values import MAX_CHOICES
 from p2p_labeldp.data.user_tables.columns.list_cells import SEPARATORS
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
 from p2p_labeldp.errors import MalformedMessage
@@ -26,11 +27,12 @@ Columns = tuple[ColumnReading, ...]
 _MAX_TEXT_CHARACTERS = 1000
 _MAX_NAME_CHARACTERS = 6_000_000
 """Of all features together. Each category repeats the name of its column, so a short description could stand for
-hundreds of megabytes. A table's column has at most 21 categories, and 21 times the longest description is less."""
-_MAX_CHOICES = 200  # of a list; the time to divide a cell grows with them
+hundreds of megabytes. A table's column has at most 21 categories, and 21 times the longest description is less. A list
+has more choices, so over a hundred lists with the longest names can exceed the limit."""
+_MAX_ACCEPTED_CHOICES = 200  # of a list; the time to divide a cell grows with them
 _MAX_QUOTED_CHARACTERS = 60
 _MAX_QUOTED_TEXTS = 25  # more than the categories of any column that we read from a table
-_MAX_QUOTED_CHOICES = 51  # the same for the choices of a list
+_MAX_QUOTED_CHOICES = MAX_CHOICES + 1  # the same for the choices of a list
 
 
 def encode(columns: Columns) -> bytes:
@@ -83,7 +85,9 @@ def iter_texts(column: ColumnReading) -> Iterator[str]:
 
 
 def _is_usable(column: ColumnReading) -> bool:
-    if isinstance(column, ListColumn) and (column.separator not in SEPARATORS or len(column.choices) > _MAX_CHOICES):
+    if isinstance(column, ListColumn) and column.separator not in SEPARATORS:
+        return False
+    if isinstance(column, ListColumn) and len(column.choices) > _MAX_ACCEPTED_CHOICES:
         return False
     if isinstance(column, ManyCategoryColumn) and OTHER not in column.answers:
         return False
@@ -122,8 +126,8 @@ def describe_allowed_values(column: ColumnReading) -> str:
         choices = quote_list(column.choices, _MAX_QUOTED_CHOICES)
         return f"one text that lists any of {choices}{order}, with ';' between them, or null for none"
     if isinstance(column, ManyCategoryColumn):
-        common = [text for text in column.answers if text != OTHER]
-        return f"one of {quote_list(common)}, any other text, which counts as {OTHER!r}, or null if unknown"
+        common = quote_list(column.common_values)
+        return f"one of {common}, any other text, which counts as {OTHER!r}, or null if unknown"
     if isinstance(column, CategoryColumn):
         return f"one of {quote_list(column.answers)}, or null if unknown or none of these"
     unit = f" in {quote(column.unit)}" if column.unit else " without a unit"

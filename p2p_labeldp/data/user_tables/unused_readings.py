@@ -6,7 +6,7 @@ The warnings quote the options, and so cells of the table. They go to the screen
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
-from p2p_labeldp.data.user_tables.columns.category_columns import GROUP_THE_VALUES
+from p2p_labeldp.data.user_tables.columns.category_columns import GROUP_THE_VALUES, NONE_IS_COMMON
 from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding
 from p2p_labeldp.data.user_tables.rows import Rows
@@ -35,7 +35,8 @@ def _about_keep(choices: Choices, rows: Rows, summaries: Mapping[str, ColumnSumm
 
 
 def _why_left_out(column: ColumnSummary) -> str:
-    return f"the column is left out ({column.why}){GROUP_THE_VALUES if 'of which none' in column.why else ''}"
+    advice = GROUP_THE_VALUES if NONE_IS_COMMON in column.why else ""
+    return f"the column is left out ({column.why}){advice}"
 
 
 def _about_read(read: Sequence[str], rows: Rows, summaries: Mapping[str, ColumnSummary]) -> Iterator[str]:

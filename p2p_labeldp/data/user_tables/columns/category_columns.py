@@ -10,8 +10,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 
 from p2p_labeldp.data.user_tables.columns.column_readings import OTHER, CategoryColumn, ManyCategoryColumn, is_missing
-from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES as MAX_CATEGORIES
-from p2p_labeldp.data.user_tables.columns.common_values import common_values, fewest_rows
+from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES, common_values, fewest_rows
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.columns.spellings import abbreviated, is_slip, merged, mistyped, normalised
 from p2p_labeldp.data.user_tables.disclosure.personal_columns import may_identify_people, names_people_clearly
@@ -20,6 +19,8 @@ from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS, is_printed
 from p2p_labeldp.user_io.remedies import Wording, remedy
 from p2p_labeldp.user_io.wording import counted
 
+NONE_IS_COMMON = "different texts, of which none is in"
+"""Part of the reason for leaving out a column that the user has asked for."""
 GROUP_THE_VALUES = "; group its values, so that each has more rows"
 _MOST_SLIPS = 5  # rows of a text that can be a typing error
 _DAY = r"(0?[1-9]|[12]\d|3[01])"  # or a month; the version 1.10.0 has neither a year nor a day
@@ -76,7 +77,7 @@ def _many_categories(column: Column, counts: Counter[str], *, different: int, hi
     cause = "an identifier or free text" if 2 * different > rows - column.missing else "too many for categories"
     why = why or f"{different} different texts, {cause}"
     if not common and column.is_asked_for:
-        why = f"{different} different texts, of which none is in {fewest_rows(rows)} rows"
+        why = f"{different} {NONE_IS_COMMON} {fewest_rows(rows)} rows"
         return column.left_out(why, hint=hint + (_other_use(counts) or GROUP_THE_VALUES))
     if not common:
         return column.left_out(why, hint=hint + _other_use(counts))

@@ -244,6 +244,11 @@ class ManyCategoryColumn(CategoryColumn, frozen=True, kw_only=True, tag="many ca
     It is a kind of its own, so that a program that does not know this rule refuses the column, and cannot misread it.
     """
 
+    @property
+    def common_values(self) -> tuple[str, ...]:
+        """The values that are categories of their own."""
+        return tuple(text for text in self.answers if text != OTHER)
+
     def places(self, cells: Cells) -> npt.NDArray[np.int64]:
         """Returns the index of the category of each of ``cells.texts``."""
         # Comparing spellings is slow, and most of the many texts are not even similar to a known one.

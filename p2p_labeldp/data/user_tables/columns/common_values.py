@@ -11,6 +11,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import OTHER
 from p2p_labeldp.data.user_tables.columns.spellings import folded
 
 MAX_CATEGORIES = 20
+MAX_CHOICES = 50  # of a list, which can have ``OTHER`` besides
 _ENOUGH_ROWS = 5
 _ENOUGH_SHARE = 0.01  # in a small table, such as the invented one of a learner
 

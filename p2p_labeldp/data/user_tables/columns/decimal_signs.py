@@ -80,7 +80,7 @@ def _signs(cells: Cells) -> Signs:
     if cells.plain:
         return signs(texts)
     whole = "".join(texts)
-    if whole.isascii() and "," not in whole and "." not in whole:
+    if whole.isascii() and "," not in whole and "." not in whole:  # this spares a column of many codes the parser
         return Signs()
     # The first texts would make the result depend on the order of rows. A checksum picks the same ones in any order.
     sample = heapq.nsmallest(SAMPLE, filter(None, texts), key=lambda text: zlib.crc32(text.encode(errors="replace")))

@@ -12,8 +12,8 @@ from enum import Enum, auto
 
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import ColumnChoice
-from p2p_labeldp.data.user_tables.columns.category_columns import MAX_CATEGORIES
 from p2p_labeldp.data.user_tables.columns.column_readings import is_missing
+from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES
 from p2p_labeldp.data.user_tables.columns.decimal_signs import evident_signs
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.columns.number_formats import number

@@ -18,13 +18,9 @@ from p2p_labeldp.data.user_tables import kept_reading
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
 from p2p_labeldp.data.user_tables.columns import digit_lists, list_columns
-from p2p_labeldp.data.user_tables.columns.category_columns import (
-    FREE_TEXT,
-    GROUP_THE_VALUES,
-    MAX_CATEGORIES,
-    category_column,
-)
+from p2p_labeldp.data.user_tables.columns.category_columns import FREE_TEXT, GROUP_THE_VALUES, category_column
 from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, Floats
+from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES
 from p2p_labeldp.data.user_tables.columns.decimal_signs import decimal_signs
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.columns.digit_lists import Meaning
@@ -117,8 +113,16 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
     for name, cells in candidates.items():
         choice = with_signs(cells, choice_of_column.get(name, ColumnChoice()))
         decimal = decimals.get(name, ".")
-        wishes = {"keep": name in kept, "is_asked_for": name in asked_for}
-        column = Column(name, cells, rows, decimal=decimal, choice=choice, has_label=bool(label), **wishes)
+        column = Column(
+            name,
+            cells,
+            rows,
+            decimal=decimal,
+            choice=choice,
+            keep=name in kept,
+            has_label=bool(label),
+            is_asked_for=name in asked_for,
+        )
         if name in left_out:
             result.summaries.append(column.summary("left out", why="as asked"))
             continue

@@ -5,20 +5,20 @@ used without being asked for, and all its choices are features. With more, the c
 categories: it needs ``--keep``, and only its common choices are named, because people can add their own words.
 """
 
+import math
 import re
 from collections import Counter, defaultdict
 from collections.abc import Mapping
 
 from p2p_labeldp.data.user_tables.columns import digit_lists, word_lists
 from p2p_labeldp.data.user_tables.columns.category_columns import (
-    MAX_CATEGORIES,
     MOST_TEXTS,
     category_column,
     left_out_until_kept,
     saved_replacements,
 )
 from p2p_labeldp.data.user_tables.columns.column_readings import OTHER, ListColumn
-from p2p_labeldp.data.user_tables.columns.common_values import common_values
+from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES, MAX_CHOICES, common_values
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.columns.identifier_columns import words
 from p2p_labeldp.data.user_tables.columns.list_cells import SEPARATORS, key_of
@@ -26,7 +26,6 @@ from p2p_labeldp.data.user_tables.columns.spellings import merged
 from p2p_labeldp.data.user_tables.columns.word_lists import Ticks
 from p2p_labeldp.user_io.remedies import remedy
 
-MAX_CHOICES = 50  # as many as the dialogue shows
 _MOST_UNIQUE_ANSWERS = 0.1  # share of the rows, in a column that the command of ``look`` keeps
 _NAME_OF_A_RANKING = re.compile(r"rank|priorit|preference|reihenfolge|(^|_)(order|top\d*|rang)(_|$)")
 
@@ -67,7 +66,7 @@ def _list_column(column: Column, counts: Mapping[str, int], ticks: Ticks, separa
         may_suggest = len(choices) < MAX_CHOICES and not _singles_people_out(counts, ticks, is_ranking=is_ranking)
         return left_out_until_kept(column, choices, why=why, use=use, may_suggest=may_suggest)
 
-    choices.sort(key=lambda choice: int(choice) if choice.isdecimal() and len(choice) < 10 else 10**10)
+    choices.sort(key=_codes_first)
     known = ListColumn(name=column.name, choices=tuple(choices), separator=separator).known_choices()
     reading = ListColumn(
         name=column.name,
@@ -82,6 +81,11 @@ def _list_column(column: Column, counts: Mapping[str, int], ticks: Ticks, separa
     note = column.note(text + remedy(f"; {column.say_read('category')} reads whole cells"), kind="lists")
     summary = column.summary("list", categories=reading.choices)
     return Decision(summary=summary, reading=reading, features=reading.columns(column.cells), findings=[note])
+
+
+def _codes_first(choice: str) -> float:
+    """A key that sorts short codes by their number, so that 9 comes before 10, and leaves other choices behind them."""
+    return int(choice) if choice.isdecimal() and len(choice) < 10 else math.inf
 
 
 def _rows_of_choices(counts: Mapping[str, int], ticks: Ticks) -> dict[str, int]:

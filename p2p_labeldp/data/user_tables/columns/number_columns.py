@@ -39,7 +39,7 @@ NEIGHBOURS = 3.0
 """Distance up to which values near a code are codes too: 998 and 997 often mean "refused" or "does not apply"."""
 FAR = 3.0
 """Factor by which a positive code must exceed all ordinary values. For a negative code, none may be negative."""
-_TRIED_ROWS = 200
+_TRIED_ROWS = 200  # among so many, a column in which half the values are numbers all but certainly shows one
 MIN_VALUES = 5  # with fewer other values, the column itself probably consists of category codes
 
 

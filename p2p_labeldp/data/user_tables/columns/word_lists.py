@@ -11,7 +11,7 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from itertools import combinations, pairwise
 
-from p2p_labeldp.data.user_tables.columns.category_columns import MAX_CATEGORIES
+from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES
 from p2p_labeldp.data.user_tables.columns.list_cells import SEPARATORS, key_of, parts_of
 
 Ticks = dict[str, tuple[str, ...]]
