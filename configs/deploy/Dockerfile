@@ -12,9 +12,10 @@ ARG PIP_TRUSTED_HOST
 RUN sh /dependencies/install "$KIND"
 
 # It is installed without pip, which would need a build tool from an index.
-# The first process of a container loses a signal for which it has no handler yet. So for the learner of Compose, the
-# program blocks SIGTERM until cli/compose_stop.py handles it. After a Ctrl-C during the container's start, the signal
-# comes sooner than Python's first line, so `env` blocks it even before, if the base has coreutils 8.31 or later.
+# The first process of a container loses a signal for which it has no handler. So the program begins with a handler that
+# ends it at SIGTERM, as any other process would end. Only the learner of Compose blocks the signal instead, until
+# cli/compose_stop.py handles it. A stop during the container's start comes sooner than Python's first line, so `env`
+# blocks the signal even before, if the base has coreutils 8.31 or later.
 FROM ${BASE} AS package
 COPY p2p_labeldp /source/p2p_labeldp
 RUN site=/opt/p2p/lib/python$(python3 -c 'import sysconfig; print(sysconfig.get_python_version())')/site-packages \
@@ -24,6 +25,7 @@ RUN site=/opt/p2p/lib/python$(python3 -c 'import sysconfig; print(sysconfig.get_
     && printf 'Metadata-Version: 2.1\nName: p2p-labeldp\nVersion: %s\n' "$version" > "p2p_labeldp-$version.dist-info/METADATA" \
     && blocking=$(/usr/bin/env --block-signal=TERM echo '/usr/bin/env -S --block-signal=TERM ' || true) \
     && printf '%s\n' "#!$blocking/opt/p2p/bin/python" 'import _signal, os, sys' \
+        '_signal.signal(_signal.SIGTERM, lambda number, frame: os._exit(128 + number))' \
         'in_compose = sys.argv[1:2] == ["learner"] and "P2P_LABELDP_CONTINUE" in os.environ' \
         '_signal.pthread_sigmask(_signal.SIG_BLOCK if in_compose else _signal.SIG_UNBLOCK, [_signal.SIGTERM])' \
         'from p2p_labeldp.cli import main' 'raise SystemExit(main())' > /opt/p2p/bin/p2p-labeldp \

@@ -17,6 +17,7 @@ one function, which imports slow modules in its body.
 - ``learner``: leads a real round; ``joining_console`` shows who has joined, and ``finished_learner`` runs after the
   result is saved; ``compose_stop`` decides how it ends when Compose stops it
 - ``peer``, ``shard``: one peer, or several; both use ``running_peers``, and ``dialogue/`` asks a person for answers
+- ``guarded_party``: ends a learner or a shard that Compose has started although it was stopped
 - ``deploy_compose``, ``deploy_k8s``: the subcommands of ``deploy``, whose common steps are in ``deploy_planning``
 - ``help_layout``, ``short_help``: lay out the help of ``--help`` and of ``-h``
 - ``typed_lines``: reads a terminal without blocking the command

@@ -23,6 +23,7 @@ from p2p_labeldp.cli.help_layout import Group, Layout
 from p2p_labeldp.cli.options import one_letter, paths, repeated
 from p2p_labeldp.cli.output import streams
 from p2p_labeldp.common_settings import SETTINGS
+from p2p_labeldp.deployment import guard_locks
 from p2p_labeldp.deployment.operator_commands import CONTINUE_VARIABLE
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, printing_warnings
 from p2p_labeldp.runtime.sockets import open_files
@@ -264,12 +265,16 @@ def _run(arguments: Sequence[str] | None) -> int:
 
 
 def _stoppable_by_compose(words: Sequence[str]) -> AbstractContextManager[None]:
-    """Lets the learner of ``deploy compose`` handle SIGTERM before its slow imports."""
-    if words[:1] != ["learner"] or CONTINUE_VARIABLE not in os.environ:
-        return nullcontext()
-    from p2p_labeldp.cli import compose_stop
+    """Lets the parties of ``deploy compose`` notice a stop before their slow imports."""
+    if words[:1] == ["learner"] and CONTINUE_VARIABLE in os.environ:
+        from p2p_labeldp.cli import compose_stop
 
-    return compose_stop.from_the_start(words)
+        return compose_stop.from_the_start(words)
+    if words[:1] == ["shard"] and guard_locks.FOLDER_VARIABLE in os.environ:
+        from p2p_labeldp.cli import guarded_party
+
+        return guarded_party.as_shard()
+    return nullcontext()
 
 
 def _check_installed(words: Sequence[str]) -> None:

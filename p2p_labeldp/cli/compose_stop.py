@@ -2,11 +2,11 @@
 
 A starting Docker daemon restarts every container whose last status was not 0, even one that was stopped by hand. So the
 status is 0 while no label is spent, and only ``up`` continues such a round. Peers release nothing without their
-learner. Once labels may be spent, the status is the usual 143, so that a reboot does not waste them.
+learner. Once labels may be spent, the status is the usual 143, so that a reboot does not waste them. A learner that has
+missed the signal gets it from ``guarded_party``.
 
-Docker kills a container after ten seconds or a second Ctrl-C, and that is a failure too. So the status 0 comes straight
-from the signal handler, even during the slow imports. For the state file this is a crash, which it survives at any
-moment. Nothing here may import a slow module.
+The status 0 comes straight from the signal handler, even during the slow imports, so that no roster can follow the
+signal. For the state file this is a crash, which it survives at any moment. Nothing here may import a slow module.
 
 In a pipe, and in some versions of Compose, ``up`` shows no output of a container after Ctrl-C. So the learner also says
 beforehand what Ctrl-C would mean.
@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 import typer
 
+from p2p_labeldp.cli import guarded_party
 from p2p_labeldp.deployment.operator_commands import COMPOSE_VARIABLE, CONTINUE_VARIABLE
 from p2p_labeldp.network.exits import Exit
 
@@ -65,17 +66,24 @@ def from_the_start(words: Sequence[str]) -> Iterator[None]:
     """Handles SIGTERM while the state file is not open. ``words`` are the learner's command in the Compose file."""
     state = Path(words[words.index("--state") + 1])
     out = words[words.index("--out") + 1]
-    if not _has_result(out):
-        _say(_RUNNING_SPENT if _is_spent_in_file(state) else _RUNNING_UNSPENT)
+    if _has_result(out) or _is_spent_in_file(state, if_unreadable=False):
+        guarded_party.end_guarding()
 
     def on_signal() -> None:
         if not _has_result(out):
-            os._exit(_say_stopped(is_spent=_is_spent_in_file(state)))
+            os._exit(_say_stopped(is_spent=_is_spent_in_file(state, if_unreadable=True)))
 
     with _before_other_handler(on_signal):
         if sys.platform != "win32":
             signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGTERM])  # the image's program has blocked it
-        yield
+        with guarded_party.as_learner():
+            if not _has_result(out):
+                _say(_RUNNING_SPENT if _is_spent_in_file(state, if_unreadable=True) else _RUNNING_UNSPENT)
+            try:
+                yield
+            finally:
+                if _has_result(out):
+                    guarded_party.end_guarding()
 
 
 @contextmanager
@@ -86,7 +94,9 @@ def while_open(store: Store | None, out: str | None) -> Iterator[None]:
         return
 
     def on_signal() -> None:
-        if not _has_result(out) and not _is_spent(store):
+        if _has_result(out) or _is_spent(store):
+            guarded_party.end_guarding()
+        else:
             os._exit(_say_stopped(is_spent=False))
 
     with _before_other_handler(on_signal):
@@ -94,7 +104,7 @@ def while_open(store: Store | None, out: str | None) -> Iterator[None]:
 
 
 async def with_reminder(work: Awaitable[T], store: Store | None, out: str | None) -> T | None:
-    """Awaits ``work``. In Compose, it says what Ctrl-C would mean as soon as the labels count as spent."""
+    """Awaits ``work``. As soon as the labels count as spent in Compose, it says so, and needs the guards no longer."""
     import asyncio
 
     from p2p_labeldp.runtime.sockets.stop_signals import first_of
@@ -105,6 +115,7 @@ async def with_reminder(work: Awaitable[T], store: Store | None, out: str | None
     async def remind_when_spent() -> None:
         while not _is_spent(store):  # noqa: ASYNC110  the state file sets no events
             await asyncio.sleep(_LOOK_SECONDS)
+        guarded_party.end_guarding()
         if not _has_result(out):
             _say(_RUNNING_SPENT)
         await asyncio.Future()  # the work ends by itself
@@ -143,8 +154,8 @@ def _is_spent(store: Store) -> bool:
     return bool(_SPENDING_EVENTS & store.kinds())
 
 
-def _is_spent_in_file(state: Path) -> bool:
-    """Like ``_is_spent``, without the slow imports of ``Store``. A file that cannot be read may have rosters."""
+def _is_spent_in_file(state: Path, *, if_unreadable: bool) -> bool:
+    """Like ``_is_spent``, without the slow imports of ``Store``. A file that cannot be read may have rosters or not."""
     if not state.exists():
         return False
     try:
@@ -152,7 +163,7 @@ def _is_spent_in_file(state: Path) -> bool:
             database.execute("PRAGMA locking_mode=EXCLUSIVE")  # as in ``Store``, which needs no shared memory
             return any(kind in _SPENDING_EVENTS for (kind,) in database.execute("SELECT kind FROM log"))
     except sqlite3.Error:
-        return True
+        return if_unreadable
 
 
 def _say_stopped(*, is_spent: bool) -> int:

@@ -13,7 +13,7 @@ from p2p_labeldp.cli.options.shard_count import Platform
 from p2p_labeldp.cli.output import deployment_steps, next_commands, planned_effort, planned_round, progress
 from p2p_labeldp.cli.output.table_notes import note
 from p2p_labeldp.cli.usage.deploy import ComposeOptions
-from p2p_labeldp.deployment import build_context, compose, files, needs, start_progress, volume_check
+from p2p_labeldp.deployment import build_context, compose, files, guard_services, needs, volume_check
 from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE, Plan, check_machine
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.runtime.processes import machine_limits
@@ -91,7 +91,7 @@ def _write_files(options: ComposeOptions, planned: Planned, used: Images) -> dic
         subnet=options.subnet,
         commands=commands,
     )
-    check = _add_check(document, plan, commands)
+    check = _add_check_and_guards(document, plan, commands)
     with progress.long_step("writing the files"):
         text = files.as_yaml([document], heading=f"{_containers(plan)}. Written by `p2p-labeldp deploy compose`.")
         held_out = held_out_file(options, planned)
@@ -103,14 +103,12 @@ def _write_files(options: ComposeOptions, planned: Planned, used: Images) -> dic
     return held_out
 
 
-def _add_check(document: dict[str, Any], plan: Plan, commands: Mapping[str, str]) -> str:
-    """Adds the check to the Compose file, and returns the text of the file with the containers that are no parties."""
+def _add_check_and_guards(document: dict[str, Any], plan: Plan, commands: Mapping[str, str]) -> str:
+    """Completes the Compose file, and returns the text of the file with the containers that are no parties."""
     public_file = volume_check.FILE if plan.updates else compose.learner_path(plan)
     included = volume_check.add_to(document, commands, public_file=public_file)
-    heading = f"The containers that are no parties.\n{volume_check.DESCRIPTION}"
-    if start_progress.is_wanted(len(plan.shards)):
-        included["services"][start_progress.SERVICE] = start_progress.service(document)
-        heading += f"\n{start_progress.DESCRIPTION}"
+    guard_services.add_to(document, included)
+    heading = f"The containers that are no parties.\n{volume_check.DESCRIPTION}\n{guard_services.DESCRIPTION}"
     return files.as_yaml([included], heading=heading)
 
 

@@ -11,8 +11,10 @@
 - ``example_file``: reads the file with one peer's example
 - ``image_names``: checks the name of an image
 - ``build_context``: the folder from which Docker builds the images
-- ``compose``: the Docker Compose file, for one computer; ``volume_check`` adds the guard against lost volumes
-  and file modes, and ``start_progress`` shows that many shards are starting
+- ``compose``: the Docker Compose file, for one computer; ``volume_check`` adds the check for lost volumes and file
+  modes
+- ``guard_locks``: keeps the parties of Compose from running after a stop; ``guard`` is the program of the containers
+  that hold these locks, and ``guard_services`` adds them to the files
 - ``kubernetes``: the Kubernetes files
 - ``operator_commands``: the commands that the containers print, for example to fetch the result
 - ``files``: writes all files, among them the rows that get no peer, with secrets readable by their owner only

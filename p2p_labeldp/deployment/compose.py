@@ -6,7 +6,7 @@ from typing import Any
 from p2p_labeldp.deployment import build_context
 from p2p_labeldp.deployment.containers import IMAGE, LEARNER_PORT, OPERATOR_PORT, SHARD_IMAGE, Plan
 from p2p_labeldp.deployment.shard import encoded
-from p2p_labeldp.experiment.real_round.learner_status import LOGS_VARIABLE
+from p2p_labeldp.experiment.real_round.shard_hint import LOGS_VARIABLE, STATUS_VARIABLE
 
 LEARNER = "learner"
 EVERYWHERE = "0.0.0.0"  # noqa: S104  # in a container, which others reach by its host name
@@ -114,7 +114,11 @@ def _learner(plan: Plan, *, image: str, user: str) -> dict[str, Any]:
     service = _service(LEARNER, image=image, user=user, mib=plan.learner_mib, files=plan.open_files)
     service["volumes"].append(f"./{learner_path(plan)}:/{plan.learner_file}:ro")
     service["secrets"] = ["learner-key"]
-    service["environment"] = {"COLUMNS": str(_COLUMNS), LOGS_VARIABLE: f"{PROGRAM} logs --tail 1"}
+    service["environment"] = {
+        "COLUMNS": str(_COLUMNS),
+        STATUS_VARIABLE: PROGRAM + ' ps --all --format "{{.Service}}: {{.Status}}"',
+        LOGS_VARIABLE: f"{PROGRAM} logs --tail 1",
+    }
     service["depends_on"] = [shard_host(i) for i in range(len(plan.shards))]  # the learner opens the round
     arguments = [word for word in learner_arguments(plan, host=LEARNER) if word not in _AS_JSON]  # a person reads it
     end = " ".join((PROGRAM, *END_ROUND))

@@ -13,18 +13,18 @@ from collections.abc import Mapping
 from typing import Any
 
 from p2p_labeldp.deployment.compose import LEARNER, shard_host
+from p2p_labeldp.deployment.guard_locks import UNGUARDED
 from p2p_labeldp.deployment.operator_commands import CONTINUE_VARIABLE, FETCH_VARIABLE, NEW_ROUND_VARIABLE, escaped
 from p2p_labeldp.network.key_state import MARKER_NEEDED_VARIABLE, MARKER_VARIABLE, SECOND_ROUND, STAMP
 
 FILE = "check.yaml"
+SERVICE = "check"
 MARKER = "secrets/{}.used"  # with the name of a service
+GUARDS_FOLDER = "/state"  # Docker gives a new volume the mode of this folder in the image, to which all users may write
 DESCRIPTION = """\
 `check` ends `up` before any party starts if a volume is gone whose keys were or may have been used,
-or if a copy of this folder has lost the file modes that the parties need.
-`pause` waits between the check and the parties. With --exit-code-from, Compose stops all running containers when the
-check ends, and no party may be among them yet."""
+or if a copy of this folder has lost the file modes that the parties need."""
 
-_SUCCEEDED = {"condition": "service_completed_successfully"}
 _SCRIPT = f"""\
 say() {{ echo "$1" | fold -s -w 66; }}
 denies() {{  # whether the file $1 denies the parties the permissions $2
@@ -58,6 +58,8 @@ fi
 [ $# = 1 ] && lost="the volume of $1 is" || lost="$# volumes are"
 say "error: $lost $why. So no party starts."
 if [ -e {LEARNER}/state/{STAMP} ]; then
+  # The other containers must run without the guards, because the first one fails this check too.
+  [ -e "$GUARDS_FOLDER/{UNGUARDED}" ] || touch "$GUARDS_FOLDER/{UNGUARDED}"
   say "If the round is over, fetch its result:"
   printf '%s\\n' "${FETCH_VARIABLE}" | sed 's/^/  /'
   say "Otherwise, continue it with the other containers:"
@@ -73,7 +75,7 @@ def add_to(document: dict[str, Any], commands: Mapping[str, str], *, public_file
     """Adds the markers and the check to the content of a Compose file, and returns the content of ``FILE``.
 
     A failed check prints some of the ``commands``, which are the variables of ``operator_commands``. It tests the mode
-    of ``public_file``, a file of the deployment that has no secret.
+    of ``public_file``, a file of the deployment that has no secret. ``guard_services`` must complete both files.
     """
     document["include"] = [FILE]
     mounts = [f"./{public_file}:/parties/{LEARNER}/public:ro"]
@@ -85,28 +87,23 @@ def add_to(document: dict[str, Any], commands: Mapping[str, str], *, public_file
         mounts.append(f"{name}-state:/parties/{name}/state:ro")
         mounts.append(f"./{marker}:/parties/{name}/used:ro")
     # The others depend on the check through the first shard, because Compose prints lines for each direct dependant.
-    document["services"][shard_host(0)]["depends_on"] = {"pause": _SUCCEEDED}
-    check = _isolated(document) | {
+    document["services"][shard_host(0)]["depends_on"] = {SERVICE: {"condition": "service_completed_successfully"}}
+    party_user = document["services"][LEARNER]["user"]
+    variables = {"PARTY_USER": party_user, "PUBLIC_FILE": public_file, "GUARDS_FOLDER": GUARDS_FOLDER}
+    check = isolated(document) | {
         "volumes": mounts,
         "working_dir": "/parties",
-        "environment": {"PARTY_USER": document["services"][LEARNER]["user"], "PUBLIC_FILE": public_file, **commands},
+        "environment": {**variables, **commands},
         "entrypoint": ["sh", "-c", escaped(_SCRIPT)],
     }
-    pause = after_check(document) | {"attach": False, "entrypoint": ["sleep", "2"]}
-    return {"services": {"check": check, "pause": pause}}
+    return {"services": {SERVICE: check}}
 
 
-def _isolated(document: dict[str, Any]) -> dict[str, Any]:
+def isolated(document: dict[str, Any]) -> dict[str, Any]:
     """Returns the settings of a container that is no party. It runs the image of the shards."""
     shard = document["services"][shard_host(0)]
     return {key: shard[key] for key in ("image", "pull_policy", "read_only", "cap_drop", "security_opt")} | {
         "user": "65533:65533",  # not the parties' user, who alone can read their state files
         "network_mode": "none",
         "healthcheck": {"disable": True},
-        "tmpfs": ["/state"],  # in place of the image's volume
     }
-
-
-def after_check(document: dict[str, Any]) -> dict[str, Any]:
-    """Returns the settings of such a container that starts only if the check has passed."""
-    return _isolated(document) | {"depends_on": {"check": _SUCCEEDED}}

@@ -22,4 +22,5 @@ stored_columns.py        keeps the columns of a learner's table with its round
 doubtful_date.py         keeps the round of a restarted learner whose clock may be wrong
 store.py                 state files; key_state.py opens the one of a key
 monitoring.py            health checks and metrics
+round_metrics.py         the metrics that show how far a learner's round is
 """

@@ -26,6 +26,7 @@ from p2p_labeldp.events import Event, Traffic
 from p2p_labeldp.network import changed_settings, doubtful_date, own_features, stored_columns
 from p2p_labeldp.network.monitoring import operating
 from p2p_labeldp.network.peer_context import HostWatcher
+from p2p_labeldp.network.round_metrics import RoundStatus
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.learner.collector import Collector
@@ -96,6 +97,7 @@ class LearnerSetup:
         least_flip: Smallest flip probability of a roster, which the learner has promised to the owners.
         on_all_reports: Called before the learner lingers, if all members have reported. It gets what ``run_learner``
             will return, and the events that ``sink`` gets only at the end.
+        round_status: Returns how far the round is, for the metrics at ``operator``.
     """
 
     keys: Keys
@@ -119,6 +121,7 @@ class LearnerSetup:
     network: BadNetwork | None = None
     least_flip: float = 0.0
     on_all_reports: Callable[[Collected, list[Event]], None] | None = None
+    round_status: Callable[[], RoundStatus | None] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,7 +144,7 @@ class Farewell:
 
     async def answer(self, stopped: asyncio.Event) -> None:
         """Listens until all missing peers have asked, until its time is over, or until ``stopped``."""
-        setup = replace(self.setup, store=None, sink=None, watcher=None, announce=None)
+        setup = replace(self.setup, store=None, sink=None, watcher=None, announce=None, round_status=None)
         async with open_host(setup) as host:
             host.start(self.machine, elapsed=self._seconds_since_opening)
             await first_of(host.finished(), asyncio.sleep(self.seconds), stopped.wait())
@@ -227,6 +230,8 @@ async def open_host(setup: LearnerSetup, *, store: Sink | None = None) -> AsyncI
             codec=CODEC,
         )
         host.fixed_replies |= own_features.replies(setup.columns)
+        if monitor is not None and setup.round_status is not None:
+            monitor.metrics.add_round(setup.round_status)
         try:
             port = await host.listen(setup.bind or setup.host, setup.port, tls=tls)
             for watcher in monitor, setup.watcher:

@@ -8,14 +8,18 @@ that this process sends.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager
+from dataclasses import dataclass
 
 from aiohttp import web
 from prometheus_client import CollectorRegistry, Counter, Gauge, generate_latest
+from prometheus_client.core import GaugeMetricFamily
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Answered, Ended, Event, Rejected, Traffic
+from p2p_labeldp.network import round_metrics
+from p2p_labeldp.network.round_metrics import RoundStatus
 from p2p_labeldp.runtime.address import format_place
 from p2p_labeldp.runtime.sockets import listening
 from p2p_labeldp.runtime.sockets.host import Host, Sink
@@ -47,6 +51,10 @@ class Metrics:
         self._requests = gauge("requests_sent", "Requests sent.")
         self._bytes = gauge("request_bytes_sent", "Bytes of the bodies of requests sent.")
 
+    def add_round(self, status: Callable[[], RoundStatus | None]) -> None:
+        """Adds the metrics of a learner's round. ``status`` returns None until the round is open."""
+        self._registry.register(_RoundGauges(status))
+
     def __call__(self, fact: Event) -> None:
         """Counts an event."""
         event = fact
@@ -71,6 +79,17 @@ class Metrics:
         self._requests.set(sent.messages_sent)
         self._bytes.set(sent.bytes_sent)
         return generate_latest(self._registry)
+
+
+@dataclass(frozen=True, slots=True)
+class _RoundGauges:
+    """Reads the status of a round whenever Prometheus' registry asks for its metrics."""
+
+    status: Callable[[], RoundStatus | None]
+
+    def collect(self) -> Iterator[GaugeMetricFamily]:
+        if (status := self.status()) is not None:
+            yield from round_metrics.gauges(status)
 
 
 class Operator:

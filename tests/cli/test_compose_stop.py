@@ -60,6 +60,14 @@ def test_a_starting_learner_decides_by_its_state_file(exits, capfd, event, statu
     check_last_lines(capfd.readouterr().err, status)
 
 
+def test_a_state_file_that_cannot_be_read_counts_as_spent(exits, capfd):
+    Path("state").write_bytes(b"damaged" * 100)
+    with compose_stop.from_the_start(FILES):
+        signal.raise_signal(signal.SIGTERM)
+    assert exits == [143]
+    check_last_lines(capfd.readouterr().err, 143)
+
+
 @pytest.mark.parametrize(("event", "statuses"), [(JOINED, [0]), (ROSTERED, []), (ADMITTED, [])])
 def test_a_running_learner_exits_at_once_only_before_a_label_is_spent(exits, event, statuses):
     with closing(Store(Path("state"), peer_id="ab")) as store, compose_stop.while_open(store, "result"):
@@ -90,15 +98,27 @@ def test_after_its_result_a_learner_does_not_claim_that_no_label_is_spent(exits,
     assert (exits, capfd.readouterr().err) == ([], "")
 
 
-@pytest.mark.medium
-def test_the_program_of_the_image_keeps_a_signal_that_comes_before_its_imports():
+def signalled_before_its_imports(*words):
+    """Runs the program of the image, which gets SIGTERM after its first lines."""
     dockerfile = (Path(__file__).parents[2] / "configs/deploy/Dockerfile").read_text()
     quoted_lines = dockerfile.partition("#!$blocking")[2].partition(" > ")[0]
     *start, importing, running = re.findall("'(.*?)'", quoted_lines)
-    program = "\n".join([*start, "_signal.raise_signal(_signal.SIGTERM)", importing, running])
-    done = subprocess.run([sys.executable, "-c", program, "learner", *FILES], capture_output=True, text=True)
+    as_first_process = "import signal; signal.signal(signal.SIGTERM, signal.SIG_IGN)"
+    program = "\n".join([as_first_process, *start, "_signal.raise_signal(_signal.SIGTERM)", importing, running])
+    return subprocess.run([sys.executable, "-c", program, *words], capture_output=True, text=True)
+
+
+@pytest.mark.medium
+def test_the_program_of_the_image_keeps_a_signal_that_comes_before_its_imports():
+    done = signalled_before_its_imports("learner", *FILES)
     assert done.returncode == 0
     check_last_lines(done.stderr, 0)
+
+
+@pytest.mark.parametrize("command", ["shard", "learner"])
+def test_any_other_party_ends_at_such_a_signal(monkeypatch, command):
+    monkeypatch.delenv(CONTINUE_VARIABLE)
+    assert signalled_before_its_imports(command, *FILES).returncode == 143
 
 
 @pytest.mark.slow

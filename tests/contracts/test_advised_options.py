@@ -62,11 +62,12 @@ EXCEPTIONS = {
     "it is part of the next command": [
         ("cli.measure._plan_words", "--leaving --tolerated-loss", "measure"),
         ("cli.output.deployment_steps.with_kubernetes", "--for --ignore-errors --tail --timeout", "deploy"),
+        ("cli.output.deployment_steps.for_kubernetes_learner", "--ignore-errors --prefix --tail", "deploy"),
         ("cli.output.deployment_steps._fetching_from_kubernetes", "--for --timeout", "deploy"),
         ("cli.output.deployment_steps._publishing", "--build-arg", "deploy"),
         ("data.datasets.local_files._how_to_get", "--data-dir", ANYONE),
         ("data.user_tables.ready_command.ready_command", "--csv --epsilon", "look"),
-        ("deployment.volume_check.", "--exit-code-from --no-deps", "deploy"),
+        ("deployment.volume_check.", "--no-deps", "deploy"),
         ("reports.result_warnings.", "--adversary --cluster-size --epsilon --set", "report"),
         ("reports.privacy_answer._MALICIOUS", "--adversary", "report"),
         ("optional.updates.advice._worse_than_expected", "--public-table", ANYONE),

@@ -265,6 +265,7 @@ def learner_of(out):
         variables = [name.removeprefix("P2P_LABELDP_") for name in learner["environment"]]
         assert variables == [
             "COLUMNS",
+            "SHARD_STATUS",
             "SHARD_LOGS",
             "FETCH",
             "NEW_ROUND",
@@ -272,14 +273,16 @@ def learner_of(out):
             "COMPOSE",
             "MARKER",
             "MARKER_NEEDED",
+            "GUARDS",
         ]
-        assert learner["volumes"][-1] == "./secrets/learner.used:/used"
-        mounted = [volume.split(":") for volume in learner["volumes"][1:-1]]
+        assert learner["volumes"][-2:] == ["./secrets/learner.used:/used", "guards:/guards"]
+        mounted = [volume.split(":") for volume in learner["volumes"][1:-2]]
         return learner["command"], {inside: (out / outside).read_text() for outside, inside, _ in mounted}
     _, secret, config_map, _, job = documents(out / "learner.yaml")
     (container,) = job["spec"]["template"]["spec"]["containers"]
     assert list(secret["stringData"]) == ["learner.key"]
-    assert [variable["name"] for variable in container["env"]] == ["P2P_LABELDP_FETCH", "P2P_LABELDP_NEW_ROUND"]
+    variables = [variable["name"].removeprefix("P2P_LABELDP_") for variable in container["env"]]
+    assert variables == ["FETCH", "NEW_ROUND", "SHARD_STATUS", "SHARD_LOGS"]
     paths = {mount.get("subPath"): mount["mountPath"] for mount in container["volumeMounts"]}
     return container["args"], {paths[name]: text for name, text in config_map["data"].items()}
 
@@ -433,7 +436,7 @@ def test_two_deployments_in_folders_of_one_name_share_no_volume(deployed):
     (second,) = documents(deployed("compose") / "compose.yaml")
     assert first["name"] != second["name"]
     first_names, second_names = ({volume["name"] for volume in one["volumes"].values()} for one in (first, second))
-    assert len(first_names | second_names) == 10
+    assert len(first_names | second_names) == 12
 
 
 @pytest.mark.parametrize("source", ["by-hand --peers 3", pytest.param("updates --peers 4", marks=pytest.mark.medium)])

@@ -14,6 +14,7 @@ from support.commands.printed_output import next_commands, words_of
 from support.features import has_mode
 
 from p2p_labeldp.cli.app import main
+from p2p_labeldp.deployment import guard_locks
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network import key_state
 from p2p_labeldp.user_io import durable_files
@@ -73,6 +74,7 @@ def run(check):
         return Template(text).substitute(COMPOSE_PROJECT_NAME="project")
 
     environment = os.environ | {name: filled_in(value) for name, value in check["environment"].items()}
+    environment["GUARDS_FOLDER"] = "."
     command = list(map(filled_in, check["entrypoint"]))
     return subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
 
@@ -106,6 +108,7 @@ def test_the_check_passes_until_a_used_volume_is_lost(start, check, lost, named)
     assert f"{named} gone, and the keys were used before" in words_of(refusal.stderr)
     assert key_state.SECOND_ROUND in words_of(refusal.stderr)
     assert ("cp" in refusal.stderr.split()) == ("learner" not in lost)  # the result is in the learner's volume
+    assert guard_locks.is_unguarded(Path()) == ("--no-deps" in refusal.stderr.split())  # which starts no guard
 
 
 @needs_shell
@@ -214,8 +217,6 @@ def test_each_party_mounts_only_its_own_marker_and_starts_after_the_check(deploy
         assert f"{name}-state:/parties/{name}/state:ro" in check["volumes"]
         assert name == "peers-0" or "peers-0" in service["depends_on"]
         assert service["user"] != check["user"]
-    assert document["services"]["peers-0"]["depends_on"] == {"pause": {"condition": "service_completed_successfully"}}
-    pause = yaml.safe_load((deployment / "check.yaml").read_text())["services"]["pause"]
-    assert pause["depends_on"] == {"check": {"condition": "service_completed_successfully"}}
+    assert document["services"]["peers-0"]["depends_on"] == {"check": {"condition": "service_completed_successfully"}}
     assert check["network_mode"] == "none"
     assert check.keys().isdisjoint({"secrets", "restart"})

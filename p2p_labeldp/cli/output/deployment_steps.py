@@ -20,6 +20,7 @@ from p2p_labeldp.deployment.kubernetes import (
     JOB_HAS_ENDED,
     KEYS_FILE,
     LEARNER,
+    PEERS,
     READER,
     result_path,
 )
@@ -30,6 +31,7 @@ from p2p_labeldp.deployment.operator_commands import (
     NEW_ROUND_VARIABLE,
     escaped,
 )
+from p2p_labeldp.experiment.real_round.shard_hint import LOGS_VARIABLE, STATUS_VARIABLE
 
 _START_MINUTES = 30  # for Kubernetes to pull the image and start all pods
 
@@ -127,7 +129,13 @@ def for_kubernetes_learner(directory: str, typed: Sequence[str], *, tag: str) ->
     """Like ``for_compose_containers``. The commands that start a new round have its tag, so ``deploy`` prints them."""
     fetch = [command.line for command in _fetching_from_kubernetes(directory, tag)]
     new_round = [command_line(["kubectl", *CLEAN_UP]), _deploying_again(typed, "k8s", _next_directory(directory))]
-    return {FETCH_VARIABLE: escaped("\n".join(fetch)), NEW_ROUND_VARIABLE: escaped("\n".join(new_round))}
+    shards = f"-l app={PEERS},round=p2p-{tag}"
+    return {
+        FETCH_VARIABLE: escaped("\n".join(fetch)),
+        NEW_ROUND_VARIABLE: escaped("\n".join(new_round)),
+        STATUS_VARIABLE: f"kubectl get pods {shards}",
+        LOGS_VARIABLE: f"kubectl logs {shards} --prefix --tail=1 --ignore-errors",
+    }
 
 
 def _compose_up(directory: str) -> str:

@@ -206,7 +206,7 @@ class _Listener:
         linger = collector_host.LINGER_SECONDS if self.setup.linger is None else self.setup.linger
         sink = partial(self._on_event, refusals=LimitedLog(self.say))
         listening = replace(self.setup, sink=sink, retold=self._remember, linger=linger, watcher=self.status)
-        listening = replace(listening, on_all_reports=finish_early)
+        listening = replace(listening, on_all_reports=finish_early, round_status=self.status.latest)
         running = asyncio.create_task(collector_host.run_learner(planned, listening, stopped))
         following = asyncio.create_task(self.status.report_periodically())
         try:

@@ -8,14 +8,15 @@ days.
 from __future__ import annotations
 
 import asyncio
-import os
+import math
 from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
 from p2p_labeldp.events import SHORT_ID, Accepted, Event, Pooled, Signed
-from p2p_labeldp.experiment.real_round import low_turnout
+from p2p_labeldp.experiment.real_round import low_turnout, shard_hint
 from p2p_labeldp.experiment.real_round.waiting_lines import Forecast, in_about
+from p2p_labeldp.network.round_metrics import RoundStatus, unix_time
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.learner.state import PhaseProgress
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -28,7 +29,6 @@ if TYPE_CHECKING:
     from p2p_labeldp.network.peer_context import HostWatcher
     from p2p_labeldp.runtime.sockets.host import Host
 
-LOGS_VARIABLE = "P2P_LABELDP_SHARD_LOGS"
 _MAX_LISTED = 10  # clusters with a line of their own, and hosts in such a line
 _WAITING_LINE_SECONDS = 55.0  # below a minute, because timers fire late in a busy learner
 _LONG_WAIT_SECONDS = 3600.0
@@ -81,7 +81,12 @@ class LearnerStatus:
         self._said_of_absence = ""
         self._said_of_merging = False
         self._line = StatusLine()
+        self._latest: RoundStatus | None = None
         self._host: Host | None = None
+
+    def latest(self) -> RoundStatus | None:
+        """Returns the numbers of the latest line of progress, for the metrics; None before the first."""
+        return self._latest
 
     def watch(self, host: Host) -> None:
         """Takes the host that runs the learner. It knows the round's time, and how many peers have joined."""
@@ -106,9 +111,10 @@ class LearnerStatus:
             if self._host is not None and self._host.unready is None:
                 machine = self._host.machine
                 progress = machine.find_progress(self._host.now) if isinstance(machine, Collector) else None
+                expected = machine.opened.manifest.quorum if isinstance(machine, Collector) else 0
                 if self._patience and isinstance(machine, Collector):
                     self.report_waits(machine, self._host.now)  # first, because the next line repeats its forecast
-                self.report_progress(self._host.now, joined=self._host.records, progress=progress)
+                self.report_progress(self._host.now, joined=self._host.records, expected=expected, progress=progress)
             self.report_merging()
 
     def report_merging(self) -> None:
@@ -126,12 +132,27 @@ class LearnerStatus:
         elif grouping.is_declined:
             self._warn("warning: " + low_turnout.explain_declined_merging(grouping))
 
-    def report_progress(self, now: float, *, joined: int, progress: PhaseProgress | None = None) -> None:
-        """Emits a progress message if one is due, ``now`` seconds after the round opened."""
-        state = self._describe_state(joined, progress)
+    def report_progress(
+        self, now: float, *, joined: int, expected: int = 0, progress: PhaseProgress | None = None
+    ) -> None:
+        """Emits a progress message if one is due, ``now`` seconds after the round opened.
+
+        ``expected`` is 0 if the round does not know how many peers will come.
+        """
+        phase = self._phase(progress)
+        state = f"{phase}: {self._describe_phase(joined, expected, progress)}"
         if state != self._line.said:
             self._changed_at = now
-        mention_shard_logs(self._say, stalled_seconds=now - self._changed_at)
+        yet_to_join = max(expected - joined, 0) if phase == "join" else 0
+        self._latest = RoundStatus(
+            phase=phase,
+            joined=joined,
+            expected=expected,
+            awaited=yet_to_join + sum(map(len, self._awaited.values())),
+            progressed_at=unix_time(self._changed_at, now=now),
+            deadline=unix_time(self._next_deadline(now), now=now),
+        )
+        shard_hint.say_once(self._say, stalled_seconds=now - self._changed_at)
         if not self._line.is_due(state, now, self._longest_silence(now - self._changed_at)):
             return
         if progress is not None and now < self._changed_at + waiting.SLOW_SECONDS:
@@ -139,13 +160,22 @@ class LearnerStatus:
             return
         self._say(f"{now:4.0f} s  {state}; {self._describe_future(now)}")
 
+    def _is_joining(self, now: float) -> bool:
+        return not self._rosters and now < self._deadlines.join
+
+    def _next_deadline(self, now: float) -> float:
+        """Returns the time at which the learner will go on or give up, if nothing changes before."""
+        if not self._is_joining(now):
+            return self._forecast.goes_on_at or self._deadlines.report + self._patience
+        return min(self._joining_ends_at or math.inf, self._deadlines.join)
+
     def _describe_future(self, now: float) -> str:
-        if self._rosters or now >= self._deadlines.join:
-            left = self._deadlines.report + self._patience - now
-            return self._forecast.summary(now) or f"the round ends within {duration(left)}"
-        if self._joining_ends_at is not None and self._joining_ends_at < self._deadlines.join:
-            return f"if nobody else joins, the round will go on {in_about(self._joining_ends_at - now)}"
-        return f"joining ends within {duration(self._deadlines.join - now)}"
+        deadline = self._next_deadline(now)
+        if not self._is_joining(now):
+            return self._forecast.summary(now) or f"the round ends within {duration(deadline - now)}"
+        if deadline < self._deadlines.join:
+            return f"if nobody else joins, the round will go on {in_about(deadline - now)}"
+        return f"joining ends within {duration(deadline - now)}"
 
     def _longest_silence(self, unchanged_seconds: float) -> float:
         if not self._patience or unchanged_seconds <= waiting.SLOW_SECONDS:
@@ -193,28 +223,34 @@ class LearnerStatus:
             self._said_of_absence = line
             self._say(f"{now:4.0f} s  {line}")
 
-    def _describe_state(self, joined: int, progress: PhaseProgress | None) -> str:
+    @property
+    def _pools(self) -> int:
+        """The number of clusters whose members must agree on a pool."""
+        return sum(roster.adversary is not None for roster in self._rosters.values())
+
+    def _phase(self, progress: PhaseProgress | None) -> str:
+        if progress is not None and progress.work == "gossip":
+            return "gossip"
+        if not self._rosters:
+            return "join"
+        exchanging = progress is not None or len(self._pooled) < self._pools or not (self._pooled or self._reports)
+        return "exchange" if exchanging else "report"
+
+    def _describe_phase(self, joined: int, expected: int, progress: PhaseProgress | None) -> str:
+        peers = f"{joined:,} of {_number(expected, 'peer')}" if expected else _number(joined, "peer")
         if progress is not None and progress.work == "gossip":
             clusters = f"{progress.done:,} of {_number(progress.total, 'cluster')}"
-            return f"gossip: {_number(joined, 'peer')} joined, and the members of {clusters} have found each other"
+            return f"{peers} joined, and the members of {clusters} have found each other"
         if not self._rosters:
-            return "join: " + (self._joined_text() or f"{_number(joined, 'peer')} joined")
+            return self._joined_text() or f"{peers} joined"
         members = sum(roster.size for roster in self._rosters.values())
-        pools = sum(roster.adversary is not None for roster in self._rosters.values())
-        exchanging = progress is not None or len(self._pooled) < pools or not (self._pooled or self._reports)
         counts = [f"{_number(members, 'peer')} in {_number(len(self._rosters), 'roster')}"]
         if progress is not None:
             work = _number(progress.total, "call") if progress.work == "calls" else "the sums"
             counts.append(f"{100 * progress.done // progress.total} % of {work} done")
-        if pools:
-            counts.append(f"{len(self._pooled):,} of {_number(pools, 'pool')} fixed")
-        return f"{'exchange' if exchanging else 'report'}: {', '.join(counts)}, {_number(self._reports, 'report')}"
-
-
-def mention_shard_logs(say: Callable[[str], None], *, stalled_seconds: float) -> None:
-    """Says once how to see the errors of the shards, which Compose hides. To a learner, a dead one only looks slow."""
-    if stalled_seconds >= waiting.QUIET_SECONDS and (command := os.environ.pop(LOGS_VARIABLE, None)):
-        say(f"note: if a shard has failed, its error is shown by `{command}`")
+        if self._pools:
+            counts.append(f"{len(self._pooled):,} of {_number(self._pools, 'pool')} fixed")
+        return f"{', '.join(counts)}, {_number(self._reports, 'report')}"
 
 
 def _describe_members(collector: Collector, members: list[bytes]) -> str:

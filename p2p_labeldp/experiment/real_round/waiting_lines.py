@@ -92,6 +92,12 @@ class Forecast:
             return f"{_named(clusters)} cannot go on, and the round ends within {duration(self.limit - now)}"
         return ""
 
+    @property
+    def goes_on_at(self) -> float | None:
+        """The time by which the clusters that can do so have gone on without their missing members."""
+        clusters = self._clusters(Prospect.GOES_ON)
+        return self._latest(clusters) if clusters else None
+
     def _clusters(self, prospect: Prospect) -> list[int]:
         return [cluster for cluster, outlook in self.outlooks.items() if outlook.prospect is prospect]
 

@@ -15,8 +15,9 @@ from p2p_labeldp import randomness
 from p2p_labeldp._version import __version__
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Averaged, Event
-from p2p_labeldp.experiment.real_round.learner_status import mention_shard_logs
+from p2p_labeldp.experiment.real_round import shard_hint
 from p2p_labeldp.network.collector_host import LearnerSetup, open_host
+from p2p_labeldp.network.round_metrics import RoundStatus, unix_time
 from p2p_labeldp.optional.updates import learner, saved_run, shared_result, signed_run
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms, trained
 from p2p_labeldp.optional.updates.protocol.aggregator import Aggregator
@@ -102,7 +103,8 @@ async def lead(
         if setup.sink is not None:
             setup.sink(event)
 
-    async with open_host(replace(setup, announce=announce, sink=on_event, columns=run.public.reading.columns)) as host:
+    listening = replace(setup, announce=announce, sink=on_event, columns=run.public.reading.columns)
+    async with open_host(replace(listening, round_status=status.latest)) as host:
         following = asyncio.create_task(status.follow(host))
         try:
             aggregator = await learner.served(
@@ -180,6 +182,10 @@ class _Status:
         self._say = say
         self._answers = ""
         self._aggregator: Aggregator | None = None
+        self._latest: RoundStatus | None = None
+
+    def latest(self) -> RoundStatus | None:
+        return self._latest
 
     def watch(self, aggregator: Aggregator) -> None:
         self._aggregator = aggregator
@@ -194,15 +200,31 @@ class _Status:
 
     async def follow(self, host: Host) -> None:
         line = StatusLine()
+        changed_at = 0.0
+        earlier_counts = None
         while True:
             await asyncio.sleep(SECONDS_BETWEEN_LOOKS)
             state = (
                 f"{self.finished:,} of {self._parameters.rounds:,} rounds; {self.admitted(host.records)}{self._answers}"
             )
+            if (counts := (self.finished, host.records)) != earlier_counts:
+                earlier_counts = counts
+                changed_at = host.now
             until = None if self._aggregator is None else self._aggregator.waits_until
+            deadline = None
             if until is not None and until > host.now:
                 state += f"; no peer is heard, so the learner waits until {until:.0f} s"
-            if host.records < self._parameters.population:
-                mention_shard_logs(self._say, stalled_seconds=host.now)
+                deadline = unix_time(until, now=host.now)
+            missing = self._parameters.population - host.records
+            self._latest = RoundStatus(
+                phase="join" if missing and not self.finished else "updates",
+                joined=host.records,
+                expected=self._parameters.population,
+                awaited=missing,
+                progressed_at=unix_time(changed_at, now=host.now),
+                deadline=deadline,
+            )
+            if missing:
+                shard_hint.say_once(self._say, stalled_seconds=host.now)
             if line.is_due(state, host.now):
                 self._say(f"{host.now:4.0f} s  {state}")

@@ -1,14 +1,20 @@
 """A real learner prints a line when its round has moved on, and never stays silent for long."""
 
+import re
 from itertools import pairwise
+from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from support.rounds.one_cluster import NEXT, SELF, SIZE, Cluster, crash_after_roster
 
 from p2p_labeldp.events import Accepted, Pooled, Signed
 from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
+from p2p_labeldp.network import round_metrics
+from p2p_labeldp.network.monitoring import Metrics
 from p2p_labeldp.protocol.learner.state import PhaseProgress
 from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.runtime.sockets.http.client import TrafficCount
 
 DEADLINES = Deadlines(join=300.0, exchange=360.0, closing=380.0, report=440.0)
 
@@ -108,3 +114,48 @@ def test_the_members_of_a_pool_that_was_just_fixed_are_not_called_missing():
     learner._pools.recall(Pooled(peer="learner", at=200.0, cluster=0, pool=bytes([0b11111000])))
     assert not learner.find_blocking_members(230.0)
     assert learner.find_blocking_members(270.0)
+
+
+def metrics_at(now, status, monkeypatch, **counts):
+    """Returns the metrics of the round after a look at ``now``. The round has opened at the Unix time 1000."""
+    monkeypatch.setattr(round_metrics, "time", SimpleNamespace(time=lambda: 1000 + now))
+    status.report_progress(now, **counts)
+    metrics = Metrics()
+    metrics.add_round(status.latest)
+    page = metrics.page(records=0, sent=TrafficCount()).decode()
+    samples = re.findall(r"^p2p_labeldp_((?:phase|peers|last|next)\S*) (.*)$", page, re.MULTILINE)
+    return {name.removesuffix("_timestamp_seconds"): float(value) for name, value in samples}
+
+
+def test_the_log_and_the_metrics_show_that_peers_have_not_joined(monkeypatch):
+    said = []
+    status = LearnerStatus(DEADLINES, said.append)
+    status.report_progress(2.0, joined=18, expected=24)
+    assert metrics_at(100.0, status, monkeypatch, joined=18, expected=24) == {
+        'phase{phase="join"}': 1,
+        "peers_joined": 18,
+        "peers_expected": 24,
+        "peers_awaited": 6,
+        "last_progress": 1002,
+        "next_deadline": 1300,
+    }
+    assert said[-1] == " 100 s  join: 18 of 24 peers joined; joining ends within 200 s"
+    assert metrics_at(102.0, status, monkeypatch, joined=19, expected=24)["last_progress"] == 1102
+
+
+def test_the_metrics_show_the_members_for_which_a_cluster_waits(monkeypatch):
+    status = LearnerStatus(DEADLINES, lambda _line: None, patience=86_400)
+    status.count_event(signed(0, "malicious"))
+    status.report_waits(waiting_cluster().learner, 200.0)
+    metrics = metrics_at(200.0, status, monkeypatch, joined=SIZE, expected=SIZE)
+    assert (metrics['phase{phase="exchange"}'], metrics["peers_awaited"]) == (1, 3)
+    assert metrics["next_deadline"] == 1000 + DEADLINES.report + 86_400
+
+
+def test_the_manual_names_exactly_these_metrics():
+    status = LearnerStatus(DEADLINES, lambda _line: None)
+    status.report_progress(2.0, joined=0)
+    manual = (Path(__file__).parents[3] / "docs/reference/operations.md").read_text(encoding="utf-8")
+    section = manual.partition("### Alert on a stuck round")[2].partition("\n### ")[0]
+    names = {gauge.name for gauge in round_metrics.gauges(status.latest())}
+    assert set(re.findall(r"p2p_labeldp_\w+", section)) == names

@@ -4,9 +4,9 @@
 
 The three images of configs/deploy/build-image must exist. The case ``seeded`` uses the study image, and its transcript
 must equal that of the virtual engine for the same seed. The other cases use the deployed image with the files that
-``p2p-labeldp deploy compose`` writes: ``no-fault``, ``faults``, whose faults are drawn from the seed, and the orderly
-restarts of ``restarts``. Each round must end, with one outcome for each peer, and nothing may be released twice. This
-is checked in the output and the state files of the containers.
+``p2p-labeldp deploy compose`` writes: ``no-fault``, ``faults``, whose faults are drawn from the seed, the orderly
+restarts of ``restarts``, and the early stops of ``ctrl_c``. Each round must end, with one outcome for each peer, and
+nothing may be released twice. This is checked in the output and the state files of the containers.
 """
 
 from __future__ import annotations
@@ -51,7 +51,10 @@ PHASES = {"join": 50, "exchange": 20, "closing": 30, "report": 15}  # seconds; t
 GRACE = 90.0  # beyond the last deadline
 PATIENCE_SECONDS = 600  # for any one step
 KINDS = ("kill", "pause", "cut")
-CASES = ("seeded", "no-fault", "faults", "restart-learner", "restart-all", "stop-and-up", "end-and-up", "lost-volume")
+CASES = (
+    *("seeded", "no-fault", "faults", "restart-learner", "restart-all", "stop-and-up", "end-and-up", "lost-volume"),
+    *("ctrl-c-terminal", "ctrl-c-pipe", "ctrl-c-gap"),
+)
 
 
 def docker(*arguments: str, check: bool = True) -> str:
@@ -186,11 +189,15 @@ class Deployment:
         plugin = subprocess.run(["docker", "compose", "version"], capture_output=True, check=False).returncode == 0
         self.program = ["docker", "compose"] if plugin else ["docker-compose"]
 
-    def compose(self, *arguments: str) -> None:
-        """Runs a Compose command, with the plugin or the separate program."""
+    def command(self, *arguments: str) -> list[str]:
+        """Returns a Compose command, for the plugin or the separate program."""
         place = ["--project-name", self.project, "--project-directory", str(self._file.parent)]
+        return [*self.program, *place, "--file", str(self._file), *arguments]
+
+    def compose(self, *arguments: str) -> None:
+        """Runs a Compose command."""
         done = subprocess.run(
-            [*self.program, *place, "--file", str(self._file), *arguments],
+            self.command(*arguments),
             capture_output=True,
             text=True,
             check=False,
@@ -404,7 +411,7 @@ def deployed_round(*, peers: int, faults: Sequence[Fault], number: int) -> Count
 
 def _lines_of(case: str, given: argparse.Namespace) -> Iterator[str]:
     """Runs a case, and yields a line for each of its rounds."""
-    from support.soak import restarts  # it imports this module
+    from support.soak import ctrl_c, restarts  # they import this module
 
     if case == "seeded":
         yield f"the virtual engine's transcript, {study_round(peers=given.peers, seed=given.seed)} events"
@@ -417,6 +424,10 @@ def _lines_of(case: str, given: argparse.Namespace) -> Iterator[str]:
             what = "".join(f"{n} {kind}; " for kind, n in Counter(fault.kind for fault in faults).items())
             yield what + ", ".join(f"{n} {name}" for name, n in ended.most_common())
             assert number or ended == {"reported": given.peers}, "without faults every peer reports"
+    elif case == "ctrl-c-gap":
+        yield from ctrl_c.measure_gap()
+    elif case.startswith("ctrl-c"):
+        yield from ctrl_c.interrupt_at_all_moments(in_terminal=case == "ctrl-c-terminal")
     elif case == "lost-volume":
         yield restarts.is_refused(case, given.table, given.label)
     else:

@@ -1,0 +1,75 @@
+"""Ends a party of ``deploy compose`` that has missed a stop, because it started later or lost the signal.
+
+``deployment/guard_locks.py`` explains how it finds out. Nothing here may import a slow module.
+"""
+
+import os
+import signal
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+from p2p_labeldp.cli.output.logs import JsonLines
+from p2p_labeldp.deployment import guard_locks
+
+_START_SECONDS = 2.0  # for a guard that has started, but has yet to take its lock
+_SHARD_STOPPED = "stopped, because the guards of this deployment do not run; no label is spent, and `up` continues"
+
+
+@contextmanager
+def as_learner() -> Iterator[None]:
+    """Sends this process the SIGTERM that it has missed. Its handler must end it before the next statement."""
+    if (folder := _folder()) is None:
+        yield
+        return
+    guard_locks.hold(folder, guard_locks.LEARNER)
+    with _watching(folder, stop=lambda: os.kill(os.getpid(), signal.SIGTERM)):
+        yield
+
+
+@contextmanager
+def as_shard() -> Iterator[None]:
+    """Ends this process after a stop, with the status 0. After any other, Docker would start it again."""
+
+    def stop() -> None:
+        with suppress(OSError):
+            JsonLines().say(_SHARD_STOPPED)
+        os._exit(0)  # for the state files this is a crash, which they survive at any moment
+
+    folder = _folder()
+    assert folder is not None
+    with _watching(folder, stop=stop):
+        yield
+
+
+def end_guarding() -> None:
+    """Lets all parties run without the guards from now on, so that a reboot does not waste labels that are spent."""
+    if (folder := _folder()) is not None:
+        guard_locks.end_guarding(folder)
+
+
+def _folder() -> Path | None:
+    name = os.environ.get(guard_locks.FOLDER_VARIABLE)
+    return None if name is None else Path(name)
+
+
+@contextmanager
+def _watching(folder: Path, *, stop: Callable[[], None]) -> Iterator[None]:
+    """Calls ``stop`` before the block if the party may not run, and otherwise as soon as that is so."""
+    has_ended = threading.Event()
+
+    def watch() -> None:
+        while not has_ended.wait(guard_locks.LOOK_SECONDS) and not guard_locks.is_unguarded(folder):
+            if not guard_locks.may_run(folder):
+                stop()
+                return
+
+    if guard_locks.wait_until(lambda: guard_locks.may_run(folder), seconds=_START_SECONDS):
+        threading.Thread(target=watch, name="guards", daemon=True).start()
+    else:
+        stop()
+    try:
+        yield
+    finally:
+        has_ended.set()

@@ -1,0 +1,82 @@
+"""The program of the two guards in Compose. ``guard_locks`` explains them, and ``guard_services`` defines them.
+
+    python -m p2p_labeldp.deployment.guard FOLDER [CHECK ...]
+
+The first guard gets the command of ``volume_check``. It holds its lock until the learner has ended, and the second
+guard until the first has.
+
+``up`` shows only the first guard and the learner, because with ``--exit-code-from`` it stops the round as soon as any
+shown container ends. So this guard also says what happens before the learner starts: why the check has failed, or how
+many shards have started.
+"""
+
+import math
+import subprocess
+import sys
+from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
+
+from p2p_labeldp.deployment import guard_locks
+from p2p_labeldp.deployment.guard_locks import FIRST, LEARNER, SECOND, is_held, wait_until
+
+_START_SECONDS = 120  # within which the learner must start, plus ``_LINE_SECONDS`` for each shard
+_LINE_SECONDS = 10  # between two lines of progress; the usual number of shards starts sooner
+_RESTART_SECONDS = 20  # within which Docker starts a learner again that has failed
+
+
+def run_first(folder: Path, check: Sequence[str]) -> int:
+    """Runs the first guard, and returns its exit status. The working directory is that of the ``check``."""
+    guard_locks.hold(folder, FIRST)
+    if failure := subprocess.run(check, check=False).returncode:  # noqa: S603  # from the Compose file
+        return failure
+    learner_runs = partial(is_held, folder, LEARNER)
+    has_learner = _wait_for_first_start(folder)
+    while has_learner:
+        wait_until(lambda: not learner_runs(), seconds=math.inf)
+        if guard_locks.is_unguarded(folder) or not guard_locks.may_run(folder):  # the latter after a stop
+            return 0
+        has_learner = wait_until(learner_runs, seconds=_RESTART_SECONDS)
+    _say("The learner does not run. 'up' starts it again.")
+    return 0
+
+
+def run_second(folder: Path) -> int:
+    """Runs the second guard, and returns its exit status."""
+    guard_locks.hold(folder, SECOND)
+    first_runs = partial(is_held, folder, FIRST)
+    wait_until(first_runs, seconds=_RESTART_SECONDS)  # Compose starts the two in any order
+    wait_until(lambda: not first_runs(), seconds=math.inf)
+    (folder / SECOND).unlink()  # it was not stopped, so a new first guard need not wait for it
+    return 0
+
+
+def _wait_for_first_start(folder: Path) -> bool:
+    """Returns whether the learner has started in time. Meanwhile it counts the shards that have written their markers.
+
+    The learner cannot start before the shards. After a round that is over, it listens only for a minute to tell
+    returning peers, and many containers can need longer than that to start.
+    """
+    markers = list(Path().glob("peers-*/used"))
+    can_count = _count_written(markers) < len(markers)  # a marker is written only at the first start
+    for line in range(_START_SECONDS // _LINE_SECONDS + len(markers)):
+        if wait_until(partial(is_held, folder, LEARNER), seconds=_LINE_SECONDS):
+            return True
+        if line == 0:
+            _say("The learner starts after all shards, which can take minutes.")
+        if can_count:
+            _say(f"{_count_written(markers)} of {len(markers)} shards have started")
+    return False
+
+
+def _count_written(markers: Sequence[Path]) -> int:
+    return sum(marker.stat().st_size > 0 for marker in markers)
+
+
+def _say(line: str) -> None:
+    sys.stderr.write(f"{line}\n")
+
+
+if __name__ == "__main__":
+    _, _folder, *_check = sys.argv
+    sys.exit(run_first(Path(_folder), _check) if _check else run_second(Path(_folder)))

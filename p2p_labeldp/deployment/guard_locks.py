@@ -1,0 +1,84 @@
+"""The locks by which the parties of Compose find out that their deployment was stopped, even before they started.
+
+After Ctrl-C, Compose stops the containers that run at that moment, but it goes on starting the others. These get no
+signal. So two containers, the *guards*, do nothing but hold a lock, and **until the labels are spent, a party runs only
+while the guards do**. The kernel frees a lock however its holder ends, and only the operator starts a guard again. So
+a stop needs to store nothing, and it outlasts a restart of Docker or a power cut.
+
+Compose starts containers in the order of their dependencies, and stops them in the reverse order:
+
+- All others depend on ``FIRST``. So if anything has started before the stop, that guard has, and the stop reaches it.
+- But the stop reaches it last, and a party that misses its signal can delay that for ten seconds. So nothing depends on
+  ``SECOND``, which is stopped at once.
+
+No container can notice a stop that is over before the first one starts. docs/reference/containers.md has the length
+of that gap. The parties look at the locks before their slow imports, so nothing here may import a slow module.
+"""
+
+import os
+import sys
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+
+FOLDER_VARIABLE = "P2P_LABELDP_GUARDS"  # where a party finds the locks; deployments of 0.13.0 and before lack it
+FIRST = "guard"
+SECOND = "second-guard"
+LEARNER = "learner"  # it holds a lock too, so that the guards can end with it
+UNGUARDED = "unguarded"
+"""Once this file exists, the parties run without the guards. It is never removed."""
+
+LOOK_SECONDS = 0.25  # between two looks at a lock
+
+
+def hold(folder: Path, name: str) -> int:
+    """Takes a lock until this process ends, or until the returned descriptor is closed."""
+    assert sys.platform != "win32"  # it runs in a container
+    import fcntl
+
+    descriptor = os.open(folder / name, os.O_RDONLY | os.O_CREAT)
+    os.fchmod(descriptor, 0o644)  # the guards and the parties are different users
+    fcntl.flock(descriptor, fcntl.LOCK_EX)
+    return descriptor
+
+
+def is_held(folder: Path, name: str) -> bool:
+    """Whether the container of this name runs."""
+    assert sys.platform != "win32"
+    import fcntl
+
+    try:
+        with (folder / name).open("rb") as file:
+            fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+    except OSError as exc:
+        return isinstance(exc, BlockingIOError)
+    return False
+
+
+def is_unguarded(folder: Path) -> bool:
+    """Whether the guards are no longer needed."""
+    return (folder / UNGUARDED).exists()
+
+
+def end_guarding(folder: Path) -> None:
+    """Lets the parties run without the guards from now on. If that fails, they only go on needing an ``up``."""
+    with suppress(OSError):
+        (folder / UNGUARDED).touch()
+
+
+def may_run(folder: Path) -> bool:
+    """Whether a party may run now. ``up learner`` starts no second guard, so that counts only if it was stopped."""
+    lacks_second = (folder / SECOND).exists() and not is_held(folder, SECOND)
+    are_guards_running = is_held(folder, FIRST) and not lacks_second
+    return are_guards_running or is_unguarded(folder)
+
+
+def wait_until(condition: Callable[[], bool], *, seconds: float) -> bool:
+    """Returns whether the condition has come to hold within that time."""
+    end = time.monotonic() + seconds
+    while not condition():
+        if time.monotonic() >= end:
+            return False
+        time.sleep(LOOK_SECONDS)
+    return True

@@ -1,0 +1,147 @@
+"""The guards of Compose run as long as the learner needs them. Their program runs here on a clock that takes no time."""
+
+import os
+import sys
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+import yaml
+from support.features import needs
+
+from p2p_labeldp.cli.app import main
+from p2p_labeldp.deployment import guard, guard_locks
+from p2p_labeldp.deployment.guard_locks import FIRST, LEARNER, SECOND
+
+pytestmark = needs("flock")
+
+SHARDS = 12
+
+
+class Containers:
+    """Starts and ends containers, of which only the locks exist, at the times in ``plan``."""
+
+    def __init__(self, folder):
+        self.folder = folder
+        self.now = 0.0
+        self.plan = {}
+        self.locks = {}
+        self._hold = guard_locks.hold
+
+    def start(self, name):
+        self.locks[name] = self._hold(self.folder, name)
+
+    def end(self, name):
+        os.close(self.locks.pop(name))
+
+    def toggle(self, name, *times):
+        for at in times:
+            self.plan[at] = lambda: self.end(name) if name in self.locks else self.start(name)
+
+    def sleep(self, seconds):
+        self.now += seconds
+        assert self.now < 1000, "the guard does not end"
+        self.plan.pop(self.now, lambda: None)()
+
+
+@pytest.fixture
+def containers(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for number in range(SHARDS):
+        Path(f"peers-{number}").mkdir()
+        Path(f"peers-{number}/used").touch()
+    running = Containers(tmp_path)
+    monkeypatch.setattr(guard_locks, "time", SimpleNamespace(monotonic=lambda: running.now, sleep=running.sleep))
+    monkeypatch.setattr(guard_locks, "hold", lambda _folder, name: running.start(name))
+    yield running
+    for name in list(running.locks):
+        running.end(name)
+
+
+def run_first(containers, *, check_status=0):
+    return guard.run_first(containers.folder, [sys.executable, "-IS", "-c", f"raise SystemExit({check_status})"])
+
+
+def test_a_party_may_run_only_while_no_guard_has_ended(containers):
+    def may_run():
+        return guard_locks.may_run(containers.folder)
+
+    assert not may_run()  # the first guard was killed before it took its lock
+    containers.start(FIRST)
+    assert may_run()  # as after `up learner`
+    containers.start(SECOND)
+    assert may_run()
+    for name in FIRST, SECOND:
+        containers.end(name)
+        assert not may_run()
+        containers.start(name)
+    containers.end(FIRST)
+    guard_locks.end_guarding(containers.folder)
+    assert may_run()
+
+
+def test_the_first_guard_ends_with_a_learner_that_has_spent_the_labels(containers, capsys):
+    containers.toggle(LEARNER, 5, 600)
+    containers.plan[30] = lambda: guard_locks.end_guarding(containers.folder)
+    assert run_first(containers) == 0
+    assert (containers.now, capsys.readouterr().err) == (600, "")
+
+
+def test_the_first_guard_outlasts_a_crash_of_the_learner_but_not_its_end(containers, capsys):
+    containers.toggle(LEARNER, 5, 50, 55, 100)
+    assert run_first(containers) == 0
+    assert containers.now == 120
+    assert "'up' starts it again" in capsys.readouterr().err
+
+
+def test_the_first_guard_ends_with_the_learner_if_a_stop_has_reached_only_the_second(containers):
+    containers.toggle(SECOND, 1, 2)
+    containers.toggle(LEARNER, 5, 7)
+    assert (run_first(containers), containers.now) == (0, 7)
+
+
+def test_the_first_guard_fails_at_once_with_the_check(containers):
+    assert (run_first(containers, check_status=2), containers.now) == (2, 0)
+
+
+def test_the_first_guard_counts_slow_shards_at_the_first_up_and_gives_up_without_a_learner(containers, capsys):
+    for number in range(SHARDS):
+        containers.plan[5 * (number + 1)] = lambda number=number: Path(f"peers-{number}/used").write_text("used")
+    containers.toggle(LEARNER, 75, 80)
+    guard_locks.end_guarding(containers.folder)
+    run_first(containers)
+    announcement, *counts = capsys.readouterr().err.splitlines()
+    assert counts == [f"{started} of 12 shards have started" for started in (2, 4, 6, 8, 10, 12, 12)]
+
+    containers.end(FIRST)
+    run_first(containers)
+    assert capsys.readouterr().err.splitlines()[:-1] == [announcement]
+    assert containers.now == 80 + 120 + 10 * SHARDS
+
+
+@pytest.mark.parametrize(("first_runs", "end"), [((3, 500), 500), ((), 20)])
+def test_the_second_guard_ends_with_the_first(containers, first_runs, end):
+    containers.toggle(FIRST, *first_runs)
+    assert (guard.run_second(containers.folder), containers.now) == (0, end)
+    containers.end(SECOND)
+    containers.start(FIRST)
+    assert guard_locks.may_run(containers.folder)
+
+
+def test_compose_starts_the_first_guard_before_all_others_and_stops_the_second_at_once(tmp_path):
+    assert main(["deploy", "compose", "by-hand", "--peers", "3", "--image", "ours", "--out", str(tmp_path)]) == 0
+    parties = yaml.safe_load((tmp_path / "compose.yaml").read_text())["services"]
+    services = parties | yaml.safe_load((tmp_path / "check.yaml").read_text())["services"]
+
+    def started_before(name):
+        return {other for one in services[name].get("depends_on", ()) for other in (one, *started_before(one))}
+
+    for name in services.keys() - {FIRST, SECOND}:
+        assert started_before(name) & {FIRST, SECOND} == {FIRST}
+    for name in FIRST, SECOND:
+        assert services[name].keys().isdisjoint({"depends_on", "restart", "secrets"})
+        assert (services[name]["stop_signal"], services[name]["network_mode"]) == ("SIGKILL", "none")
+    for name, party in parties.items():
+        folder = party["environment"][guard_locks.FOLDER_VARIABLE]
+        assert f"guards:{folder}" + ("" if name == LEARNER else ":ro") in party["volumes"]
+    assert {name for name, service in services.items() if service.get("attach", True)} == {FIRST, LEARNER}
