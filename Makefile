@@ -92,7 +92,7 @@ soak: install  ## kills real peers and learners 200 times during rounds; about 1
 soak-sites: install  ## 100 studies of twenty sites in network namespaces, with random faults; needs root and hours
 	OPENBLAS_NUM_THREADS=1 PYTHONPATH=tests $(BIN)/python -m support.soak.twenty_sites --studies 100 --faults 2 --least 15 --phase 6
 
-soak-containers: install  ## kills, pauses, disconnects and restarts containers during rounds; SOAK=--help lists its cases; needs Docker, and root to make a base; about 30 minutes
+soak-containers: install  ## kills, pauses, disconnects and restarts containers during rounds; SOAK=--help lists its cases; needs Docker, and root to make a base and for the cases with Ctrl-C; about an hour
 	[ "$(BASE)" != p2p-labeldp-base ] || docker image inspect $(BASE) > /dev/null 2>&1 || configs/deploy/make-base $(BASE)
 	PYTHON=$(BIN)/python configs/deploy/build-image $(BASE)
 	PYTHONPATH=tests $(BIN)/python -m support.soak.containers $(SOAK)

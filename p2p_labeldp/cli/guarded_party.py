@@ -14,7 +14,7 @@ from p2p_labeldp.cli.output.logs import JsonLines
 from p2p_labeldp.deployment import guard_locks
 
 _START_SECONDS = 2.0  # for a guard that has started, but has yet to take its lock
-_SHARD_STOPPED = "stopped, because the guards of this deployment do not run; no label is spent, and `up` continues"
+_SHARD_STOPPED = "stopped, because the guards of this deployment do not run; `up` continues the round"
 
 
 @contextmanager

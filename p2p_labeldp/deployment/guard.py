@@ -23,6 +23,7 @@ from p2p_labeldp.deployment.guard_locks import FIRST, LEARNER, SECOND, is_held, 
 _START_SECONDS = 120  # within which the learner must start, plus ``_LINE_SECONDS`` for each shard
 _LINE_SECONDS = 10  # between two lines of progress; the usual number of shards starts sooner
 _RESTART_SECONDS = 20  # within which Docker starts a learner again that has failed
+_LOCK_SECONDS = 5  # within which the first guard has taken its lock, unless it has ended
 
 
 def run_first(folder: Path, check: Sequence[str]) -> int:
@@ -45,7 +46,7 @@ def run_second(folder: Path) -> int:
     """Runs the second guard, and returns its exit status."""
     guard_locks.hold(folder, SECOND)
     first_runs = partial(is_held, folder, FIRST)
-    wait_until(first_runs, seconds=_RESTART_SECONDS)  # Compose starts the two in any order
+    wait_until(first_runs, seconds=_LOCK_SECONDS)
     wait_until(lambda: not first_runs(), seconds=math.inf)
     (folder / SECOND).unlink()  # it was not stopped, so a new first guard need not wait for it
     return 0

@@ -7,7 +7,8 @@ a stop needs to store nothing, and it outlasts a restart of Docker or a power cu
 
 Compose starts containers in the order of their dependencies, and stops them in the reverse order:
 
-- All others depend on ``FIRST``. So if anything has started before the stop, that guard has, and the stop reaches it.
+- All others depend on ``FIRST``, even the second guard. So if anything has started before the stop, that guard has,
+  and the stop reaches it.
 - But the stop reaches it last, and a party that misses its signal can delay that for ten seconds. So nothing depends on
   ``SECOND``, which is stopped at once.
 

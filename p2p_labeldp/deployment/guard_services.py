@@ -36,6 +36,7 @@ def add_to(document: dict[str, Any], included: dict[str, Any]) -> None:
     }
     program = ["python", "-m", "p2p_labeldp.deployment.guard", volume_check.GUARDS_FOLDER]
     first = check | as_guard | {"entrypoint": [*program, *check["entrypoint"]]}
-    second = volume_check.isolated(document) | as_guard | {"volumes": [mount], "entrypoint": program, "attach": False}
+    second = volume_check.isolated(document) | as_guard | {"volumes": [mount], "entrypoint": program}
     included["services"] |= {FIRST: first, SECOND: second}
-    check |= {"depends_on": [FIRST], "attach": False}  # the first guard prints the same
+    for service in check, second:
+        service |= {"depends_on": [FIRST], "attach": False}  # the first guard prints what the check would

@@ -49,7 +49,7 @@ def test_without_its_guards_a_party_ends_before_it_opens_anything(capfd, words):
     with pytest.raises(SystemExit) as ending:
         main(words)
     assert ending.value.code == 0
-    assert "o label is spent" in capfd.readouterr().err
+    assert "stopped" in capfd.readouterr().err
     assert not Path("state").exists()
 
 

@@ -119,7 +119,7 @@ def test_the_first_guard_counts_slow_shards_at_the_first_up_and_gives_up_without
     assert containers.now == 80 + 120 + 10 * SHARDS
 
 
-@pytest.mark.parametrize(("first_runs", "end"), [((3, 500), 500), ((), 20)])
+@pytest.mark.parametrize(("first_runs", "end"), [((3, 500), 500), ((), 5)])
 def test_the_second_guard_ends_with_the_first(containers, first_runs, end):
     containers.toggle(FIRST, *first_runs)
     assert (guard.run_second(containers.folder), containers.now) == (0, end)
@@ -136,10 +136,10 @@ def test_compose_starts_the_first_guard_before_all_others_and_stops_the_second_a
     def started_before(name):
         return {other for one in services[name].get("depends_on", ()) for other in (one, *started_before(one))}
 
-    for name in services.keys() - {FIRST, SECOND}:
+    for name in services.keys() - {FIRST}:
         assert started_before(name) & {FIRST, SECOND} == {FIRST}
     for name in FIRST, SECOND:
-        assert services[name].keys().isdisjoint({"depends_on", "restart", "secrets"})
+        assert services[name].keys().isdisjoint({"restart", "secrets"})
         assert (services[name]["stop_signal"], services[name]["network_mode"]) == ("SIGKILL", "none")
     for name, party in parties.items():
         folder = party["environment"][guard_locks.FOLDER_VARIABLE]

@@ -182,6 +182,9 @@ class _Status:
         self._say = say
         self._answers = ""
         self._aggregator: Aggregator | None = None
+        self._line = StatusLine()
+        self._progress = ""
+        self._progressed_at = 0.0
         self._latest: RoundStatus | None = None
 
     def latest(self) -> RoundStatus | None:
@@ -199,32 +202,30 @@ class _Status:
         return f"{peers:,} of {self._parameters.population:,} peers joined"
 
     async def follow(self, host: Host) -> None:
-        line = StatusLine()
-        changed_at = 0.0
-        earlier_counts = None
         while True:
             await asyncio.sleep(SECONDS_BETWEEN_LOOKS)
-            state = (
-                f"{self.finished:,} of {self._parameters.rounds:,} rounds; {self.admitted(host.records)}{self._answers}"
-            )
-            if (counts := (self.finished, host.records)) != earlier_counts:
-                earlier_counts = counts
-                changed_at = host.now
-            until = None if self._aggregator is None else self._aggregator.waits_until
-            deadline = None
-            if until is not None and until > host.now:
-                state += f"; no peer is heard, so the learner waits until {until:.0f} s"
-                deadline = unix_time(until, now=host.now)
-            missing = self._parameters.population - host.records
-            self._latest = RoundStatus(
-                phase="join" if missing and not self.finished else "updates",
-                joined=host.records,
-                expected=self._parameters.population,
-                awaited=missing,
-                progressed_at=unix_time(changed_at, now=host.now),
-                deadline=deadline,
-            )
-            if missing:
-                shard_hint.say_once(self._say, stalled_seconds=host.now)
-            if line.is_due(state, host.now):
-                self._say(f"{host.now:4.0f} s  {state}")
+            self.report_progress(host.now, joined=host.records)
+
+    def report_progress(self, now: float, *, joined: int) -> None:
+        state = f"{self.finished:,} of {self._parameters.rounds:,} rounds; {self.admitted(joined)}{self._answers}"
+        if state != self._progress:
+            self._progress = state
+            self._progressed_at = now
+        until = None if self._aggregator is None else self._aggregator.waits_until
+        deadline = None
+        if until is not None and until > now:
+            state += f"; no peer is heard, so the learner waits until {until:.0f} s"
+            deadline = unix_time(until, now=now)
+        missing = self._parameters.population - joined
+        self._latest = RoundStatus(
+            phase="join" if missing and not self.finished else "updates",
+            joined=joined,
+            expected=self._parameters.population,
+            awaited=missing if deadline is None else self._parameters.population,
+            progressed_at=unix_time(self._progressed_at, now=now),
+            deadline=deadline,
+        )
+        if missing:
+            shard_hint.say_once(self._say, stalled_seconds=now)
+        if self._line.is_due(state, now):
+            self._say(f"{now:4.0f} s  {state}")
