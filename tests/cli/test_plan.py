@@ -150,3 +150,17 @@ def test_an_infinite_local_epsilon_is_not_said_to_hold(capsys):
     answer = words_of(capsys.readouterr().out)
     assert "7.00e-1 weak" in answer
     assert "There is no local epsilon" in answer
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(
+    ("command", "advice"),
+    [
+        ("plan --cluster-size 25 --epsilon 1", "give --adversary."),
+        ("account --cluster-size 25 --flip 0.1 --colluders 0", "give --adversary."),
+        ("plan --flip 0.1 --epsilon 1", "give --cluster-size and --adversary in place of --flip."),
+    ],
+)
+def test_the_advice_for_a_real_round_names_only_what_is_missing(capsys, command, advice):
+    assert main(command.split()) == 0
+    assert f"members may fail, {advice}" in " ".join(capsys.readouterr().out.split())

@@ -19,7 +19,7 @@ from p2p_labeldp.user_io.wording import counted
 
 _ALL_TAKE_PART = (
     "The first row is proved for a cluster in which all members take part and the learner follows the protocol. For a"
-    " round in which members may fail, give --cluster-size and --adversary."
+    " round in which members may fail, give {}."
 )
 _BINDING = {
     "learner": "the target against the learner alone",
@@ -95,7 +95,10 @@ def planned(
 
     adversary = name_of(f"learner+{colluders}" if colluders else "learner", "resampling", rule)
     rows = [privacy_section.row(adversary, record["epsilon"], delta)]
-    condition = _with_colluders(rule, colluders) if colluders and rule else _conditions(rule, verbose=verbose)
+    if colluders and rule:
+        condition = _with_colluders(rule, colluders)
+    else:
+        condition = _conditions(rule, verbose=verbose, has_size="flip" in record)
     conditions = [condition, privacy_section.PUBLIC_FEATURES]
     if local_epsilon is not None:
         rows.append(privacy_section.row(name_of("learner+all", "resampling"), local_epsilon, 0.0))
@@ -111,10 +114,10 @@ def _rule(record: Mapping[str, Any]) -> RuleClaims | None:
     return rule_of(record["adversary"]) if "adversary" in record else None
 
 
-def _conditions(rule: RuleClaims | None, *, verbose: bool) -> str:
-    """Says when the printed epsilon holds, and whether this is proved."""
+def _conditions(rule: RuleClaims | None, *, verbose: bool, has_size: bool = True) -> str:
+    """Says when the printed epsilon holds, and whether this is proved. ``has_size`` says if the user gave the size."""
     if rule is None:
-        return _ALL_TAKE_PART
+        return _ALL_TAKE_PART.format("--adversary" if has_size else "--cluster-size and --adversary in place of --flip")
     return str(rule) if verbose else rule.first_row
 
 
