@@ -9,6 +9,7 @@
 - ``frames``: converts from and to pandas
 - ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``; ``inner_classifier`` finds
   mistakes in the user's classifier before a label is released, and ``given_parameters`` which parameters were given
+- ``group_sizes``: what ``release_labels`` says about groups of one row, and groups that no real round accepts
 - ``saved_classifier``: ``load_model``; ``fitted_classifier`` and ``class_values`` adapt models to scikit-learn's tools
 - ``sorted_view``: what a library sees of a result whose classes are not sorted
 - ``new_rows``: how every model reads the rows that it is to score

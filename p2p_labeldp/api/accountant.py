@@ -36,7 +36,7 @@ from p2p_labeldp.api.frames import frame_of
 from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, LabelDPError, PrivacyError
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.results.adversaries import rule_of
+from p2p_labeldp.results.adversaries import rule_of, weakest
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.user_io.plain_values import plain_arguments
 from p2p_labeldp.user_io.wording import counted
@@ -51,6 +51,7 @@ USUAL_DELTA = 1e-5
 LARGEST_SHOWN = 10.0
 """Largest epsilon on the axis of a plot."""
 ALL_ANSWER = "Rule: all members answer. Real peers can be missing, so a round among them needs more flips."
+_PLANNED = "The flips are those of a real round against a {} learner. No member was missing, which can lower epsilon."
 
 
 class Accountant:
@@ -383,8 +384,7 @@ class Accountant:
             text += f"; local epsilon {places_up(self.epsilon(0.0, view=EVERYBODY))}"
         text += conditions_of_rounds(self.parts)
         text += "".join(f"\nEpsilon is {claim}." for claim in _claims(self.parts))
-        if self._seeded:
-            text += "\nNot private: a release used a known seed. Epsilon is that of the same release without a seed."
+        text += about_known_seed(self)
         if self._process != os.getpid():
             text += "\nThis copy from another process records nothing."
         return text
@@ -430,6 +430,12 @@ def unrequested_accountant() -> Accountant:
     accountant = Accountant()
     accountant._is_total_wanted = False
     return accountant
+
+
+def about_known_seed(accountant: Accountant) -> str:
+    """Returns a line, with a line break before it, if a release was not private because of its seed, or ``""``."""
+    line = "\nNot private: a release used a known seed. Epsilon is that of the same release without a seed."
+    return line if accountant._seeded else ""
 
 
 def distinct_clusters(clusters: Iterable[Members]) -> tuple[Members, ...]:
@@ -504,8 +510,10 @@ class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):
 def conditions_of_rounds(releases: Iterable[AnyRelease]) -> str:
     """Returns a line, with a line break before it, that has the weakest rule of all rounds of resampling, or ``""``."""
     rounds = [release for release in releases if isinstance(release, LabelRounds) and release.exchange == RESAMPLE]
-    rules = {members.rule for release in rounds for members in release.clusters}
-    if rules <= {Rule.ALL_ANSWER}:
-        return f"\n{ALL_ANSWER}" if rules else ""
+    clusters = [members for release in rounds for members in release.clusters]
+    if all(members.holding_minimum is None for members in clusters):
+        if clusters and all(members.pool for members in clusters):
+            return f"\n{_PLANNED.format(weakest(*(members.adversary for members in clusters)))}"
+        return f"\n{ALL_ANSWER}" if clusters else ""
     # A cluster in which all members answer has a proof too, but not against a learner that breaks the protocol.
-    return f"\n{rule_of(*('curious' if rule is Rule.ALL_ANSWER else rule.adversary for rule in rules))}"
+    return f"\n{rule_of(*('curious' if one.holding_minimum is None else one.adversary for one in clusters))}"

@@ -20,13 +20,13 @@ from p2p_labeldp import config
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.ledger.history import check_peers
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
-from p2p_labeldp.accounting.ledger.releases import LEARNER, MaskedSums, PureRelease
+from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER, MaskedSums, PureRelease
 from p2p_labeldp.accounting.ranges import check_count, check_target, usual_delta
 from p2p_labeldp.accounting.roster_cases import equivalent_roster_rule
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warn_of_default
-from p2p_labeldp.api import array_warnings, class_values, given_parameters, own_mechanism
-from p2p_labeldp.api.accountant import Accountant, distinct_clusters
+from p2p_labeldp.api import array_warnings, class_values, given_parameters, group_sizes, own_mechanism
+from p2p_labeldp.api.accountant import Accountant, about_known_seed, distinct_clusters
 from p2p_labeldp.api.arguments import Default, DefaultShare, is_given, own_errors, warn_of_unused
 from p2p_labeldp.api.common_arguments import ENCODE_FIRST, one_value
 from p2p_labeldp.api.groups import BESIDE_GROUPS, check_given_minimum
@@ -48,6 +48,7 @@ from p2p_labeldp.mechanisms import kinds, masked_counts, no_privacy
 from p2p_labeldp.mechanisms.kinds import RESAMPLING, Kind
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
 from p2p_labeldp.results import central_mechanisms, epsilon_scale
+from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.user_io.remedies import for_python
 from p2p_labeldp.user_io.unknown_arguments import explains_fields
 
@@ -142,7 +143,22 @@ class ReleasedLabels:
         clusters = f"{len(sizes)} clusters of {sizes.min()} to {sizes.max()}" if len(sizes) > 1 else "one cluster"
         planned = "" if self.rule in (None, Rule.ALL_ANSWER) else f", with the flips of the rule {self.rule}"
         released = f"{len(self.y)} released labels of {len(self.classes)} classes, in {clusters}{planned}"
-        return f"{released}\n{self.accountant!r}"
+        too_large = [] if self.rule is None else group_sizes.about_large(sizes, self.rule)
+        return "\n".join([released, self._guarantee(), *(f"Note: {note}." for note in too_large)])
+
+    def _guarantee(self) -> str:
+        """States the planned epsilon if the flips allow for missing members, and otherwise the accountant's."""
+        target = self.release.target_epsilon if isinstance(self.release, LabelRounds) else None
+        if target is None or self.rule in (None, Rule.ALL_ANSWER):
+            return repr(self.accountant)
+        local = self.release.epsilon(EVERYBODY, 0.0)
+        planned = (
+            f"Epsilon {places_up(target)} at delta {digits_up(self.delta)} against the learner;"
+            f" local epsilon {places_up(local)}"
+        )
+        if len(self.accountant.parts) > 1:
+            return f"{planned}\n{self.accountant!r}"
+        return planned + about_known_seed(self.accountant)
 
 
 def _corrected_accuracy(estimator: Any, X: Any, y: Any, *, right: float, wrong: float) -> float:
@@ -203,12 +219,14 @@ def release_labels(
             private.
         seed: Another name of ``random_state``.
         adversary: ``malicious`` or ``curious`` for the flips that a real round with this ``tolerated_loss`` would need.
-            By default a real round tolerates 0.25, so give that too.
+            By default a real round tolerates 0.25, so give that too. A cluster that is too large for such a round gets
+            a warning. The accountant records that no member was missing, so its epsilon can be below ``epsilon``.
         rule: The threat model as a ``Rule``, in place of ``adversary``. Default: ``all_answer``, or with a tolerated
             loss ``0.2.0`` and a ``FutureWarning``.
 
     Raises:
         ConfigurationError: A value is out of range, or the data are not understood.
+        ClusterTooSmall: A cluster has only one row, so that no flip probability can be planned for it.
         BudgetExhausted: The accountant's budget does not allow the release. No random value was drawn.
 
     Example:
@@ -244,6 +262,7 @@ def release_labels(
         rule = Rule.ALL_ANSWER
     values, labels = _index_labels(y, classes)
     seed = seed_of(one_value(random_state=random_state, seed=seed), "random_state")
+    group_names = None
     if groups is None and cluster_size is not None:
         check_one_of(cluster_size, clusters, count_name="clusters")
         check_minimum(cluster_size, minimum_size if is_given(minimum_size) else 0)
@@ -256,7 +275,8 @@ def release_labels(
             clusters = count_for(labels.size, size_floor, len(values), kind=kind.key, target_epsilon=epsilon)
         cluster = _assign_clusters(_features(X, labels.size), clusters, size_floor, seed)
     else:
-        cluster = _one_each("groups", class_values.distinct(groups, "groups")[1], labels.size)
+        group_names, cluster = class_values.distinct(groups, "groups")
+        _one_each("groups", cluster, labels.size)
         if seed is None and is_given(minimum_size):
             check_given_minimum(np.bincount(cluster), minimum_size)
         warn_of_unused(BESIDE_GROUPS, clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
@@ -278,6 +298,9 @@ def release_labels(
     release: LabelRounds | PureRelease | MaskedSums | None
     if rule is not None:
         if flip is None:
+            group_sizes.refuse_single_rows(np.array(sizes), group_names)
+            if rule.pool:
+                array_warnings.warn(group_sizes.about_large(np.array(sizes), rule, group_names), UserWarning)
             planned = equivalent_roster_rule(rule, len(values))
             plans = planning.plan_rosters(sizes, epsilon, tolerated_loss, num_classes=len(values), rule=planned)
             flips = [plan.flip_probability for plan in plans]
@@ -286,7 +309,11 @@ def release_labels(
         if subclass_flip is not None and _replaces(subclass_flip, flips, len(values)):
             flip = float(subclass_flip)
             flips = [flip] * len(sizes)
-        members = (Members(size=size, flip_probability=one) for size, one in zip(sizes, flips, strict=True))
+        planned_for = rule.adversary if flip is None else None
+        members = (
+            Members(size=size, flip_probability=one, adversary=planned_for)
+            for size, one in zip(sizes, flips, strict=True)
+        )
         target = epsilon if flip is None else None
         release = LabelRounds(clusters=distinct_clusters(members), num_classes=len(values), target_epsilon=target)
         _check_protection(release, epsilon, flip_name=flip_name, rows=labels.size, has_groups=groups is not None)

@@ -54,14 +54,14 @@ class History:
         """
         indices = [index for index, release in enumerate(self.releases) if isinstance(release, LabelRounds)]
         last = self.releases[indices[-1]] if indices else None
-        if not isinstance(last, LabelRounds) or msgspec.structs.replace(last, rounds=more.rounds) != more:
+        if not isinstance(last, LabelRounds) or msgspec.structs.replace(_as_made(last), rounds=more.rounds) != more:
             before = "none was released before" if last is None else f"the last release was: {last.describe()}"
             raise UnsupportedComposition(
                 f"{more.describe()}: only flips of the same clusters can be reused, and {before}; leave out"
                 " fresh=False if the labels were flipped anew"
             )
         releases = list(self.releases)
-        releases[indices[-1]] = msgspec.structs.replace(last, rounds=last.rounds + more.rounds)
+        releases[indices[-1]] = msgspec.structs.replace(more, rounds=last.rounds + more.rounds)
         return replace(self, releases=tuple(releases))
 
     def epsilon(self, view: str, delta: float) -> float:
@@ -124,3 +124,12 @@ def check_peers(peers: Iterable[Hashable]) -> list[Hashable]:
             f"{peer} given {times} times; the guarantee is for one label, so keep one row for each peer", field="peers"
         )
     return ids
+
+
+def _as_made(release: LabelRounds) -> LabelRounds:
+    """Returns the release without the adversary of clusters in which all answered, because that changes no epsilon."""
+    clusters = tuple(
+        msgspec.structs.replace(members, adversary=None) if members.holding_minimum is None else members
+        for members in release.clusters
+    )
+    return msgspec.structs.replace(release, clusters=clusters)

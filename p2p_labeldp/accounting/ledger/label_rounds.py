@@ -46,7 +46,10 @@ class Members(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     holding_minimum: int | None = None
     """Minimum pool size, below which the cluster does not report; None if all members answer."""
     adversary: Adversary | None = None
-    """Set if the members agreed on one pool of at least ``holding_minimum`` members. None is the rule of 0.2.0."""
+    """Set if the members agreed on one pool of at least ``holding_minimum`` members. None is the rule of 0.2.0.
+
+    Without a ``holding_minimum``, all members answered, but with flips that were planned for this adversary.
+    """
 
     @property
     def pool(self) -> bool:
@@ -139,7 +142,8 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         sizes = sorted({members.size for members in self.clusters})
         size_text = f"{sizes[0]}" if len(sizes) == 1 else f"{sizes[0]} to {sizes[-1]}"
         rounds_text = f", {self.rounds} rounds with the same flips" if self.rounds > 1 else ""
-        pool_text = ", agreed pool" if all(members.pool for members in self.clusters) else ""
+        has_pools = all(members.pool and members.holding_minimum is not None for members in self.clusters)
+        pool_text = ", agreed pool" if has_pools else ""
         return f"labels, clusters of {size_text}{pool_text}{rounds_text}"
 
     def _keeps_target(self, view: str, delta: float) -> bool:

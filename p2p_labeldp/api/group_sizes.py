@@ -1,0 +1,49 @@
+"""What ``release_labels`` says about clusters that are too small for any release, or too large for a real round.
+
+``sizes`` has the number of rows in each cluster. ``names`` has the caller's groups, and is None for fitted clusters.
+"""
+
+import reprlib
+from typing import Any
+
+import numpy.typing as npt
+
+from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.data.clustering import Ids
+from p2p_labeldp.errors import ClusterTooSmall
+from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
+from p2p_labeldp.protocol.roster import MAX_CERTIFIABLE_SIZE
+from p2p_labeldp.user_io.wording import counted
+
+
+def refuse_single_rows(sizes: Ids, names: npt.NDArray[Any] | None) -> None:
+    """Raises ``ClusterTooSmall`` if a cluster has one row, because its delta would be 1."""
+    is_single = sizes == 1
+    if is_single.any():
+        remedy = "give a minimum_size of 2 or more" if names is None else "join small groups, or leave their rows out"
+        raise ClusterTooSmall(
+            f"a cluster of 1 cannot hide whose label is reported, and there is only one row in"
+            f" {_counted(is_single, names)}; {remedy}"
+        )
+
+
+def about_large(sizes: Ids, rule: Rule, names: npt.NDArray[Any] | None = None) -> list[str]:
+    """Returns a note if no real round of this rule would accept one of the clusters."""
+    is_malicious = rule is Rule.MALICIOUS
+    limit = MAX_CERTIFIABLE_SIZE if is_malicious else MAX_CLUSTER_SIZE
+    is_large = sizes > limit
+    if not is_large.any():
+        return []
+    against = " against a malicious learner" if is_malicious else ""
+    return [
+        f"no real round{against} accepts more than {limit:,} members in a cluster, but there are up to"
+        f" {sizes.max():,} in {_counted(is_large, names)}; divide large ones if you plan such a round"
+    ]
+
+
+def _counted(is_chosen: npt.NDArray[Any], names: npt.NDArray[Any] | None) -> str:
+    """Says how many clusters are chosen, and names the first few if they are the caller's groups."""
+    count = int(is_chosen.sum())
+    if names is None:
+        return counted(count, "cluster")
+    return f"{counted(count, 'group')}, {reprlib.repr(names[is_chosen].tolist())}"
