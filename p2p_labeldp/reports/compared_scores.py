@@ -13,6 +13,10 @@ Record = Mapping[str, Any]
 
 CONSTANT = "majority"
 """The key of the model that knows nothing."""
+BEST_FLIPPING = "uniform_rr_best_fit"
+"""The key of flipping alone with its best fit."""
+BEST_FIT = ", best fit"
+"""The end of its name, if it has got the strong fits."""
 
 
 def has_auc(record: Record) -> bool:

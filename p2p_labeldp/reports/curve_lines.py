@@ -8,14 +8,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.reports.compared_scores import BEST_FIT
 from p2p_labeldp.reports.terminal.comparison_table import CLAIMED
 from p2p_labeldp.user_io.wording import shortened
 
 Record = Mapping[str, Any]
-
-BEST_FLIPPING = "uniform_rr_best_fit"
-BEST_FIT = ", best fit"
-"""The end of that line's name, if flipping alone has got the strong fits."""
 NO_PRIVACY = "none"
 _LONGEST_NAME = 24
 

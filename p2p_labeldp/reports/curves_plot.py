@@ -13,8 +13,8 @@ import numpy as np
 
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports import compared_scores, curve_lines, plots
-from p2p_labeldp.reports.compared_scores import CONSTANT
-from p2p_labeldp.reports.curve_lines import BEST_FLIPPING, NO_PRIVACY, Line, Record
+from p2p_labeldp.reports.compared_scores import BEST_FLIPPING, CONSTANT
+from p2p_labeldp.reports.curve_lines import NO_PRIVACY, Line, Record
 from p2p_labeldp.reports.terminal.comparison_table import WITHOUT_STRONG_FIT
 from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.user_io.wording import rounded_up

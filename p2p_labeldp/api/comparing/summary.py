@@ -85,7 +85,7 @@ def _against_flipping(trials: Sequence[Trial]) -> PairedDifference:
     if not first.strong_flipping:
         note = WITHOUT_STRONG_FIT
     elif flipped != in_row:
-        note = f"For this, flipping alone got a stronger fit than in the table, and reached {fmean(flipped):.3f}."
+        note = f"For this, flipping alone got its best fit, and reached {fmean(flipped):.3f}."
     resampled = values_of(resampling, metric)
     return paired(resampled, flipped, metric=metric, held_out=first.held_out, trained_on=first.trained_on, note=note)
 

@@ -28,7 +28,7 @@ from p2p_labeldp.engines import tasks
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.mechanisms import kinds, masked_counts, no_privacy, uniform_rr
 from p2p_labeldp.mechanisms.kinds import Kind
-from p2p_labeldp.reports.curve_lines import BEST_FIT, BEST_FLIPPING
+from p2p_labeldp.reports.compared_scores import BEST_FIT, BEST_FLIPPING
 from p2p_labeldp.reports.terminal.comparison_table import name_of
 
 TRIALS = 10

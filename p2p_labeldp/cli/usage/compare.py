@@ -26,7 +26,8 @@ your own. Each one runs several times on the population engine, each time with n
 confidence interval of the mean accuracy accounts for rows that trials share.
 
 The verdict compares resampling with flipping alone, by the score that `run` judges by. There, flipping alone also
-gets fits that know the flip probability, which `run` does not have, and its best fit counts.
+gets fits that know the flip probability, which `run` does not have, and its best fit counts. If that fit does better,
+it has a row of its own.
 
 The same epsilon does not mean the same protection. The table says against whom epsilon holds, and the answer ends
 with the command that trains the best mechanism as it was scored. --json also says who sees the true labels, and what is

@@ -9,7 +9,15 @@ from typing import Any
 
 from p2p_labeldp.mechanisms import kinds, uniform_rr
 from p2p_labeldp.reports.chances import FALSE_ALARMS, found_in_100
-from p2p_labeldp.reports.compared_scores import CONSTANT, has_auc, has_misleading_accuracy, leading, trials_behind
+from p2p_labeldp.reports.compared_scores import (
+    BEST_FIT,
+    BEST_FLIPPING,
+    CONSTANT,
+    has_auc,
+    has_misleading_accuracy,
+    leading,
+    trials_behind,
+)
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.reports.terminal.layout import Bullets, Marked, Part, TextSection, TextTable, Tone
 from p2p_labeldp.results.leading_score import Score
@@ -22,6 +30,7 @@ CENTRAL = "inf: a trusted party sees the true labels"
 CLAIMED = " (claimed)"
 WITHOUT_STRONG_FIT = "Flipping alone may do better with the default model and method."
 _BY_AUC = "compare by the AUC, because finding a rare class can lower the accuracy"
+_ROUNDING = 1e-9  # means that are closer than this are those of the same fit
 _NAMES = {kinds.RESAMPLING: "resampling", uniform_rr.KIND.key: "flipping alone"}  # the JSON has the paper's names
 
 
@@ -51,7 +60,7 @@ def _main_scores(record: Record) -> list[Part]:
     score = leading(record)
     proved = _proved_rows(record)
     rows = []
-    for row in record["rows"]:
+    for row in _with_best_fit(record):
         local = "none" if math.isinf(row["local_epsilon"]) else places_up(row["local_epsilon"])
         rows.append((_name_in_table(row, score), f"{row[score]:.3f}", row["against"], local))
     delta = digits_up(max(row["delta"] for row in proved))
@@ -63,6 +72,33 @@ def _main_scores(record: Record) -> list[Part]:
         f" protocol. The features are public. {about_real_peers(record)}",
         *([Bullets(notes)] if (notes := list(_exceptions(record))) else []),
     ]
+
+
+def _best_fit(record: Record) -> Record | None:
+    """Returns a row for the fit of flipping alone that the verdict has used, if that beats the fit of its own row.
+
+    The record has only the leading score of that fit, so the other scores are None.
+    """
+    difference = record.get("against_flipping")
+    if not difference:
+        return None
+    score = leading(record)
+    rows = {row["key"]: row for row in record["rows"]}
+    flipping = rows[uniform_rr.KIND.key]
+    best = rows[kinds.RESAMPLING][score] - difference["mean"]
+    if best - flipping[score] < _ROUNDING:
+        return None
+    unknown = dict.fromkeys(("accuracy", "low", "high", "auc"))
+    return {**flipping, **unknown, "key": BEST_FLIPPING, "name": name_of(flipping) + BEST_FIT, score.value: best}
+
+
+def _with_best_fit(record: Record) -> list[Record]:
+    """Returns the rows of a table of scores, so that the table cannot contradict the verdict."""
+    rows = list(record["rows"])
+    if best_fit := _best_fit(record):
+        keys = [row["key"] for row in rows]
+        rows.insert(keys.index(uniform_rr.KIND.key) + 1, best_fit)
+    return rows
 
 
 def _all_scores(record: Record, title: str) -> list[Part]:
@@ -99,7 +135,7 @@ def against_constant(record: Record) -> list[str]:
     """Says so if no mechanism with a proof has a clearly higher score than the best constant."""
     score = leading(record)
     constant = _constant_score(record)
-    best = max(row[score] for row in _proved_rows(record))
+    best = max(row[score] for row in _with_best_fit(record) if _is_proved(row))
     if constant is None or not hardly_beats(best, constant):
         return []
     # The best of several models is usually a little above the constant, even if the labels are random.
@@ -128,15 +164,13 @@ def _tone(record: Record) -> Tone:
 def verdict(record: Record) -> str:
     """Says whether resampling beats randomized response, and which mechanism with a proof has the highest score."""
     score = leading(record)
-    scores = {row["key"]: row[score] for row in record["rows"]}
     lines = against_constant(record)
     if difference := record.get("against_flipping"):
         lines.append(difference["summary"])
-        scores[uniform_rr.KIND.key] = scores[kinds.RESAMPLING] - difference["mean"]  # that of its best fit
-    best = max(_proved_rows(record), key=lambda row: scores[row["key"]])
+    best = max(filter(_is_proved, _with_best_fit(record)), key=lambda row: row[score])
     simulated = " (only in simulations)" if best.get("deployable") is False else ""
     lines += [
-        f"Highest {score.printed} with proved privacy: {scores[best['key']]:.3f}, {name_of(best)}{simulated}.",
+        f"Highest {score.printed} with proved privacy: {best[score]:.3f}, {name_of(best)}{simulated}.",
         f"Its epsilon holds against {best['against']}, and its local epsilon is {places_up(best['local_epsilon'])}.",
     ]
     return "\n".join(lines)
@@ -144,11 +178,11 @@ def verdict(record: Record) -> str:
 
 def score_cells(record: Record) -> list[Sequence[str]]:
     """Returns the headings and the rows of the first table."""
-    rows = record["rows"]
-    auc = {"AUC": [f"{row['auc']:.3f}" for row in rows]} if has_auc(record) else {}
+    rows = _with_best_fit(record)
+    auc = {"AUC": [_cell(row["auc"]) for row in rows]} if has_auc(record) else {}
     accuracy = {
-        "accuracy": [f"{row['accuracy']:.3f}" for row in rows],
-        f"{record['confidence']:.0%} interval": [f"{row['low']:.3f} to {row['high']:.3f}" for row in rows],
+        "accuracy": [_cell(row["accuracy"]) for row in rows],
+        f"{record['confidence']:.0%} interval": [_cell(row["low"], row["high"]) for row in rows],
     }
     columns = {
         "mechanism": [_name_in_table(row, Score.ACCURACY) for row in rows],
@@ -158,6 +192,11 @@ def score_cells(record: Record) -> list[Sequence[str]]:
         "local epsilon": [places_up(row["local_epsilon"]) for row in rows],
     }
     return [list(columns), *zip(*columns.values(), strict=True)]
+
+
+def _cell(*scores: float | None) -> str:
+    """Formats a score or the ends of an interval, with a dash for what is not known."""
+    return "-" if None in scores else " to ".join(f"{score:.3f}" for score in scores)
 
 
 def name_of(row: Record) -> str:
@@ -199,4 +238,8 @@ def _exceptions(record: Record) -> Iterator[str]:
 
 
 def _proved_rows(record: Record) -> list[Record]:
-    return [row for row in record["rows"] if row["key"] != kinds.OWN and math.isfinite(row["epsilon"])]
+    return list(filter(_is_proved, record["rows"]))
+
+
+def _is_proved(row: Record) -> bool:
+    return row["key"] != kinds.OWN and math.isfinite(row["epsilon"])

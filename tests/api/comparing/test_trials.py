@@ -2,6 +2,7 @@
 
 import dataclasses
 import math
+import re
 
 import msgspec
 import numpy as np
@@ -15,6 +16,7 @@ from p2p_labeldp.api.comparing.one_trial import _trainer_rng
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.legacy.unused_functions import measured
 from p2p_labeldp.mechanisms.staged_rr import TwoStageRR
+from p2p_labeldp.reports.terminal import comparison_table, layout
 
 IRIS = config.load("iris")
 BREAST_CANCER = config.load("breast-cancer", ["data.peers=120", "clusters.count=4"])
@@ -56,7 +58,12 @@ def test_flipping_alone_gets_a_stronger_fit_than_its_row():
     rows = by_key(found)
     flipped = rows["resampling"].accuracy - found.against_flipping.mean
     assert flipped > rows["uniform_rr"].accuracy
-    assert f"a stronger fit than in the table, and reached {flipped:.3f}" in found.against_flipping.summary
+    assert f"its best fit, and reached {flipped:.3f}" in found.against_flipping.summary
+    record = comparing.plain(found)
+    assert [row["key"] for row in record["rows"]] == list(rows)
+    for verbose in (False, True):
+        text = layout.as_text(comparison_table.compared(record, title="", verbose=verbose), width=200)
+        assert re.search(rf"flipping alone, best fit +{flipped:.3f} ", text)
 
 
 @pytest.mark.slow
@@ -66,6 +73,7 @@ def test_a_demanded_fit_holds_for_both_sides_and_the_verdict_says_so(setting):
     rows = by_key(found)
     assert found.against_flipping.mean == pytest.approx(rows["resampling"].accuracy - rows["uniform_rr"].accuracy)
     assert "Flipping alone may do better" in found.against_flipping.summary
+    assert "best fit" not in found._repr_html_()
 
 
 @pytest.mark.medium
