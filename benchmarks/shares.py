@@ -3,16 +3,19 @@
     python benchmarks/shares.py tables FOLDER    the width on heart, bank, thyroid and flchain, as NAME.csv.gz
     python benchmarks/shares.py mechanisms       resampling, flipping alone and masked counts on an invented survey
     python benchmarks/shares.py engines          coverage in whole rounds, with peers that leave and a bad network
+    python benchmarks/shares.py largest          coverage of the largest of ten equally common classes
 
 The *margin* is half the width of the interval. The *needed* one is the error that 95 % of the estimates stay within.
 """
 
 import argparse
 import itertools
+import re
 import warnings
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
+from unittest import mock
 
 import numpy as np
 
@@ -21,6 +24,8 @@ from p2p_labeldp.engines import population
 from p2p_labeldp.engines.interface import draw_leaving
 from p2p_labeldp.events import Listed, Pooled
 from p2p_labeldp.experiment import default_count
+from p2p_labeldp.reports import shares
+from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.share_intervals import ReportCounts
 
 TABLES = {"heart": "disease", "bank": "subscribed", "thyroid": "hypothyroid", "flchain": "died"}
@@ -30,6 +35,8 @@ REAL_SETTINGS = {
     "uniform_rr": {},
     "masked_counts": {"mechanism.tolerated_loss": 0.25},
 }
+LARGEST = [("masked_counts", 1), ("masked_counts", 6), ("resampling", 6), ("uniform_rr", 1)]
+"""Each mechanism with its number of clusters."""
 ROUNDS = {
     "leaving": ("population", ["conditions.leaving=0.2"]),
     "shuffler": ("population", ['exchange.kind="permute"']),
@@ -118,9 +125,32 @@ def engines(rounds: int) -> None:
         print(f"{name:23} {engine:10} {covered:4} of {len(errors):<5}  {error}", flush=True)
 
 
+def printed_margin(result: Result, truth: float) -> tuple[bool, int]:
+    """Returns whether the short answer's margin holds for the class that it names first, and that margin in points."""
+    line = shares.in_brief(result)[0]
+    share = int(re.findall(r"(\d+) %", line)[0])
+    margin = int(re.findall(r"(\d+) point", line)[0])
+    return abs(share - 100 * truth) <= margin, margin
+
+
+def largest(rounds: int) -> None:
+    """Prints how often the margin holds for 300 people in ten equal classes, with and without its widening."""
+    print("mechanism      clusters  covered  margin  covered if not widened  margin")
+    features = np.random.default_rng(0).normal(size=(300, 1))
+    labels = np.random.default_rng(0).permutation(300) % 10
+    for mechanism, clusters in LARGEST:
+        settings = REAL_SETTINGS[mechanism] | {"learner.method": "plain"}
+        run = partial(simulate, mechanism=mechanism, settings=settings, test_size=0, model="naive_bayes")
+        results = [run(features, labels, clusters=clusters, seed=seed).result for seed in range(rounds)]
+        covered, margin = np.mean([printed_margin(result, 0.1) for result in results], axis=0)
+        with mock.patch.object(shares, "_widening", return_value=1.0):
+            without, narrow = np.mean([printed_margin(result, 0.1) for result in results], axis=0)
+        print(f"{mechanism:14} {clusters:8} {covered:8.3f} {margin:7.1f} {without:23.3f} {narrow:7.1f}", flush=True)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("part", choices=["tables", "mechanisms", "engines"])
+    parser.add_argument("part", choices=["tables", "mechanisms", "engines", "largest"])
     parser.add_argument("folder", type=Path, nargs="?", default=Path())
     parser.add_argument("--rounds", type=int)
     given = parser.parse_args()
@@ -129,6 +159,8 @@ def main() -> None:
         tables(given.folder, given.rounds or 10_000)
     elif given.part == "mechanisms":
         mechanisms(given.rounds or 10)
+    elif given.part == "largest":
+        largest(given.rounds or 1000)
     else:
         engines(given.rounds or 200)
 

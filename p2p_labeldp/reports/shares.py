@@ -5,8 +5,10 @@ Intervals are rounded outwards.
 
 import math
 from itertools import groupby
+from statistics import NormalDist
 
 from p2p_labeldp.data.labels import is_absence
+from p2p_labeldp.mechanisms import masked_counts
 from p2p_labeldp.reports.terminal.layout import Bullets, Part, TextTable
 from p2p_labeldp.results.class_shares import ClassShare
 from p2p_labeldp.results.result import Result
@@ -15,17 +17,25 @@ from p2p_labeldp.user_io.wording import counted, printable
 
 _LINE = 71  # characters beside the title of a section, in a terminal of 80 columns
 _NARROW = 0.05  # a shorter interval gets a decimal place
+_ROUNDING = 0.005  # a total that is this close to 1 would be printed as 100 %
+_MISS = 0.05  # the probability with which an interval may miss its share
+_ESTIMATED_ALONE = "Each share is estimated on its own, so they need not add up to 100 %."
 
 
 def in_brief(result: Result) -> list[str]:
-    """States in one line the share of one of two classes, or the largest of many; empty without shares."""
+    """States in one line the share of one of two classes, or the largest of many; empty without shares.
+
+    A second sentence says why, if the shares of many classes do not add up to 100 %.
+    """
     if not result.shares:
         return []
-    shares = _of_class(_case(result)) if len(result.shares) == 2 else _of_largest_classes(result.shares)
+    has_two_classes = len(result.shares) == 2
+    shares = _of_class(_case(result)) if has_two_classes else _of_largest_classes(result.shares, _widening(result))
+    remark = [] if has_two_classes or _add_up(result.shares) else [_ESTIMATED_ALONE]
     members, peers = _members_and_peers(result)
     if members < peers:
-        return [f"{shares[0].upper()}{shares[1:]}, {_among(result)}; the others can differ."]
-    return [f"Peers' {shares}."]
+        return [f"{shares[0].upper()}{shares[1:]}, {_among(result)}; the others can differ.", *remark]
+    return [f"Peers' {shares}.", *remark]
 
 
 def in_full(result: Result) -> list[Part]:
@@ -45,6 +55,12 @@ def meaning(result: Result) -> str:
     """Says what the intervals allow for, and who is not in the shares."""
     members, peers = _members_and_peers(result)
     sentences = ["The intervals allow for the privacy noise, but not for how the peers differ from other people."]
+    if not all(map(_add_up, [result.shares, *(one.shares for one in result.shares_by_value)])):
+        sentences.append(_ESTIMATED_ALONE)
+    if len(result.shares) > 2:
+        sentences.append(
+            "Each interval is for one class. Among similar classes, the largest share tends to be too high."
+        )
     if members < peers:
         sentences.append("Peers that left, or whose cluster was lost, are not counted and can differ from the others.")
     if result.accuracy.held_out:
@@ -76,6 +92,24 @@ def _case(result: Result) -> ClassShare:
     return min(result.shares, key=lambda estimate: (is_absence(estimate.label), estimate.share))
 
 
+def _add_up(shares: list[ClassShare]) -> bool:
+    """Returns whether the shares make 100 %. Negative estimates become 0, and each masked count has its own noise."""
+    return abs(sum(estimate.share for estimate in shares) - 1) < _ROUNDING
+
+
+def _widening(result: Result) -> float:
+    """Returns the factor by which the interval of the largest of K shares must reach further down.
+
+    Among classes of similar size, the largest estimate is the one whose error is highest, so its own interval lies
+    above the true share too often. Each lower end may therefore miss only 1/K as often (Bonferroni). The error of
+    reports is about normal. That of masked counts can have the longer tails of a Laplace distribution.
+    """
+    miss = _MISS / len(result.shares)
+    if result.mechanism == masked_counts.KIND.key:
+        return math.log(miss) / math.log(_MISS)
+    return NormalDist().inv_cdf(miss / 2) / NormalDist().inv_cdf(_MISS / 2)
+
+
 def _of_class(estimate: ClassShare) -> str:
     share, interval = _percentages(estimate)
     return f"share of {estimate.label!r}: {share} ({interval} with 95 % confidence)"
@@ -90,25 +124,30 @@ def _percentages(estimate: ClassShare) -> tuple[str, str]:
     return f"{100 * estimate.share:.{places}f} %", f"{lower:.{places}f} to {upper:.{places}f} %"
 
 
-def _of_largest_classes(shares: list[ClassShare]) -> str:
+def _of_largest_classes(shares: list[ClassShare], widening: float) -> str:
     """Names as many classes as fit into the line, and at least one."""
     ordered = sorted(shares, key=lambda estimate: -estimate.share)
-    text = _of_first_classes(ordered, 1)
+    text = _of_first_classes(ordered, 1, widening)
     for count in range(2, len(ordered) + 1):
-        longer = _of_first_classes(ordered, count)
+        longer = _of_first_classes(ordered, count, widening)
         if len(f"Peers' {longer}.") <= _LINE:
             text = longer
     return text
 
 
-def _of_first_classes(shares: list[ClassShare], count: int) -> str:
-    """States some shares with one margin, which holds each of their intervals around the rounded share."""
+def _of_first_classes(shares: list[ClassShare], count: int, widening: float) -> str:
+    """States some shares with one margin, which holds each of their widened intervals around the rounded share."""
     named = shares[:count]
     items = [f"{one.label!r} {round(100 * one.share)} %" for one in named]
     if count < len(shares):
         items.append(f"{len(shares) - count} more")
-    margin = max(abs(100 * end - round(100 * one.share)) for one in named for end in one.interval)
+    margin = max(abs(100 * end - round(100 * one.share)) for one in named for end in _widened(one, widening))
     return f"shares: {', '.join(items)} (95 % margin: {counted(math.ceil(margin), 'point')})"
+
+
+def _widened(estimate: ClassShare, widening: float) -> tuple[float, float]:
+    lower, upper = estimate.interval
+    return max(estimate.share - widening * (estimate.share - lower), 0.0), upper
 
 
 def _members_and_peers(result: Result) -> tuple[int, int]:

@@ -8,7 +8,7 @@ from p2p_labeldp.results import gossip_spread
 from p2p_labeldp.results.leading_score import Score, flags_rare_cases, leading_score
 from p2p_labeldp.results.result import Result, has_one_resampled_roster, infer_engine
 from p2p_labeldp.results.turnout import count_stranded
-from p2p_labeldp.results.verdict import Verdict
+from p2p_labeldp.results.verdict import Usefulness, Verdict
 from p2p_labeldp.user_io.remedies import Reader, Wording
 
 
@@ -53,6 +53,11 @@ def usefulness(result: Result, reader: Reader = str) -> str:
             return reader("The learner has no labels to test the model; " + tested + " on a table that has them.")
         return "The model was not tested, because no rows were held out."
     return "No model was trained: there were no reports."
+
+
+def has_useful_model(result: Result) -> bool:
+    """Returns whether held-out rows have shown that the model is useful."""
+    return result.verdict is not None and result.verdict.usefulness is Usefulness.USEFUL
 
 
 def leading(result: Result) -> Score:
