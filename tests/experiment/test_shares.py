@@ -191,3 +191,11 @@ def test_the_announced_margin_is_that_of_the_result(setting):
     assert planned_margin.announcement(prepared).note.endswith(expected)
     crowd = replace(prepared, config=load("breast-cancer", [setting, "exchange.quorum=50000"]))
     assert planned_margin.announcement(crowd).note.endswith("1 percentage point if 50,000 peers report")
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(("clusters", "has_both"), [(6, True), (3, False)])
+def test_two_questions_get_shares_if_each_combination_of_answers_has_a_cluster(clusters, has_both):
+    table = pd.DataFrame({"band": np.tile(BANDS, 2), "home": np.repeat(["town", "village"], 90)})
+    result = simulate(table, np.tile(ANSWERS, 2), clusters=clusters, test_size=0, seed=0).result
+    assert ({one.column for one in result.shares_by_value} == {"band", "home"}) is has_both
