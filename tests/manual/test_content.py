@@ -34,6 +34,20 @@ def test_the_comparison_in_benchmarks_has_the_saved_means():
         assert [cell.replace("−", "-") for cell in cells] == expected
 
 
+def test_the_table_of_conversions_has_the_saved_means():
+    saved = {}
+    for path in ROOT.glob("benchmarks/results/conversions_*.csv"):
+        for row in csv.DictReader(path.read_text(encoding="utf-8").splitlines()):
+            saved[f"{int(row['peers']):,}", row["columns"], row["loss"], float(row["epsilon"])] = row
+    rows = table_rows("docs/reference/benchmarks.md", "A rare label in a large table")
+    assert {tuple(row[:3]) for row in rows} == {key[:3] for key in saved}
+    for row in rows:
+        at = [saved[*row[:3], epsilon] for epsilon in (0.5, 1, 2)]
+        expected = [f"{float(at[1][column]):.3f}" for column in ("resampling", "flipping", "no_privacy")]
+        expected += [f"{float(one['lead']):+.3f} ± {float(one['lead_error']):.3f}" for one in at]
+        assert [cell.replace("−", "-") for cell in row[3:]] == expected
+
+
 def test_the_list_of_benchmarks_is_complete():
     listed = re.findall(r"`(\w+\.py)`", str(table_rows("benchmarks/README.md", "The scripts")))
     assert sorted(listed) == sorted(path.name for path in ROOT.glob("benchmarks/*.py"))
