@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 import time
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
@@ -12,6 +13,7 @@ from p2p_labeldp.api import array_warnings
 from p2p_labeldp.events import Adversary, Away, Ended, Event, Explained, Guaranteed, Outcome, Reason
 from p2p_labeldp.network import deployed_peers
 from p2p_labeldp.network.peer_causes import explain_outcome, objection_in
+from p2p_labeldp.protocol.peer.limits import LABEL_BUDGET, OF_OPTIONS
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.results import epsilon_scale, peer_guarantee
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
@@ -113,11 +115,12 @@ class Course:
         assert ended is not None
         explained = self.explained or Explained(peer=ended.peer)
         cause = "" if ended.outcome is Outcome.REPORTED else explain_outcome(ended, self.objection, explained)
+        is_from_event = self.objection and self.objection in cause
         return PeerOutcome(
             outcome=ended.outcome,
             reason=ended.reason,
             spent=spent,
-            cause=for_python(_with_arguments(cause) if ended.reason is Reason.POLICY or explained.cause else cause),
+            cause=for_python(_with_arguments(cause) if is_from_event or explained.cause else cause),
             return_by=in_utc(time.time()) if explained.is_fault else None,
             earlier=explained.is_earlier,
             **guarantee,
@@ -165,4 +168,6 @@ def _with_arguments(text: str) -> str:
     """Replaces the options in the text of an event, which has only the words for a command."""
     for option in ("--trust-learner", "--updates", "--listen", "--learner"):
         text = text.replace(option, with_options("{}", option).python)
+    for limit in (*OF_OPTIONS, LABEL_BUDGET):
+        text = re.sub(rf"{limit.option} (?=\d)", f"{limit.argument}=", text)
     return text

@@ -33,12 +33,14 @@ from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 from p2p_labeldp.events import Ended, Event, Outcome
 from p2p_labeldp.network import deployed_peers, earlier_flips, key_state
 from p2p_labeldp.network.options import address_of, bind_of, bytes_of, parse_learner_address
+from p2p_labeldp.network.peer_causes import objection_in
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.runtime.sockets.open_files import raise_descriptor_limit
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.user_io import durable_files
+from p2p_labeldp.user_io.wording import printable
 
 if TYPE_CHECKING:
     from p2p_labeldp.optional.updates.peer import UpdatePeer
@@ -78,17 +80,24 @@ def main(options: ShardOptions) -> None:
 
 
 def _event_printer(serving: Serving) -> Callable[[Event], None] | None:
-    """Returns what prints the guarantee of each accepted roster, and with ``--log-json`` also every event."""
+    """Returns what prints each distinct guarantee and reason to refuse, or with ``--log-json`` every event too."""
+    objections: set[str] = set()
 
     def say(line: str) -> None:
         for key in ShardLimits.__struct_fields__:  # a limit is an option of `peer`, but here a key in FILE
             line = line.replace(f"--{key.replace('_', '-')} ", f"FILE's limits.{key} ")
         serving.say(line)
 
+    def say_objection(event: Event) -> None:
+        objection = objection_in(event)
+        if objection and objection not in objections:
+            objections.add(objection)
+            say(printable(f"refused: {objection}"))
+
     log = serving.open_log()
     if log is not None:
         return Announcer(say, log.hear)
-    return None if serving.quiet else Announcer(say, None)
+    return None if serving.quiet else Announcer(say, say_objection)
 
 
 def _open_peers(options: ShardOptions, state_files: ExitStack) -> list[_Peer]:

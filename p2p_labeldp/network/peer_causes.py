@@ -4,6 +4,7 @@ from p2p_labeldp.events import Ended, Event, Explained, Outcome, Reason, Rejecte
 from p2p_labeldp.user_io.remedies import with_options
 
 _POLICY_PREFIX = "policy: "  # begins the text of a refusal for which the round does not fit the peer
+_BUDGET_PREFIX = "label budget: "  # likewise, if it is the ledger that enforces the limit
 _CAUSES: dict[Outcome | Reason, str] = {
     Outcome.LATE: "joining had ended, or the cluster was full, had gone on without this peer or could no longer report",
     Outcome.UNREACHABLE: with_options("the learner did not answer; check {}", "--learner"),
@@ -32,13 +33,13 @@ _CAUSES: dict[Outcome | Reason, str] = {
 def objection_in(event: Event) -> str:
     """Returns why the round does not fit the peer, if the event says so; otherwise an empty text."""
     about = event.about if isinstance(event, Rejected) else ""
-    return about.removeprefix(_POLICY_PREFIX) if about.startswith(_POLICY_PREFIX) else ""
+    return about.removeprefix(_POLICY_PREFIX) if about.startswith((_POLICY_PREFIX, _BUDGET_PREFIX)) else ""
 
 
 def explain_outcome(ended: Ended, objection: str = "", explained: Explained | None = None) -> str:
     """Returns in words why a peer did not report. ``objection`` is the last text of ``objection_in``."""
     if explained is not None and explained.cause:
         return explained.cause
-    if ended.reason is Reason.POLICY and objection:
+    if ended.reason in (Reason.POLICY, Reason.LABEL_SPENT) and objection:
         return f"the round does not fit this peer: {objection}"
     return _CAUSES.get(ended.reason or ended.outcome, "the exchange with the other members failed")

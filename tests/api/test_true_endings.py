@@ -272,6 +272,20 @@ def test_a_learner_does_not_stay_for_visitors_that_know_their_outcome(minimum):
 
 
 @own_clock.on_own_clock
+@pytest.mark.parametrize(("limit", "reason"), [("max_epsilon", "policy"), ("label_budget", "label_spent")])
+async def test_a_peer_that_must_refuse_a_second_roster_stays_out_until_it_has_the_named_limit(limit, reason):
+    async with learner() as opened:
+        assert await visits(opened, 8) == ["reported"] * 3
+        repeated = await visit(opened, another_roster=True, **{limit: 1.0})
+        assert repeated.outcome == "reported"
+    async with learner("second.key") as opened:
+        refused = await visit(opened, another_roster=True, **{limit: 1.0})
+        assert (refused.outcome, refused.reason, refused.spent) == ("refused", reason, True)
+        needed = float(refused.cause.partition(f"needs at least {limit}=")[2])
+        assert (await visit(opened, another_roster=True, **{limit: needed})).outcome == "waiting"
+
+
+@own_clock.on_own_clock
 async def test_the_result_tells_refusals_from_silence():
     async with learner() as opened:
         for number in [0, 1, 2] * 2:

@@ -10,6 +10,7 @@ from contextlib import closing
 
 import pytest
 from support.commands import unhurried
+from support.commands.forked import Command
 from support.network.free_ports import free_ports
 
 from p2p_labeldp.cli.app import main
@@ -76,6 +77,23 @@ def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys, monkeypat
     result = json.loads(capsys.readouterr().out)
     assert (result["outcomes"], result["open_to_all"]) == ({"reported": 3}, not closed)
     assert len([*(tmp_path / "state").glob("*.state")]) == 3
+
+
+@pytest.mark.slow
+@pytest.mark.processes
+def test_peers_that_must_refuse_every_roster_stay_out_and_the_needed_limit_is_named_once(tmp_path, capsys):
+    [port] = free_ports(1)
+    (tmp_path / "ages.csv").write_text("age\n41.5\n50.5\n63.5\n")
+    serving = ["learner", str(tmp_path / "ages.csv"), "--classes", "malignant,benign", "--flip", "0.2"]
+    serving += ["--listen", f"127.0.0.1:{port}", "--set=clusters.minimum_size=3", *unhurried.SETTINGS]
+    with Command(*serving, logs=tmp_path / "logs") as learner:
+        shard = shard_of(learner=learner.says(r"\w{64}@[\d.]+:\d+")[0], limits={"max_local_epsilon": 1.0})
+        members = [shard["peers"][0] | {"key": f"{port:064x}", "port": port} for port in free_ports(2)]
+        (tmp_path / "shard.json").write_text(json.dumps(shard | {"peers": members}))
+        assert main(["shard", str(tmp_path / "shard.json"), "--state", str(tmp_path / "state")]) == 0
+    said = capsys.readouterr()
+    assert said.out.splitlines() == ["refused (policy)"] * 2
+    assert " ".join(said.err.split()).count("needs at least FILE's limits.max_local_epsilon 1.39") == 1
 
 
 @pytest.mark.parametrize(

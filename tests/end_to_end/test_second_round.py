@@ -82,7 +82,10 @@ def test_a_new_question_gets_a_new_flip_and_the_same_question_does_not():
     with asking("cheated", out="same") as (learner, command):
         learner.says("Never do that for the same question")
         said += answer(command, "yes", outcome=r"refused \(label_spent\)")
-        by_the_guide = command.replace("--max-epsilon 1", "--max-local-epsilon 3 --another-roster")
+        for text in answer(f"{command} --another-roster", "yes", outcome=r"refused \(policy\)"):
+            assert "joined" not in text
+            [needed] = set(re.findall(r"needs at least --max-epsilon ([\d.]+\d)", text))
+        by_the_guide = command.replace("--max-epsilon 1", f"--max-local-epsilon {needed} --another-roster")
         for text in answer(by_the_guide, "yes", outcome="reported"):
             assert text.index(f"{round_id('first')[:16]}, so {REUSE}") < text.index("joined")
 

@@ -45,7 +45,7 @@ from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.admission import Admission, enrol
 from p2p_labeldp.protocol.manifest import Deadlines, Masking, nonce_for
 from p2p_labeldp.protocol.messages import Contradiction, Done, GetRoster, Push, RosterReply
-from p2p_labeldp.protocol.peer import join_phase, label_ledger, peer, policy, roster_check
+from p2p_labeldp.protocol.peer import join_phase, label_ledger, peer, policy, roster_check, round_check
 from p2p_labeldp.protocol.peer import limits as declared
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.limit_declaration import Checked
@@ -61,6 +61,7 @@ NEEDS_ENROLMENT = Policy(enrolment_key=ENROLMENT_KEYS.peer_id)
 MASKED_ROUND = open_round(masking=Masking(colluding_share=0.05, one_group=True))
 HURRIED_ROUND = open_round(study=False, deadlines=Deadlines(join=16.0, exchange=17.0, closing=32.0, report=40.0))
 MAIL_ROUND = open_round(mail=10, nonce=nonce_for(80, bytes(16)))
+DEPLOYED_ROUND = open_round(study=False)
 FIXED_FLIP_ROUND = open_round(target_epsilon=None, flip_probability=0.2)
 
 MASKED_SUM = Summed(
@@ -96,6 +97,11 @@ def peer_in_a_repeated_masked_sum(*, label):
     return driver
 
 
+def deployed_peer_with_an_earlier_flip(*, label, budget=None, **limits):
+    ledger = Ledger([release()], another_roster=True, budget=budget)
+    return started_peer(label=label, opened=DEPLOYED_ROUND, study=False, ledger=ledger, policy=Policy(**limits))
+
+
 def round_scenarios():
     with_swapped_classes = release(label_space=LabelSpace(classes=("yes", "no")).digest)
     scenarios = {
@@ -111,6 +117,8 @@ def round_scenarios():
         "a label spent in another round": partial(started_peer, opened=NEXT_ROUND, ledger=Ledger([release()])),
         "a label spent in another label space": partial(started_peer, ledger=Ledger([with_swapped_classes])),
         "a label spent in a masked sum": partial(started_peer, ledger=Ledger([MASKED_SUM])),
+        "an earlier flip above a limit": partial(deployed_peer_with_an_earlier_flip, epsilon=1.0),
+        "an earlier flip above the budget": partial(deployed_peer_with_an_earlier_flip, budget=1.0),
         "a masked sum that the learner repeats": peer_in_a_repeated_masked_sum,
     }
     for rejection, manifest_changes, peer_changes in refused_manifests.DISAGREEMENTS:
@@ -283,6 +291,7 @@ REFUSING_MODULES = (
     peer,
     join_phase,
     roster_check,
+    round_check,
     exchange_phase,
     rosters,
     roster_members,

@@ -6,6 +6,7 @@ arguments, so that you can read it alone. Most parts get an ``Outbox`` for timer
 function that ends the round. Only ``resampling`` uses the label.
 
     sent_limits.py             tells the learner beforehand which flip probabilities the peer accepts
+    round_check.py             keeps the peer out of a round in which it would refuse every roster
     own_cluster.py             finds the peer's cluster in the manifest
     joining.py                 connects the next five parts, which lead to a roster
     own_record.py              signs the record by which others know the peer

@@ -4,6 +4,7 @@ The learner chooses the parameters of a round, but the peer's label is at stake.
 ``Policy``, and the peer refuses a round that exceeds them. It checks twice, both times before it releases its label:
 
 1. Before it joins, it checks the manifest: the learner, the classes, the mechanism and the minimum size of a cluster.
+   It also stays out if no roster of this round could meet its limits (``round_check``).
 2. When it gets the roster of its cluster, it checks the privacy. It trusts no epsilon that the learner states, but
    computes its own from the roster's size, minimum pool size and flip probability.
 

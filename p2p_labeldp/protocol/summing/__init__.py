@@ -24,5 +24,6 @@ lists.py                what members and learner must compute alike
 member.py, adder.py     the four steps of a member and of the learner, for any vectors
 group_sum.py            the learner's requests, deadlines and stored events for one group
 counts.py               what a round of masked counts adds up
+group_needs.py          the least limits with which a peer could accept any group
 peer.py, collector.py   state machines of a round of masked counts
 """

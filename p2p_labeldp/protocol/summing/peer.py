@@ -39,7 +39,7 @@ from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.peer.roster_check import Approval, Objection, RosterCheck
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import ReportedAs, Summed, TookList
-from p2p_labeldp.protocol.summing import counts
+from p2p_labeldp.protocol.summing import counts, group_needs
 from p2p_labeldp.protocol.summing.member import Member, channel_key, channels
 
 Request = GetDeal | Dealers | Summands | Confirmations | Receipt | NoSum
@@ -86,6 +86,11 @@ class SummingPeer(Peer):
             epsilon=self.opened.manifest.target_epsilon,
             label_space=self.opened.label_space.digest,
             num_classes=len(self.opened.label_space),
+        )
+
+    def _check_all_rosters(self) -> Objection | None:
+        return group_needs.against_masked_sum(
+            self.opened, policy=self.policy, ledger=self.ledger, label_id=self.example.label_id
         )
 
     @property
