@@ -71,7 +71,7 @@ and these cases get only a warning:
 - An option that is typed twice replaces its earlier value, as a second `--set` does. For
   [the limits of a peer](operations.md#limits-in-the-printed-command), that holds even in a private release.
 - In Python, `settings` gives way to `epsilon`, `flip_probability` and `mechanism` in `measure`, and to `classes` in
-  `compare` and `federate`.
+  `compare` and `federate`. Its `data.label` gives way to `label` or `y`, except in `federate`.
 - It replaces `epsilon`, `peers`, `clusters` and `adversary` in `open_round`, and `data` and `label` in `federate`.
 
 ### In a private release
@@ -83,7 +83,8 @@ applies, and a warning says so. These are the directions:
 {directions}
 - **Hidden columns add up.** A column stays hidden if any route leaves it out, or names it as a label that another one
   replaces. `--keep` brings it back. In Python, name it in `data.keep`; if the file leaves it out, also set
-  `data.leave_out` to `[]`, which returns no other column.
+  `data.leave_out` to `[]`, which returns no other column. An array has no names, so you must remove such a column
+  yourself: `data.leave_out` is refused there, and `data.label` gets a warning.
 - **A repeat hides what its saved run had and did not publish**, even with a seed, and even if the program had left it
   out. A learner may not know its peers' other columns. So if your table has all public columns of a real round, the
   repeat leaves out all others. Otherwise, a column that the saved run never had is used.

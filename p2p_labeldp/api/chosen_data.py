@@ -15,6 +15,7 @@ from p2p_labeldp import config as configs
 from p2p_labeldp.api.arguments import dotted_settings, is_given, warn_of_unused
 from p2p_labeldp.config import Config, sources
 from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.column_lists import LABEL, as_list
 from p2p_labeldp.config.data import TABLE_SUFFIXES
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.resolved import Resolved
@@ -29,7 +30,7 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
 from p2p_labeldp.user_io.plain_values import resolve_path
 from p2p_labeldp.user_io.wording import shortened
 
-_SOURCE_OF_DATA = ("data.name", "data.csv", "data.label")
+_SOURCE_OF_DATA = ("data.name", "data.csv")
 _CONFIGURATION_SUFFIXES = (".toml", ".json")
 _LISTED_COLUMNS = 20
 _ROWS = sources.of_values({"data": {"name": user_tables.NAME}})
@@ -65,12 +66,18 @@ class DataArguments:
     label: str | None = None
 
     def settings_beside(self, settings: Mapping[str, Any] | None) -> dict[str, Any]:
-        """Returns ``settings`` by dotted keys. Those that name other data than a table are dropped, with a warning."""
+        """Returns ``settings`` by dotted keys. Those that name other data than a table are dropped, with a warning.
+
+        A key that protects is never dropped, so another label stays, and the resolver keeps its column hidden.
+        """
         values = dotted_settings(settings)
         other_data = [key for key in _SOURCE_OF_DATA if key in values and self.file is None]
-        argument = "X" if self.label is None else "data"
-        warn_of_unused(f"beside {argument}, which has the data; leave it out", **dict.fromkeys(other_data, True))
+        self._warn_of_other_data(other_data)
         return {key: value for key, value in values.items() if key not in other_data}
+
+    def _warn_of_other_data(self, keys: Sequence[str]) -> None:
+        argument = "X" if self.label is None else "data"
+        warn_of_unused(f"beside {argument}, which has the data; leave it out", **dict.fromkeys(keys, True))
 
     def resolved(
         self,
@@ -84,18 +91,34 @@ class DataArguments:
         """Returns the settings of a call of ``function``, which is a name in ``ENTRY_POINTS``."""
         if self.table_file is not None:
             source = sources.of_table()
-            changes = [Change("data.csv", self.table_file, "data"), Change("data.label", self.label, "label"), *changes]
+            changes = [Change("data.csv", self.table_file, "data"), Change(LABEL, self.label, "label"), *changes]
         elif hasattr(self.X, "columns") and self.y is None and self.file is None:
             raise _without_label(self.X.columns)
         elif (self.file is None) == (self.X is None) or (self.X is None) != (self.y is None):
             raise ConfigurationError("give both X and y, or the argument data instead", field="X, y")
+        elif self.file is not None:
+            source = sources.read(self.file)
         else:
-            source = _ROWS if self.file is None else sources.read(self.file)
+            source = _ROWS._replace(header=tuple(map(str, getattr(self.X, "columns", ()))))
+            changes = self._with_label_replaced(changes, source.header)
         if source.has_table(changes):
             changes = [*changes, Change.of("data.classes", _names(classes), "classes")]
         elif self.X is None:
             warn_of_unused("on a built-in data set, which has its own classes; leave it out", classes=classes)
         return resolve(source, changes, ENTRY_POINTS[function].on(engine), seed=seed)
+
+    def _with_label_replaced(self, changes: list[Change], header: Sequence[str]) -> list[Change]:
+        """The caller's own labels replace a label in ``settings``. The resolver still sees it, and hides its column."""
+        labels = [change.value for change in changes if change.key == LABEL and not change.is_varied]
+        if not labels:
+            return changes
+        names = [name for name in as_list(labels[-1]) if isinstance(name, str)]
+        if names and not header:
+            problem = f"{LABEL} has no effect, because an array has no names of columns"
+            warn_caller([f"{problem}; if X has the column {names[0]!r}, remove it, or it is published"], UserWarning)
+        elif not any(map(Rows.of_header(header).find, names)):
+            self._warn_of_other_data([LABEL])
+        return [*changes, Change(LABEL, None)]
 
     def table(self, resolved: Resolved, classes: Sequence[Any] | None = None) -> UserTable | None:
         """Returns the table of the caller's rows. A table in a file is not read here."""
@@ -111,7 +134,7 @@ class DataArguments:
 
 def kept_in(features: Any, resolved: Resolved) -> tuple[str, ...]:
     """Returns the entries of ``data.keep`` that name columns of a caller's rows, and warns of the others."""
-    header = Rows(names=list(map(str, getattr(features, "columns", ()))), columns=[], separator=";", notes=[])
+    header = Rows.of_header(getattr(features, "columns", ()))
     data = resolved.config.data
     kept = []
     for name in data.keep:
@@ -141,7 +164,7 @@ def left_out_of(features: Any, resolved: Resolved, *, label: str | None = None) 
     A name that no column has can be a misspelt one, so it is an error if the rows are released.
     """
     names = list(getattr(features, "columns", ()))
-    header = Rows(names=[*map(str, names), *filter(None, [label])], columns=[], separator=";", notes=[])
+    header = Rows.of_header([*names, *filter(None, [label])])
     left_out: set[str] = set()
     for name in resolved.config.data.leave_out:
         try:

@@ -91,12 +91,12 @@ ENTRY_POINTS = {
     "deploy": _RUN._replace(command="deploy", pipeline=None, deployed=True, stronger=(*_RUN.stronger, "--peers")),
     "load()": EntryPoint("", releases=False, prepares_release=True, stronger=("classes",)),
     "run()": EntryPoint("run", reader=plainly),
-    "simulate()": EntryPoint("run", defaults=PYTHON_DEFAULTS),
-    "sweep()": EntryPoint("run", releases=False, engines=_OF_SWEEPS),
+    "simulate()": EntryPoint("run", stronger=("label",), defaults=PYTHON_DEFAULTS),
+    "sweep()": EntryPoint("run", releases=False, stronger=("label",), engines=_OF_SWEEPS),
     "compare()": EntryPoint(
-        "compare", releases=False, stronger=("classes",), defaults=PYTHON_DEFAULTS, needs_target=True
+        "compare", releases=False, stronger=("classes", "label"), defaults=PYTHON_DEFAULTS, needs_target=True
     ),
-    "measure()": EntryPoint("measure", releases=False, stronger=("epsilon", "flip_probability", "mechanism")),
+    "measure()": EntryPoint("measure", releases=False, stronger=("epsilon", "flip_probability", "mechanism", "label")),
     "audit()": EntryPoint("audit", releases=False),
     "federate()": EntryPoint("federate", "updates", stronger=("classes",), weaker=("data", "label")),
     "open_round()": _LEARNER._replace(weaker=("epsilon", "peers", "clusters", "adversary")),

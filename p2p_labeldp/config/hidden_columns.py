@@ -75,7 +75,9 @@ def _with_kept_columns(resolved: Resolved) -> Resolved:
 def _preview(resolved: Resolved) -> TablePreview | None:
     from p2p_labeldp.config import table_preview  # only now, because it is slow to import
 
-    return table_preview.of(resolved.config.data)
+    data = resolved.config.data
+    header = resolved.source.header
+    return table_preview.of_header(header, data) if header else table_preview.of(data)
 
 
 def _without(columns: Sequence[_Hidden], resolved: Resolved) -> Resolved:
@@ -128,7 +130,7 @@ def _hidden_by_user(resolved: Resolved) -> Iterator[_Hidden]:
     source = resolved.source
     saved = source.saved
     reasons = {LEAVE_OUT: (f"{source.described} leaves it out", "you have left it out")}
-    if resolved.config.data.csv is not None:  # other data have no column for their label
+    if resolved.config.data.csv is not None or source.header:  # other data have no names of columns
         reasons = {LABEL: (f"it is the label of {source.described}", "you gave it as a label too"), **reasons}
     for key, (of_source, _) in reasons.items():
         origin = source.origins.get(key, Origin.DEFAULT)

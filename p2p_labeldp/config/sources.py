@@ -23,12 +23,16 @@ _ADDED_NAMES = ("mnist", "fashion-mnist")
 
 
 class Source(NamedTuple):
-    """The ``values`` of a configuration by section, and the ``origins`` that they have if nothing replaces them."""
+    """The ``values`` of a configuration by section, and the ``origins`` that they have if nothing replaces them.
+
+    ``header`` has the names of the features in a Python caller's frame, which no file can show.
+    """
 
     values: Mapping[str, Any]
     origins: Mapping[str, Origin]
     text: str = ""
     saved: SavedSettings | None = None
+    header: tuple[str, ...] = ()
 
     @property
     def is_table(self) -> bool:

@@ -16,6 +16,9 @@ def check(prepared: PreparedRun, simulated: Resolved | None = None) -> list[str]
         if column.name in data.leave_out and column.name not in data.keep:
             problem = f"{column.name!r} given, but the features were fixed with it"
             raise ConfigurationError(f"{problem}; leave it out where the table is read", field="data.leave_out")
+        if column.name == data.label and column.name not in data.keep and simulated and simulated.is_private:
+            problem = f"{column.name!r} given, but the table has it as a feature, so its true values would be published"
+            raise ConfigurationError(f"{problem}; leave it out where the table is read", field="data.label")
     if simulated is None:
         return early_warnings.of_real_round(prepared)
     repeat_check.check_seed(simulated)

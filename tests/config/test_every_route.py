@@ -21,11 +21,12 @@ from support.settings.entries import ENTRIES, FILE, PIPE
 from support.settings.stopped_calls import FIELDS, outcome_of, values_of
 
 from p2p_labeldp.common_settings import EPSILON, FLIP, PEERS, QUORUM, SETTINGS
-from p2p_labeldp.config import protection, uses
+from p2p_labeldp.config import protection, resolver, uses
 from p2p_labeldp.config.directions import DIRECTIONS, NEUTRAL, protects_more
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.defaults import LOSS_IF_PEERS_LEAVE
+from p2p_labeldp.errors import ConfigurationError
 
 SAVED = "saved"
 MINIMUM = "clusters.minimum_size"
@@ -293,6 +294,22 @@ def test_of_two_values_the_more_protective_applies_unless_the_weaker_was_typed_f
 def test_without_the_comparison_the_weaker_value_would_apply(monkeypatch):
     monkeypatch.setattr(protection, "applied", lambda resolved: resolved)
     assert next(faults_of_conflicts("run", "labels", 0, set())).startswith("data.test_share is")
+
+
+@pytest.mark.medium
+@pytest.mark.usefixtures("_files")
+@pytest.mark.parametrize("name", [name for name, entry in ENTRIES.items() if isinstance(entry, entries.Function)])
+def test_no_function_drops_a_key_that_protects_before_the_resolver_sees_it(name, monkeypatch):
+    def stop(source, changes, entry, *, seed):
+        raise ConfigurationError("resolving " + " ".join(change.key for change in changes))
+
+    monkeypatch.setattr(resolver, "merged", stop)
+    entry = ENTRIES[name]
+    for data in entry.tables:
+        for key in DIRECTIONS:
+            call = entry.call(data, settings={"updates.local_rate": 0.5, key: 1})  # a sweep varies the first
+            if call is not None:
+                assert key in outcome_of(call).error, call
 
 
 def test_every_key_has_a_direction_or_is_neutral():

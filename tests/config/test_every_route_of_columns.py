@@ -2,7 +2,8 @@
 
 This continues ``test_every_route.py`` with calls that run to their end. Each drawn history begins with a table, a file
 or a real round, and then repeats its last saved run with other options. What goes out is recognised by its values, and
-what may go out follows from a model of the manual's rules, which shares no code with the package.
+what may go out follows from a model of the manual's rules, which shares no code with the package. Python calls are
+drawn too, with the table as a file, as a frame, and as ``X`` and ``y``.
 """
 
 import asyncio
@@ -10,6 +11,7 @@ import json
 import random
 import re
 import shutil
+import warnings
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -20,7 +22,8 @@ from support.settings import workspace
 from support.settings.entries import Call
 from support.settings.stopped_calls import outcome_of
 
-from p2p_labeldp import open_round, simulate, take_part
+from p2p_labeldp import ConfigurationError, open_round, simulate, take_part
+from p2p_labeldp.api.chosen_data import DataArguments
 from p2p_labeldp.cli import main
 from p2p_labeldp.config import hidden_columns
 
@@ -171,12 +174,64 @@ def test_the_named_columns_go_out_and_no_hidden_one(source, seed, capsys):
     check_history(source, random.Random(f"{source.words} {seed}"), capsys)
 
 
+PYTHON_DATA = {
+    "file": lambda table, label: {"data": "all.csv", "label": label},
+    "frame": lambda table, label: {"data": table, "label": label},
+    "features": lambda table, label: {"X": table.drop(columns=label), "y": table[label]},
+    "array": lambda table, label: {"X": table.drop(columns=label).to_numpy(), "y": table[label].to_numpy()},
+}
+
+
+def check_python_call(form, draw):
+    """Draws a label for the arguments and one for ``settings``, with left-out columns, a kept one, and a seed."""
+    label, in_settings = draw.choice(LABELS), draw.choice(LABELS)
+    left_out = draw.sample(OPTIONAL, draw.choice([0, 0, 1, 2]))
+    kept = [in_settings] if in_settings != label and draw.random() < 0.2 else []
+    seed = draw.choice([None, None, 1])
+    values = {"label": draw.choice([in_settings, in_settings.upper()]), "leave_out": left_out, "keep": kept}
+    settings = draw.choice([{"data": values}, {f"data.{name}": value for name, value in values.items()}])
+    arguments = PYTHON_DATA[form](pd.read_csv("all.csv"), label) | {"settings": settings, "seed": seed, "clusters": 2}
+    call = (form, label, settings, seed)
+    if form == "array" and left_out:
+        with pytest.raises(ConfigurationError, match="an array has no names"):
+            simulate(**arguments)
+        return
+
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        done = simulate(**arguments)
+    public = set(map(column_of, done.noisy.features[0]))
+    is_named = any(repr(values["label"]) in str(warning.message) for warning in caught)
+    must_hide = seed is None and form != "array" and not kept
+    assert public == set(COLUMNS) - {label, *left_out, *[in_settings] * must_hide}, call
+    assert is_named or kept or in_settings == label, call
+
+
+@pytest.mark.parametrize("seed", depth.cases(range(6), usual=[0]))
+@pytest.mark.parametrize("form", PYTHON_DATA)
+def test_a_python_call_hides_the_columns_of_its_settings_or_names_them(form, seed):
+    draw = random.Random(f"{form} {seed}")
+    for _ in range(10):
+        check_python_call(form, draw)
+
+
 @pytest.mark.parametrize("source", SOURCES[2:], ids=lambda source: source.words.split()[0])
 def test_without_the_saved_columns_a_repeat_would_publish_more(source, monkeypatch, capsys):
     repeat = f"run {source.words} --engine population"
     assert not released(repeat, "again", capsys) & source.unpublished
     monkeypatch.setattr(hidden_columns, "_unpublished_columns", lambda *arguments: [])
     assert released(repeat, "again", capsys) & source.unpublished
+
+
+@pytest.mark.parametrize("form", PYTHON_DATA)
+def test_the_drawn_python_calls_notice_a_dropped_label(form, monkeypatch):
+    settings_beside = DataArguments.settings_beside
+
+    def without_label(self, settings):
+        return {key: value for key, value in settings_beside(self, settings).items() if key != "data.label"}
+
+    monkeypatch.setattr(DataArguments, "settings_beside", without_label)
+    with pytest.raises(AssertionError):
+        test_a_python_call_hides_the_columns_of_its_settings_or_names_them(form, 0)
 
 
 @pytest.mark.parametrize("labels", [["ill"], ["ill", "smoker"], ["lonely", "ill", "lonely"]])

@@ -11,7 +11,7 @@ import pytest
 from support.settings.entries import Call
 from support.settings.stopped_calls import outcome_of
 
-from p2p_labeldp import federate, load, run, simulate
+from p2p_labeldp import ConfigurationError, federate, load, run, simulate
 from p2p_labeldp.cli import main
 from p2p_labeldp.experiment.real_round import public_round
 
@@ -109,6 +109,25 @@ def test_python_brings_a_column_back_as_its_warning_says():
     with pytest.warns(UserWarning, match=r"also set data\.leave_out to \[\]"):
         assert "income" not in simulate("mine.toml", settings={"data.keep": ["income"]}).reading.features
     assert "income" in simulate("mine.toml", settings={"data.keep": ["income"], "data.leave_out": []}).reading.features
+
+
+@pytest.mark.parametrize("label", ["smoker", "absent", None])
+def test_a_label_in_settings_that_is_no_feature_of_a_frame_changes_nothing(label):
+    with pytest.warns(UserWarning, match=r"data\.label has no effect beside data"):
+        done = simulate(pd.read_csv("fewer.csv"), label="smoker", settings={"data.label": label})
+    assert done.result.columns.public == ["age", "height"]
+
+
+def test_private_updates_refuse_a_label_in_settings_beside_a_frame():
+    with pytest.raises(ConfigurationError, match=r"data\.label applies to files"):
+        federate(pd.read_csv("t.csv"), label="smoker", settings={"data.label": "ill"})
+
+
+@pytest.mark.parametrize("trial", ["compare(", "measure(", "sweep(vary={'epsilon': [1, 2]}, "])
+@pytest.mark.parametrize("data", ["'t.csv'", "frame.assign(smoker=frame.ill[::-1].to_numpy())"])
+def test_a_trial_in_python_says_that_the_label_in_its_settings_is_a_feature(trial, data):
+    messages = outcome_of(Call(f"{trial}data={data}, label='smoker', settings={{'data.label': 'ill'}})")).messages
+    assert sum("'ill' is no longer hidden" in message for message in messages) == 1
 
 
 def test_overrides_of_load_add_up():

@@ -99,6 +99,13 @@ def test_column_that_cannot_be_left_out_is_refused(frame):
         run(config, engine="population", seed=None, table=user_tables.from_arrays(features, frame.ill))
 
 
+def test_a_ready_table_with_the_configured_label_among_its_features_is_refused(frame):
+    config = load(own_file(""), ["clusters.count=2"])
+    table = user_tables.from_arrays(frame, frame.age > frame.age.median())
+    with pytest.raises(ConfigurationError, match="'ill' given, but the table has it as a feature"):
+        run(config, engine="population", seed=None, table=table)
+
+
 @pytest.mark.parametrize("first", ["--leave-out income", "--set data.leave_out=income"])
 def test_typed_columns_add_up(first):
     assert published(f"{RUN} {first} --set data.leave_out=height") == ["age"]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 import numpy as np
@@ -74,6 +74,11 @@ class Rows:
         rows = np.flatnonzero(chosen)
         more = f" and {len(rows) - _MOST_PLACES:,} more" if len(rows) > _MOST_PLACES else ""
         return ", ".join(map(self.place, rows[:_MOST_PLACES].tolist())) + more
+
+    @classmethod
+    def of_header(cls, names: Iterable[object]) -> Rows:
+        """Returns a table without cells, in which names can be looked up."""
+        return cls(names=list(map(str, names)), columns=[], separator=";", notes=[])
 
     def find(self, name: str) -> str | None:
         """Returns a column's name as the table spells it, or None.
