@@ -9,6 +9,8 @@ types. `testing COMMAND...` runs a command with the settings of the tests. The v
 
 # An old Python must be able to run this file, so that it can say what to do.
 
+import csv
+import json
 import os
 import re
 import shutil
@@ -51,6 +53,22 @@ NO_WHEEL = (
     r"The conflict is caused by:\s+\S+ \S+ depends on ([\w.-]+)",
 )
 NO_INDEX = r"Retrying \(Retry\(total=0|Could not fetch URL"  # pip then finds no wheel either
+ABOUT_PYTHON = """\
+import sys
+sys.path = [folder for folder in sys.path if folder]  # the working directory would always have the package
+import importlib.util, json
+package = importlib.util.find_spec("p2p_labeldp")
+base = getattr(sys, "_base_executable", None)
+print(json.dumps({"version": sys.version_info[:2], "base": base, "package": package and package.origin}))
+"""
+# An installed command names its Python by an absolute path: after #!, also inside a launcher of Windows, or after exec.
+FOLDER_OF_PYTHON = rb"""(?:#!|'exec' )["']?((?:/|[A-Za-z]:\\)[^\n"']*)[/\\]python[\w.]*["'\s]"""
+# What venv and this file put into an environment, apart from the project's requirements and the stamps.
+OWN_PACKAGES = ("p2p-labeldp", "pip", "setuptools", "absl-py", "dp-accounting")
+FILES_OF_VENV = (
+    r"pyvenv\.cfg|\.gitignore|(bin|Scripts)/(python[\w.]*|[Aa]ctivate(\.\w+)?|deactivate\.bat)"
+    r"|bin/\U0001d70bthon"  # Python 3.14 also spells its name with the letter pi
+)
 SECONDS_BETWEEN_LINES = 10  # of progress in a log; a terminal has one line, which changes every second
 
 
@@ -91,11 +109,13 @@ def is_current(stamp):
 
 def ask_environment(code):
     """Returns what the environment's Python prints for this code. That is nothing if it fails, or does not exist."""
+    words = [str(program("python")), "-c", code]
+    settings = {**os.environ, "PYTHONPATH": ""}  # only what is installed counts
     try:
-        done = subprocess.run([program("python"), "-c", code], capture_output=True, check=False)  # noqa: S603  our code
-    except OSError:
+        output = subprocess.check_output(words, env=settings, stderr=subprocess.DEVNULL)  # noqa: S603  our code
+    except (OSError, subprocess.CalledProcessError):
         return ""
-    return done.stdout.decode().strip()
+    return output.decode(errors="replace").strip().rpartition("\n")[2]
 
 
 def has_module(name):
@@ -190,18 +210,178 @@ def install_project(wanted):
     print(f"Installed in {time.monotonic() - began:.0f} s.", flush=True)
 
 
-def set_up(needed):
-    """Makes the installation ``needed``, or keeps a larger one current if the environment already has it."""
-    present = [name for name in INSTALLATIONS if name == needed or (BIN / name).exists()]
-    largest = present[-1]
-    if is_current(BIN / largest):
-        return
-    if not has_module("pip"):  # a working environment keeps its Python, because venv would mix two of them
-        run(suitable_python(), "-m", "venv", VENV)
-    install_project(INSTALLATIONS[largest])
-    (BIN / largest).touch()
+def stamps():
+    """Returns the installations that this file has made in the environment, the largest one last."""
+    return [name for name in INSTALLATIONS if (BIN / name).exists()]
+
+
+def venv_setting(pattern):
+    """Returns the value of the key in pyvenv.cfg that matches the pattern. That is nothing if there is none."""
+    file = VENV / "pyvenv.cfg"
+    found = re.search(rf"^(?:{pattern}) = (.*)", file.read_text("utf-8", "replace"), re.M) if file.is_file() else None
+    return found[1] if found else ""
+
+
+def is_same(one, other):
+    return os.path.exists(one) and os.path.samefile(one, other)
+
+
+def about_python():
+    """Returns what ``ABOUT_PYTHON`` prints in the environment, or None if its Python does not start."""
+    return json.loads(ask_environment(ABOUT_PYTHON) or "null")
+
+
+def misfit(python, commands):
+    """Returns why the environment does not fit this folder, or None. ``commands`` must start its own Python."""
+    if python is None:
+        return "its Python does not start"
+    version = "{}.{}".format(*python["version"])
+    if tuple(python["version"]) < OLDEST:
+        return "it has Python {}, and p2p_labeldp needs {}.{} or newer".format(version, *OLDEST)
+    made_for = ".".join(venv_setting("version|version_info").split(".")[:2])
+    has_lost_packages = stamps() and not python["package"]
+    if has_lost_packages and made_for not in ("", version):
+        return f"it was made for Python {made_for}, but now starts Python {version}"
+    for command in filter(Path.is_file, map(program, commands)):
+        found = re.search(FOLDER_OF_PYTHON, command.read_bytes())
+        if found and not is_same(os.fsdecode(found[1]), BIN):
+            return f"it was moved or copied from {os.path.dirname(os.fsdecode(found[1]))}"
+    folder = Path(python["package"]).parents[1] if python["package"] else Path()
+    if stamps() and (folder / "make.py").exists() and not is_same(folder, "."):
+        return f"it runs the code in {folder}"
+    return None
+
+
+def canonical(package):
+    return re.sub(r"[-_.]+", "-", package).lower()
+
+
+def requirements(packages, extra):
+    """Returns the names of all packages that the project needs with this extra, given their folders of metadata."""
+    found = set()
+    waiting = [("p2p-labeldp", extra), *((name, "") for name in OWN_PACKAGES)]
+    while waiting:
+        name, extra = waiting.pop()
+        if (name, extra) in found or name not in packages:
+            continue
+        found.add((name, extra))
+        metadata = (packages[name] / "METADATA").read_text("utf-8", "replace")
+        for needed, extras, condition in re.findall(r"^Requires-Dist: ([\w.-]+) ?(?:\[(.*?)\])?(.*)", metadata, re.M):
+            if extra in (re.findall(r"extra == ['\"](.*?)['\"]", condition) or [extra]):
+                waiting += [(canonical(needed), one.strip()) for one in extras.split(",")]
+    return {name for name, _ in found}
+
+
+def users_addition():
+    """Returns a package or file in the environment that no installation of this file has put there, or None."""
+    folders = [*VENV.glob("lib/python*/site-packages/*.dist-info"), *VENV.glob("Lib/site-packages/*.dist-info")]
+    packages = {canonical(folder.name.partition("-")[0]): folder for folder in folders}
+    required = requirements(packages, extra=INSTALLATIONS[stamps()[-1]].strip(".[]"))
+    known = {os.path.normpath(BIN / name) for name in INSTALLATIONS}
+    for name, folder in sorted(packages.items()):
+        was_asked_for = (folder / "REQUESTED").exists() and name not in OWN_PACKAGES
+        if name not in required or was_asked_for:
+            return f"the package {name}"
+        with (folder / "RECORD").open(encoding="utf-8", newline="") as record:
+            known.update(os.path.normpath(folder.parent / row[0]) for row in csv.reader(record) if row)
+    for parent, children, files in os.walk(VENV):
+        children[:] = [name for name in children if name not in ("__pycache__", "lib64")]
+        links = [name for name in children if Path(parent, name).is_symlink()]
+        for file in (Path(parent, name) for name in files + links):
+            is_of_venv = re.fullmatch(FILES_OF_VENV, file.relative_to(VENV).as_posix())
+            if os.path.normpath(file) not in known and not is_of_venv:
+                return str(file)
+    return None
+
+
+def reason_to_keep():
+    """Returns why the environment is the user's, or None if this file can make all of it again.
+
+    No release has marked the environments that it made, so they are known by their content. That also notices what a
+    user has added since.
+    """
+    if VENV.is_symlink() or not is_same(VENV.resolve().parent, "."):
+        return "other projects may use it"
+    if not stamps() or not re.search(r" -m venv (--clear )?[^-]", venv_setting("command")):
+        return "make.py has not made it"
+    try:
+        addition = users_addition()
+    except OSError:
+        return "make.py cannot tell what is in it"
+    return addition and f"it has {addition}, which make.py has not installed"
+
+
+def refuse(problem, reason):
+    remedy = f"Rename or delete {VENV}, and run this command again. Or name another environment in the variable VENV."
+    sys.exit(wrapped(f"{VENV} cannot be used: {problem}.", f"It is left as it is, because {reason}.", remedy))
+
+
+def create_environment(python):
+    """Runs venv. If that fails, it leaves nothing that a later run could take for an environment of the user."""
+    is_new = not os.path.lexists(VENV)
+    try:
+        run(python, "-m", "venv", VENV)
+    except SystemExit:
+        if is_new:
+            shutil.rmtree(VENV, ignore_errors=True)
+        raise
+
+
+def add_pip():
+    """Uses the environment's own Python, because venv of another one would mix the two."""
+    if not has_module("ensurepip"):
+        problem = f"{VENV} has no pip, and its Python has no module ensurepip to add it."
+        sys.exit(wrapped(problem, "Install pip there, as with `uv pip install pip`, and run this command again."))
+    run(program("python"), "-m", "ensurepip", "--default-pip")
+
+
+def install_as(stamp):
+    install_project(INSTALLATIONS[stamp])
+    (BIN / stamp).touch()
     if hasattr(os, "sync"):
         os.sync()  # peers with deadlines must not wait until a new environment is on disk
+
+
+def renew(problem, python, stamp):
+    """Replaces an environment of this file, with the same Python if that still works. A failure brings it back."""
+    reason = reason_to_keep()
+    if reason:
+        refuse(problem, reason)
+    has_good_python = python is not None and python["base"] and tuple(python["version"]) >= OLDEST
+    base = python["base"] if has_good_python else suitable_python()
+    old = VENV.with_name(f"{VENV.name}-old-{os.getpid()}")
+    try:
+        VENV.rename(old)
+    except OSError as error:  # Windows renames no folder from which a program is running
+        refuse(problem, f"it cannot be renamed ({error.strerror})")
+    print(wrapped(f"Making {VENV} again, because {problem}."), flush=True)
+    try:
+        create_environment(base)
+        install_as(stamp)
+    except BaseException:
+        shutil.rmtree(VENV, ignore_errors=True)
+        old.rename(VENV)
+        raise
+    shutil.rmtree(old, ignore_errors=True)
+
+
+def set_up(needed):
+    """Makes the installation ``needed``, or keeps a larger one current if the environment already has it."""
+    largest = max([needed, *stamps()], key=list(INSTALLATIONS).index)
+    is_broken_link = VENV.is_symlink() and not VENV.exists()
+    if not (is_broken_link or (VENV / "pyvenv.cfg").exists() or os.path.lexists(program("python"))):
+        create_environment(suitable_python())
+    python = about_python()  # the only process that an environment which fits costs
+    problem = misfit(python, ["p2p-labeldp"] if needed == ".package" else ["p2p-labeldp", "pytest"])
+    if problem:
+        renew(problem, python, largest)
+        return
+    has_this_code = python["package"] and is_same(Path(python["package"]).parents[1], ".")
+    if has_this_code and is_current(BIN / largest):
+        return
+    if not has_module("pip"):
+        add_pip()
+    install_as(largest)
 
 
 def install():

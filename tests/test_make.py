@@ -33,6 +33,8 @@ def make(tmp_path, monkeypatch):
     module = importlib.util.module_from_spec(specification)
     specification.loader.exec_module(module)
     module.BIN.mkdir()
+    (tmp_path / "pyvenv.cfg").touch()
+    module.about_python = lambda: {"version": [3, 99], "package": str(ROOT / "p2p_labeldp" / "__init__.py")}
     module.ask_environment = lambda _code: "3.99"
     module.has_module = lambda _name: True
     module.run_pip = Mock(return_value=DONE)
