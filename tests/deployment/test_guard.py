@@ -1,4 +1,4 @@
-"""The guards of Compose run as long as the learner needs them. Their program runs here on a clock that takes no time."""
+"""The guards of Compose run as long as the learner needs them. Here their clock takes no time."""
 
 import os
 import sys

@@ -9,6 +9,7 @@ Compose drops a Ctrl-C that comes just before its first start. ``measure_gap`` f
 
 from __future__ import annotations
 
+import itertools
 import json
 import os
 import pty
@@ -34,14 +35,19 @@ from support.soak.containers import PATIENCE_SECONDS, Deployment, docker, releas
 
 PEERS = 12
 ARGUMENTS = ("breast-cancer", f"--peers={PEERS}", "--shards=3", "--clusters=1", "--set=clusters.minimum_size=8")
-ENDING_SECONDS = 60  # within which `up`, and then all containers, must end after Ctrl-C
-GAP_MILLISECONDS = (0, 5, 10, 20, 40, 80)
-GAP_TRIALS = 5
+ENDING_SECONDS = 180
+"""Within which ``up``, and then all containers, must end after Ctrl-C. Compose 2 can start the containers that it has
+created so far, which never include the learner. The guard then waits 150 s for it."""
+GAP_STEP_MILLISECONDS = 5
+PAST_THE_GAP = 10  # rounds in a row that must have started, and then stopped
 
 
 @dataclass(frozen=True, slots=True)
 class Moment:
-    """A time ``delay`` seconds after ``pattern`` is first found in the output of ``up`` or in Docker's events."""
+    """A time ``delay`` seconds after ``pattern`` is first found in the output of ``up`` or in Docker's events.
+
+    The empty pattern is found when ``up`` is launched.
+    """
 
     pattern: str
     delay: float = 0.0
@@ -50,13 +56,12 @@ class Moment:
         return f"{self.delay:g} s after {self.pattern!r}"
 
 
-ATTACHING = "Attaching to"  # the line between creating the containers and starting them
 MOMENTS = (
     Moment("Network"),  # the first line
     Moment("event: create"),
     Moment("event: create peers-0"),
     Moment("event: create peers-2"),
-    Moment(ATTACHING, 0.15),
+    Moment("Attaching to", 0.15),  # the line between creating the containers and starting them
     Moment("event: start"),
     Moment("event: start", 0.15),
     Moment("event: start check"),
@@ -99,16 +104,31 @@ def interrupt_at_all_moments(*, in_terminal: bool) -> Iterator[str]:
 
 
 def measure_gap() -> Iterator[str]:
-    """Yields how many rounds went on, for each of several delays after the last line before the first start."""
-    with tempfile.TemporaryDirectory(prefix="p2p-containers-") as name:
-        for milliseconds in GAP_MILLISECONDS:
-            missed = 0
-            for trial in range(GAP_TRIALS):
-                with ExitStack() as cleanup:
-                    deployment = _deploy(Path(name), milliseconds * GAP_TRIALS + trial, cleanup)
-                    press_ctrl_c(deployment, Moment(ATTACHING, milliseconds / 1000), in_terminal=trial % 2 == 0)
-                    missed += bool(_fault_after_stop(deployment))
-            yield f"{milliseconds} ms after {ATTACHING!r}, {missed} of {GAP_TRIALS} rounds went on"
+    """Yields the length of the gap, for the first ``up`` and for one whose containers exist already.
+
+    Ctrl-C comes a little later in each round, so every round that spends labels stands for one step of the gap.
+    """
+    for name, pattern in ("the first `up`", "event: create peers-0"), ("a later `up`", ""):
+        missed = stopped_in_a_row = 0
+        for step in itertools.count():
+            moment = Moment(pattern, step * GAP_STEP_MILLISECONDS / 1000)
+            has_started, spent = _try_moment(moment, is_created=not pattern, in_terminal=step % 2 == 0)
+            missed += spent > 0
+            stopped_in_a_row = stopped_in_a_row + 1 if has_started and not spent else 0
+            if stopped_in_a_row == PAST_THE_GAP:
+                break
+        yield f"at {name}, {missed} of {step + 1} rounds went on, so the gap is {missed * GAP_STEP_MILLISECONDS} ms"
+
+
+def _try_moment(moment: Moment, *, is_created: bool, in_terminal: bool) -> tuple[bool, int]:
+    """Returns whether a new deployment has started its learner despite Ctrl-C, and how many labels it has spent."""
+    with tempfile.TemporaryDirectory(prefix="p2p-containers-") as name, ExitStack() as cleanup:
+        deployment = _deploy(Path(name), 0, cleanup)
+        if is_created:
+            deployment.compose("create")
+        press_ctrl_c(deployment, moment, in_terminal=in_terminal)
+        _wait_for_containers(deployment)
+        return LEARNER in _services(deployment, "--filter", "status=exited"), _count_spent(deployment)
 
 
 @contextmanager
@@ -138,6 +158,8 @@ def _deploy(scratch: Path, number: int, cleanup: ExitStack) -> Deployment:
 def press_ctrl_c(deployment: Deployment, moment: Moment, *, in_terminal: bool) -> bool:
     """Runs ``up``, interrupts it once at that moment, and returns whether it has ended by itself."""
     has_come = threading.Event()
+    if not moment.pattern:
+        has_come.set()
 
     def listen(descriptor: int) -> None:
         heard = ""
@@ -193,18 +215,33 @@ def _running_up(deployment: Deployment, *, in_terminal: bool) -> Iterator[tuple[
 
 def _fault_after_stop(deployment: Deployment) -> str:
     """Waits for the containers to end, and returns what is wrong with the stopped deployment, if anything is."""
-    of_project = ("--filter", f"label=com.docker.compose.project={deployment.project}")
-    end = time.monotonic() + ENDING_SECONDS
-    while (running := docker("ps", "--quiet", *of_project).split()) and time.monotonic() < end:
-        time.sleep(1.0)
-    with tempfile.TemporaryDirectory() as copies:
-        for container in docker("ps", "--all", "--quiet", "--filter", "name=-peers-", *of_project).split():
-            docker("cp", f"{container}:/state/.", copies)
-        spent = sum(len(releases(file)) for file in Path(copies).glob("*.state") if _has_tables(file))
+    running = _wait_for_containers(deployment)
+    spent = _count_spent(deployment)
     if running:
         deployment.compose("stop", "--timeout", "1")
-        return f"{len(running)} containers still run, and {spent} labels are spent"
+        return f"{', '.join(running)} still run, and {spent} labels are spent"
     return f"{spent} labels are spent" if spent else ""
+
+
+def _services(deployment: Deployment, *options: str) -> list[str]:
+    """Returns the services of the containers that ``docker ps`` lists with these options."""
+    of_project = ("--filter", f"label=com.docker.compose.project={deployment.project}")
+    return docker("ps", "--format", '{{.Label "com.docker.compose.service"}}', *of_project, *options).split()
+
+
+def _wait_for_containers(deployment: Deployment) -> list[str]:
+    """Returns the services that have not ended in time."""
+    end = time.monotonic() + ENDING_SECONDS
+    while (running := _services(deployment)) and time.monotonic() < end:
+        time.sleep(1.0)
+    return running
+
+
+def _count_spent(deployment: Deployment) -> int:
+    with tempfile.TemporaryDirectory() as copies:
+        for shard in set(deployment.services) & set(_services(deployment, "--all")):
+            docker("cp", f"{deployment.container(shard)}:/state/.", copies)
+        return sum(len(releases(file)) for file in Path(copies).glob("*.state") if _has_tables(file))
 
 
 def _has_tables(state: Path) -> bool:

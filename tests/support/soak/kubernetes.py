@@ -53,6 +53,7 @@ LEAST_SHARE = 0.95  # of the peers that must report after a fault
 LATE_SECONDS = 40  # longer than the cluster's DNS remembers that the learner's name did not exist
 SHORT_PATIENCE = 600  # seconds; the learner then goes on after half as many if it can, instead of after 15 minutes
 LEEWAY_SECONDS = 90  # an announced time is rounded up to a minute, and the learner looks twice a minute
+KILLING_SECONDS = 9  # a pod is killed ten seconds after its deletion, which is timed a moment later
 AT_ONCE = 4  # cases that leave the nodes alone
 
 TABLE_ROWS = 75  # `deploy` makes 60 peers of them, in eight shards
@@ -77,15 +78,45 @@ def with_late_learner(round_: Round) -> str:
     return round_.check_result(least_share=1.0)
 
 
-def with_a_tenth_of_a_core(round_: Round) -> str:
-    """Runs a round in a namespace that limits every container. No pod may be replaced."""
+def _limit_to_a_tenth_of_a_core(round_: Round) -> None:
     limits = {"limits": [{"type": "Container", "default": {"cpu": "100m"}}]}
     limit_range = {"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "slow"}, "spec": limits}
     (round_.folder / "limits.json").write_text(json.dumps(limit_range))
     round_.kubectl("create", "-f", "limits.json")
+
+
+def with_a_tenth_of_a_core(round_: Round) -> str:
+    """Runs a round in a namespace that limits every container. No pod may be replaced."""
+    _limit_to_a_tenth_of_a_core(round_)
     line = without_fault(round_)
     assert len(round_.pods) == len(round_.secrets), "a slow pod was replaced"
     return line
+
+
+def deleted_during_imports(round_: Round) -> str:
+    """Deletes the first pod of a shard, and then of the learner, at its slow start. Neither may need to be killed."""
+
+    def seconds_to_end(job: str) -> float:
+        def running() -> list[str]:
+            return [pod.name for pod in round_.pods if pod.job == job and round_.cluster.process_of(pod)]
+
+        wait_until(running, f"a pod of {job} ran", pause=0.1)
+        (name,) = running()
+        round_.kubectl("delete", "pod", name, "--wait=false")
+        began = time.monotonic()
+        wait_until(lambda: name not in running(), f"{name} ended", pause=0.1)
+        assert not round_.log([job]), f"{name} had finished its imports"
+        return time.monotonic() - began
+
+    _limit_to_a_tenth_of_a_core(round_)
+    round_.kubectl("create", "-f", "round/peers.yaml")
+    of_shard = seconds_to_end(round_.shards[0])
+    round_.kubectl("create", "-f", "round/learner.yaml")
+    of_learner = seconds_to_end(LEARNER)
+    round_.kubectl("delete", "-f", "limits.json")
+    line = f"the shard ended after {of_shard:.1f} s, and the learner after {of_learner:.1f} s"
+    assert max(of_shard, of_learner) < KILLING_SECONDS, line
+    return f"{line}; {round_.check_result(least_share=1.0)}"
 
 
 def with_second_deployment(round_: Round) -> str:
@@ -243,6 +274,7 @@ CASES = {
     "failed-probe": Case(TABLE, partial(with_fault, Victims.fail_probe, one_shard)),
     "no-fault": Case(f"{SMALL} --shard-image {SHARD_IMAGE}", without_fault),
     "slow-pods": Case(TABLE, with_a_tenth_of_a_core),
+    "early-delete": Case(SMALL, deleted_during_imports),
     "second-deployment": Case(SMALL, with_second_deployment),
     "created-again": Case(SMALL, created_again),
     "deleted-claims": Case(SMALL, without_claims),
