@@ -122,7 +122,8 @@ def is_refused(case: str, table: Path | None, label: str) -> str:
     """
     with in_the_exchange(case, table, label) as (deployment, scratch):
         shard = deployment.container(deployment.services[0])
-        volume = docker("inspect", "--format", "{{range .Mounts}}{{.Name}}{{end}}", shard)
+        name_of_state = '{{range .Mounts}}{{if eq .Destination "/state"}}{{.Name}}{{end}}{{end}}'
+        volume = docker("inspect", "--format", name_of_state, shard)
         deployment.compose("down")
         docker("volume", "rm", volume)
         advice = _refusal(deployment)
