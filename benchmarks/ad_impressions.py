@@ -1,9 +1,13 @@
 """Invents a table of ad impressions, of which 2 % convert. ``conversions.py`` and ``own_probabilities.py`` use it.
 
+    python benchmarks/ad_impressions.py [--rows N] [--seed N] > impressions.csv
+
 Its 14 columns are eight categories with 10 to 50,000 values, and six counters with gaps. All but three affect the
 label. The narrow table has only the campaign and the device, so that a cluster can have equal rows.
 """
 
+import argparse
+import sys
 from functools import cache
 from typing import Any, NamedTuple
 
@@ -78,3 +82,19 @@ def sorted_groups(table: Impressions, size: int = GROUP_SIZE) -> Integers:
     """Sorts the rows by their columns, the campaign first, and cuts them into equal groups."""
     places = np.lexsort(table.columns.T[2::-1]).argsort()
     return places * (len(places) // size) // len(places)
+
+
+def main() -> None:
+    """Prints the wide table as CSV, so that other models can be tried on it."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--rows", type=int, default=1_000_000)
+    parser.add_argument("--seed", type=int, default=0)
+    given = parser.parse_args()
+    table = invent(given.rows, given.seed)
+    names = [*CATEGORIES, *(f"counter_{number}" for number in range(len(COUNTERS))), "converted"]
+    cells = np.column_stack([table.columns, table.labels])
+    np.savetxt(sys.stdout, cells, fmt="%g", delimiter=",", header=",".join(names), comments="")
+
+
+if __name__ == "__main__":
+    main()

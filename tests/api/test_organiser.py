@@ -133,7 +133,7 @@ async def test_a_masked_sum_without_patience_does_not_await_a_member_that_has_re
     settings = {"mechanism.kind": "masked_counts", "exchange.patience": 0, "exchange.deadlines.join": 100}
     settings |= {"clusters.minimum_size": 4, "mechanism.tolerated_loss": 0.25}
     async with learner_of(peers=8, clusters=1, settings=settings) as learner:
-        peers = await join(learner, [0], listen="127.0.0.1:0", max_local_epsilon=1.01)
+        peers = await join(learner, [0], listen="127.0.0.1:0", max_local_epsilon=2)  # a smaller group would do
         peers += await join(learner, [0] * 7, first=1, listen="127.0.0.1:0")
         ends = await asyncio.gather(*peers)
         await learner.result()

@@ -67,6 +67,7 @@ EXCEPTIONS = {
         ("cli.output.deployment_steps._publishing", "--build-arg", "deploy"),
         ("data.datasets.local_files._how_to_get", "--data-dir", ANYONE),
         ("data.user_tables.ready_command.ready_command", "--csv --epsilon", "look"),
+        ("deployment.compose._learner", "--all --format", "deploy"),
         ("deployment.volume_check.", "--no-deps", "deploy"),
         ("reports.result_warnings.", "--adversary --cluster-size --epsilon --set", "report"),
         ("reports.privacy_answer._MALICIOUS", "--adversary", "report"),

@@ -22,7 +22,7 @@ from p2p_labeldp.user_io.remedies import for_python
 
 pytestmark = pytest.mark.medium
 BOTH_ADVERSARIES = pytest.mark.parametrize("adversary", ADVERSARIES)
-STRICT = Policy(local_epsilon=0.5)
+STRICT = Policy(delta=1e-4)  # a larger roster could meet it, so the peer joins before it refuses
 
 
 def turnout_of(played, **options):

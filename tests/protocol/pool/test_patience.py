@@ -218,7 +218,7 @@ def test_an_operator_who_ends_the_round_releases_the_waiting_peers():
 @pytest.mark.medium
 @pytest.mark.parametrize("quorum", [0, SIZE])
 def test_nobody_waits_for_members_that_have_refused_the_roster(quorum):
-    strict = dict.fromkeys(MANY, Policy(local_epsilon=0.1))
+    strict = dict.fromkeys(MANY, Policy(delta=1e-4))  # a larger roster could meet it, so these peers join
     cluster = Cluster(patience=DAY, quorum=quorum, policies=strict).play(until=120)
     assert [cluster.reason(peer) for peer in MANY] == [Reason.POLICY] * 3
     for peer in range(5):  # a member that asks for its roster after those refusals keeps its label

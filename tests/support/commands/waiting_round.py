@@ -52,7 +52,7 @@ class WaitingRound:
     def until_it_waits(self, *learner_options):
         """Returns the learner, a, b and c, when these have accepted their roster. The peer d has joined and crashed."""
         learner, away = self.start(LEARNER, *learner_options), self.start("d")
-        learner.says("join: 1 peer joined")
+        learner.says(r"join: 1 (of \d+ )?peers? joined")
         away.kill()
         present = [self.start(name) for name in "abc"]
         for peer in present:
