@@ -148,16 +148,16 @@ def give_roster(peer: Any, store: Store) -> Channel:
     records = tuple(
         sign_record(PeerRecord(opened.round_id, 0, HERE, 1, one.sealing_public, 0, END, 0), one) for one in OTHERS
     )
-    while peer.part is None:
+    while peer.rule is None:
         for send in settled(peer, store):
             if isinstance(send.message, Push | GetRoster):
                 reply = Done() if isinstance(send.message, Push) else RosterReply(roster, records=records)
                 peer.answered(send.send_id, reply, now)
-        if peer.part is None:
+        if peer.rule is None:
             peer.wake(now := peer.wake_at())
-    assert peer.my.exchange.flip() == 1
+    assert peer.rule.exchange.flip() == 1
     public = peer.directory.find(OWN.peer_id).content.sealing_key
-    return Channel(keys=CALLER, roster=peer.my.roster, other=OWN.peer_id, public=public)
+    return Channel(keys=CALLER, roster=peer.rule.roster, other=OWN.peer_id, public=public)
 
 
 def paired(count: int, prepare: Callable[[bool], Any], work: Callable[[Any], object], clock: Clock) -> Pairs:
@@ -221,8 +221,8 @@ async def on_sockets(count: int, host: Host, channel: Channel, *, leaks: bool = 
 
 def select(peer: Any, member: bytes) -> None:
     """Replaces the selection, as a restart with another state file would. The id is a new object, as it is then."""
-    peer.my.exchange.may_select = True
-    peer.my.exchange.resume(mate=bytes(bytearray(member)))
+    peer.rule.exchange.may_select = True
+    peer.rule.exchange.select(bytes(bytearray(member)))
 
 
 def sealed(channel: Channel, wanted: bool) -> CallReply:
@@ -248,8 +248,8 @@ def direct_steps(host: Host, peer: Any, channel: Channel) -> dict[str, Step]:
 
 
 def letter_steps(peer: Any, channel: Channel) -> dict[str, Step]:
-    calls, post, place = peer.rule.calls, peer.rule._letters, peer.my.roster.places[CALLER.peer_id]
-    others = [member for member in peer.my.roster.members if member != OWN.peer_id]
+    calls, post, place = peer.rule.calls, peer.rule._letters, peer.rule.roster.places[CALLER.peer_id]
+    others = [member for member in peer.rule.roster.members if member != OWN.peer_id]
 
     def with_call(wanted: bool) -> Mail:
         post._answers.clear()  # as after a restart; otherwise the peer repeats its answer without any work
@@ -281,8 +281,8 @@ def stored_selection(is_own: bool) -> bytes:
 
 def selection_step(peer: Any) -> Step:
     def restore(event: bytes) -> None:
-        peer.my.exchange.may_select = True
-        peer.my.exchange.resume(mate=stored_events.decode(event).mate_id)
+        peer.rule.exchange.may_select = True
+        peer.rule.exchange.select(stored_events.decode(event).mate_id)
 
     return stored_selection, restore
 

@@ -33,8 +33,11 @@ from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.protocol.roster import OpenedRoster
 
 
-class EarlierRule:
-    """The rule of 0.2.0 at one peer. ``protocol.peer.rule.RosterRule`` explains the methods."""
+class EarlierRule(Part):
+    """The rule of 0.2.0 at one peer. ``protocol.peer.rule.RosterRule`` explains the methods.
+
+    It exists before the peer has a roster, to reply to older members. ``take_part`` sets the fields of ``Part``.
+    """
 
     def __init__(
         self,
@@ -55,13 +58,13 @@ class EarlierRule:
 
     @property
     def takes_timetable(self) -> bool:
-        return self._peer.state is PeerState.EXCHANGING and self._peer.my.exchange.selected is None
+        return self._peer.state is PeerState.EXCHANGING and part_of(self._peer).exchange.selected is None
 
     @property
     def needed_until(self) -> float:
         return self._peer.deadlines.closing if self._peer.timetable else 0.0  # they ask for ready records
 
-    def take_part(self, accepted: OpenedRoster, exchange: Exchange, since: float) -> Part:
+    def take_part(self, accepted: OpenedRoster, exchange: Exchange, since: float) -> "EarlierRule":
         """Prepares for a roster that was accepted at the time ``since``, perhaps before a restart."""
         peer = self._peer
         self.gossip.closing = closing = ReadyRecords(roster=accepted, keys=peer.keys)
@@ -71,7 +74,10 @@ class EarlierRule:
         peer.on_alarm(Timer.REPORT, self._reporting.on_report)
         peer.set_alarm(Timer.END, peer.deadlines.report + GRACE_SECONDS, self._reporting.on_end)
         self._set_deadlines()
-        return Part(roster=accepted, exchange=exchange, closing=closing, since=since, able=since <= peer.able_until)
+        super().__init__(
+            roster=accepted, exchange=exchange, closing=closing, since=since, able=since <= peer.able_until
+        )
+        return self
 
     def _follow_timetable(self) -> None:
         peer, part = self._peer, part_of(self._peer)
@@ -96,7 +102,7 @@ class EarlierRule:
         the closing phase, it signs the same ready record again. If it was cleared, it reports at the chosen time.
         """
         peer = self._peer
-        peer.my.exchange.resume(
+        self.exchange.resume(  # type: ignore[attr-defined]  # ``old_names.METHODS`` adds it
             mate=None if past.asked is None else past.asked.mate_id,
             box=None if past.held is None else past.held.box,
             given={sealed.asker_id: (b"", sealed.box) for sealed in past.sealed}
@@ -150,7 +156,7 @@ class EarlierRule:
 
     def _on_gossip(self, now: float) -> None:
         if self._peer.state is PeerState.CLOSING:
-            self.gossip.tick_closing(self._peer.my.roster.members, now)
+            self.gossip.tick_closing(part_of(self._peer).roster.members, now)
 
     def _on_exchange_deadline(self, now: float) -> None:
         self.exchanging.on_deadline(now)

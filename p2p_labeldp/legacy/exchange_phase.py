@@ -1,6 +1,7 @@
 """Exchange phase under the rule of 0.2.0: a peer answers label requests, requests one, and signs a ready record."""
 
 from p2p_labeldp.legacy.closing_gossip import ClosingGossip
+from p2p_labeldp.legacy.label_requests import requests_of
 from p2p_labeldp.legacy.part import part_of
 from p2p_labeldp.legacy.probes import Calls
 from p2p_labeldp.legacy.unused_methods import SLOWEST_AGAIN
@@ -67,7 +68,7 @@ class ExchangePhase:
             return Refusal("not_ready", retry=True)
         if peer.state is not PeerState.EXCHANGING:
             return Refusal("too_late")
-        return peer.my.exchange.refusal(sender, message.roster)
+        return part_of(peer).exchange.refusal(sender, message.roster)
 
     def reply(self, message: Ask | Probe, sender: bytes, now: float) -> Message:
         """Answers a label request, confirms a probe, or refuses either.
@@ -77,14 +78,14 @@ class ExchangePhase:
         refusal = self._refusal(message, sender)
         if refusal is not None:
             return refusal
-        peer, exchange = self._peer, self._peer.my.exchange
+        peer, exchange = self._peer, part_of(self._peer).exchange
         peer.spend(now)
         if isinstance(message, Probe):
-            if (sealed := exchange.requests.prepare(sender)) is not None:
+            if (sealed := requests_of(exchange).prepare(sender)) is not None:
                 peer.persist(SealedFor(peer=peer.name, at=now, asker_id=sender, box=sealed))
             return Done()
-        first = not exchange.requests.has_answered(sender)
-        answer = exchange.requests.answer(sender, message)
+        first = not requests_of(exchange).has_answered(sender)
+        answer = requests_of(exchange).answer(sender, message)
         if first and isinstance(answer, Answer):
             asker, given = peer.context.name_of(sender), answer.box
             peer.persist(
@@ -114,14 +115,14 @@ class ExchangePhase:
         peer.phase.go(Transition.EXCHANGE_DEADLINE)
         peer.clear_alarm(Timer.FIRST_ASK)
         self._calls.end(min(now, peer.deadlines.exchange))
-        exchange = peer.my.exchange
-        exchange.requests.deadline()
+        exchange = part_of(peer).exchange
+        requests_of(exchange).deadline()
         # Spend the label even if no member requested it. Otherwise, joining the next round would reveal that.
         peer.spend(now)
         if part_of(peer).able_to_answer_all and self._calls.passed:
             silent = tuple(part_of(peer).silent)
-            peer.persist(ReadyWith(peer=peer.name, at=now, holding=exchange.requests.holding, silent=silent))
-            part_of(peer).closing.declare(holding=exchange.requests.holding)
+            peer.persist(ReadyWith(peer=peer.name, at=now, holding=requests_of(exchange).holding, silent=silent))
+            part_of(peer).closing.declare(holding=requests_of(exchange).holding)
         self._spread_ready_records(now)
 
     def _spread_ready_records(self, now: float) -> None:
@@ -137,6 +138,6 @@ class ExchangePhase:
         peer.phase.go(Transition.EXCHANGE_DEADLINE)
         peer.clear_alarm(Timer.EXCHANGE)
         self._calls.draw()
-        peer.my.exchange.requests.deadline()
+        requests_of(part_of(peer).exchange).deadline()
         part_of(peer).closing.declare(holding=holding)
         self._spread_ready_records(now)

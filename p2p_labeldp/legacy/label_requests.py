@@ -8,10 +8,12 @@ its label once for each member and repeats the same bytes, and it refuses a seco
 import hashlib
 from collections.abc import Mapping
 from enum import Enum, auto
-from typing import Literal, Protocol
+from functools import partial
+from typing import Literal
 
 from p2p_labeldp.protocol.messages import Answer, Ask, Refusal
-from p2p_labeldp.protocol.roster import OpenedRoster
+from p2p_labeldp.protocol.peer.replaced_flip import follow_replaced_flip
+from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.runtime.machine import after
 
 
@@ -33,20 +35,10 @@ TRANSITIONS = {
 }
 
 
-class Choices(Protocol):
-    """What the requests need of ``protocol.peer.resampling.Exchange``."""
-
-    roster: OpenedRoster
-    may_select: bool
-
-    def refusal(self, asker: bytes, roster: bytes) -> Refusal | None: ...
-    def seal(self, asker: bytes, *, wanted: bool) -> bytes: ...
-
-
 class LabelRequests:
     """The request of the peer with the id ``me``, and its answers to others. They wrap the peer's ``exchange``."""
 
-    def __init__(self, exchange: Choices, me: bytes) -> None:
+    def __init__(self, exchange: Exchange, me: bytes) -> None:
         self._exchange, self._me = exchange, me
         self.sealed_label: bytes | None = None  # of the selected member
         self._result: Asking | None = None  # HOLDING or EMPTY, once the peer's own request is over
@@ -74,6 +66,7 @@ class LabelRequests:
         """Seals the flipped label for a member and returns it. Returns None if it was sealed before."""
         if asker in self._given:
             return None
+        follow_replaced_flip(self._exchange)  # a released program can make an exchange without a peer
         sealed = self._exchange.seal(asker, wanted=True)
         self._given[asker] = (b"", sealed)
         return sealed
@@ -131,3 +124,18 @@ class LabelRequests:
         """Forgets all sealed labels."""
         self.sealed_label = None
         self._given.clear()
+
+
+def requests_of(exchange: Exchange) -> LabelRequests:
+    """Returns the label requests of an exchange. The first call adds them to it, so that they are erased with it."""
+    attributes = vars(exchange)
+    if "_requests" not in attributes:
+        attributes["_requests"] = LabelRequests(exchange, exchange._keys.peer_id)
+        attributes["erase"] = partial(_erase_with_requests, exchange)
+    requests: LabelRequests = attributes["_requests"]
+    return requests
+
+
+def _erase_with_requests(exchange: Exchange) -> None:
+    type(exchange).erase(exchange)
+    requests_of(exchange).erase()

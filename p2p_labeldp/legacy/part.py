@@ -12,7 +12,7 @@ from p2p_labeldp.protocol.roster import OpenedRoster
 
 @dataclass
 class Part:
-    """Data of a peer that has accepted a roster. It is a ``protocol.peer.rule.Membership``."""
+    """Data of a peer that has accepted a roster."""
 
     roster: OpenedRoster
     exchange: Exchange
@@ -33,8 +33,12 @@ class Part:
     def able_to_answer_all(self, able: bool) -> None:
         self.able = able
 
+    def erase(self) -> None:
+        """Forgets the report."""
+        self.report = None
+
 
 def part_of(peer: Participant) -> Part:
     """Returns the data of a peer that has accepted a roster without ``adversary``."""
-    assert isinstance(peer.part, Part)
-    return peer.part
+    assert isinstance(peer.rule, Part)
+    return peer.rule

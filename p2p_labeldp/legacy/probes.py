@@ -22,6 +22,7 @@ from functools import partial
 
 from p2p_labeldp.events import Answered, Reason
 from p2p_labeldp.legacy.cut_off import number_of_probes, tolerated_silence
+from p2p_labeldp.legacy.label_requests import requests_of
 from p2p_labeldp.legacy.part import part_of
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, Done, Probe
@@ -69,13 +70,13 @@ class Calls:
 
     def begin(self, now: float) -> None:
         """Selects the member and sends all calls. A restarted peer repeats them all, even if it holds an answer."""
-        peer, roster, exchange = self._peer, self._peer.my.roster, self._peer.my.exchange
+        peer, roster, exchange = self._peer, part_of(self._peer).roster, part_of(self._peer).exchange
         me = peer.keys.peer_id
         if exchange.selected is None:
             selected = exchange.draw()
             peer.persist(AskedFor(peer=peer.name, at=now, mate=peer.context.name_of(selected), mate_id=selected))
-        own = exchange.requests.answer(
-            me, exchange.requests.ask()
+        own = requests_of(exchange).answer(
+            me, requests_of(exchange).ask()
         )  # every peer seals it, so that a peer that needs it is no slower
         if exchange.selected == me and isinstance(own, Answer):
             self._answer = own
@@ -83,7 +84,8 @@ class Calls:
         peer.randomness.gossip().shuffle(part_of(peer).silent)  # not `peer.rng`: seeded runs keep their gossip
         probe = Probe(roster.round_id, roster.digest)
         self._open = {
-            member: exchange.requests.ask() if member == exchange.selected else probe for member in part_of(peer).silent
+            member: requests_of(exchange).ask() if member == exchange.selected else probe
+            for member in part_of(peer).silent
         }
         self._send(now)
 
@@ -141,12 +143,12 @@ class Calls:
         Called when no call is open, and at the exchange deadline. An earlier write would delay the other replies by a
         time that depends on the selection.
         """
-        peer, exchange = self._peer, self._peer.my.exchange
+        peer, exchange = self._peer, part_of(self._peer).exchange
         peer.clear_alarm(ALARM)
         answer, self._answer = self._answer, None
-        if answer is None or exchange.requests.holding:
+        if answer is None or requests_of(exchange).holding:
             return
-        exchange.requests.take(answer)
+        requests_of(exchange).take(answer)
         peer.spend(now)
         peer.persist(HeldBox(peer=peer.name, at=now, box=answer.box))
         if exchange.selected == peer.keys.peer_id:

@@ -2,6 +2,7 @@
 
 from p2p_labeldp.events import Outcome, Reason, Tallied
 from p2p_labeldp.legacy import probes
+from p2p_labeldp.legacy.label_requests import requests_of
 from p2p_labeldp.legacy.part import part_of
 from p2p_labeldp.protocol.messages import Report
 from p2p_labeldp.protocol.peer.phase import PeerState, Timer, Transition
@@ -29,15 +30,18 @@ class ReportPhase:
 
     def on_closing_deadline(self, now: float) -> None:
         """Draws the time of the report if this peer may report. Otherwise the peer abstains."""
-        peer, exchange = self._peer, self._peer.my.exchange
+        peer, exchange = self._peer, part_of(self._peer).exchange
         peer.clear_alarm(Timer.GOSSIP)
         ready, holding = part_of(peer).closing.tally()
         peer.observe(Tallied(peer=peer.name, at=now, ready=ready, holding=holding))
         reason = part_of(peer).closing.verdict(
-            me=peer.keys.peer_id, mate=exchange.selected, holding=exchange.requests.holding, silent=part_of(peer).silent
+            me=peer.keys.peer_id,
+            mate=exchange.selected,
+            holding=requests_of(exchange).holding,
+            silent=part_of(peer).silent,
         )
         not_ready = sum(member not in part_of(peer).closing.records for member in part_of(peer).probed or ())
-        if reason is None and not probes.few_enough(peer.my.roster, not_ready):
+        if reason is None and not probes.few_enough(part_of(peer).roster, not_ready):
             reason = Reason.NOT_READY
         if reason is not None:
             peer.end(Outcome.ABSTAINED, part_of(peer).last_failure if reason is Reason.MATE_TIMEOUT else reason, now)
@@ -52,7 +56,7 @@ class ReportPhase:
         """Sends the report until the learner replies. After a restart, it can exist already."""
         part = part_of(self._peer)
         if part.report is None:
-            sealed_label = part.exchange.requests.sealed_label
+            sealed_label = requests_of(part.exchange).sealed_label
             assert sealed_label is not None  # only a peer that holds an answer may report
             self._delivery.send(sealed_label, part.roster, now)
             part.report = self._delivery.sent

@@ -4,6 +4,7 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Reason
 from p2p_labeldp.legacy.closing_gossip import ClosingGossip
+from p2p_labeldp.legacy.part import part_of
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Contradiction, GetRoster, Message
 from p2p_labeldp.protocol.peer.early_phases import reply_to_get_roster
@@ -55,7 +56,7 @@ class RosterComparison:
     def compare(self, envelope: bytes, now: float, *, timetable: bytes = b"") -> None:
         """Compares the roster and timetable of another member with this peer's."""
         if len(envelope) <= MAX_ENVELOPE_BYTES // 2:
-            self.take_proof(Contradiction(self._peer.my.roster.envelope, envelope), now)
+            self.take_proof(Contradiction(part_of(self._peer).roster.envelope, envelope), now)
         if timetable:
             self.take_proof(Contradiction(self._peer.timetable, timetable), now)
 
@@ -75,7 +76,7 @@ class RosterComparison:
         else:
             return
         self._proven = True
-        members = peer.part.roster.members if peer.part is not None else ()
+        members = peer.rule.roster.members if peer.rule is not None else ()
         self._gossip.spread(proof, members, now)
-        if not peer.over and (peer.part is None or peer.part.report is None):
+        if not peer.over and (peer.rule is None or peer.rule.report is None):
             peer.refuse(Reason.ROSTER_MISMATCH, about, now)

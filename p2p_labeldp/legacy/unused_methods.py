@@ -10,12 +10,13 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, cause
+from p2p_labeldp.legacy.label_requests import requests_of
 from p2p_labeldp.protocol.messages import MAX_EAGER_BYTES
 from p2p_labeldp.protocol.stored_events import ReadyWith
 from p2p_labeldp.user_io.remedies import with_options
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping
 
     from p2p_labeldp.config.conditions import Conditions
     from p2p_labeldp.events import Event, Name
@@ -130,28 +131,45 @@ spent = property(lambda exchange: exchange._flipped is not None, doc="Whether th
 # -- the label requests of an exchange, which ``LabelRequests`` explains ----------------------------------------------
 
 
+requests = property(requests_of)
+
+
+def resume(
+    self: Exchange,
+    *,
+    mate: bytes | None,
+    box: bytes | None = None,
+    given: Mapping[bytes, tuple[bytes, bytes]] | None = None,
+) -> None:
+    """Restores the selected member after a restart, if it was stored. ``LabelRequests`` explains the rest."""
+    if mate is not None:
+        self.select(mate)
+    if box is not None or given:
+        requests_of(self).resume(box, given or {})
+
+
 def has_answered(self: Exchange, asker: bytes) -> bool:
-    return self.requests.has_answered(asker)
+    return requests_of(self).has_answered(asker)
 
 
 def answer(self: Exchange, asker: bytes, ask: Ask) -> Answer | Refusal:
-    return self.requests.answer(asker, ask)
+    return requests_of(self).answer(asker, ask)
 
 
 def prepare(self: Exchange, asker: bytes) -> bytes | None:
-    return self.requests.prepare(asker)
+    return requests_of(self).prepare(asker)
 
 
 def ask(self: Exchange) -> Ask:
-    return self.requests.ask()
+    return requests_of(self).ask()
 
 
 def take(self: Exchange, answer: Answer) -> None:
-    self.requests.take(answer)
+    requests_of(self).take(answer)
 
 
 def deadline(self: Exchange) -> None:
-    self.requests.deadline()
+    requests_of(self).deadline()
 
 
 # -- what else the rule of 0.2.0 asks of today's classes ---------------------------------------------------------------

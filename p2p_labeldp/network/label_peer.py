@@ -140,7 +140,7 @@ async def _run_round(
         elapsed += asyncio.get_running_loop().time() - began
 
     host.start(peer, elapsed=elapsed)
-    if is_deployed and manifest.mail and peer.part is None and not peer.over:
+    if is_deployed and manifest.mail and peer.rule is None and not peer.over:
         context.sink(RosterDue(peer=setup.name, at=elapsed, seconds=manifest.last_roster_at - elapsed))
     await context.unless_stopped(host.finished())
 

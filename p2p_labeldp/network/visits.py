@@ -92,7 +92,7 @@ class Visit:
                 manifest = peer.opened.manifest
                 at = host.now
                 unseen_seconds = 2 * waiting.QUIET_SECONDS  # there can have been news since its last poll
-                return_by = manifest.last_roster_at if peer.part is None else manifest.limit
+                return_by = manifest.last_roster_at if peer.rule is None else manifest.limit
                 seconds = 0.0 if cause else max(min(manifest.mail - unseen_seconds, return_by - at), 0.0)
             self(Away(peer=self._name, at=at, seconds=seconds, cause=cause, over_by=over_by))
         self(Ended(peer=self._name, outcome=Outcome.WAITING))

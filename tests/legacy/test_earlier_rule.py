@@ -165,7 +165,7 @@ def test_a_peer_that_was_suspended_past_the_exchange_deadline_answers_no_request
     driver = legacy_committed_peer()
     if not ringing:  # the control
         monkeypatch.setattr(driver.machine, "wake", lambda now: None)
-    accepted = driver.machine.my.roster
+    accepted = driver.machine.rule.roster
     ask = Ask(accepted.roster.round_id, accepted.digest, bytes(16))
     reply = driver.receive(ask, accepted.members[0], DEADLINES.exchange + 0.5)
     assert (reply == Refusal("too_late")) == ringing

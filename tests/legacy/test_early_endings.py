@@ -134,7 +134,7 @@ def test_closing_ends_early_only_with_the_ready_records_of_all(defence, monkeypa
 
         def end_early(self, now):
             peer = self._peer
-            if peer.part is not None and len(peer.my.closing.records) >= peer.my.roster.roster.holding_minimum:
+            if peer.rule is not None and len(peer.rule.closing.records) >= peer.rule.roster.roster.holding_minimum:
                 peer.hasten_alarm("closing", now)
 
         monkeypatch.setattr(ReportPhase, "end_closing_early", end_early)

@@ -96,7 +96,7 @@ def test_a_peer_that_selects_itself_calls_as_many_members_and_takes_its_own_answ
     assert len(driver.sent(Probe)) == len(other.sent(Probe)) + len(other.sent(Ask)) == 4
     assert [event.asker for event in driver.facts(Answered)] == [1]
     assert len(driver.persisted(Held)) == 1
-    assert open_label(driver.machine.my.exchange.box, 1, LEGACY_ROSTER) == driver.persisted(Flipped)[0].flipped_label
+    assert open_label(driver.machine.rule.exchange.box, 1, LEGACY_ROSTER) == driver.persisted(Flipped)[0].flipped_label
 
 
 @pytest.mark.parametrize(
@@ -179,7 +179,7 @@ MOMENTS = (0.0, 1.0, DEADLINES.join + 3.2, NOW, DEADLINES.exchange, DEADLINES.cl
 
 def shape(machine):
     """Returns the part of a peer's state that an illegal input could change."""
-    part = machine.part
+    part = machine.rule
     return (
         machine.state,
         machine.outcome,

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 from support.rounds.hand_driven_legacy import legacy_committed_peer
+from support.rounds.hand_driven_secrets import peer_that_selected
 
 import p2p_labeldp
 from p2p_labeldp.legacy import unused_methods
@@ -213,11 +214,18 @@ def test_a_moved_method_can_be_called_inherited_and_overridden():
 
 def test_a_moved_attribute_reads_and_writes_the_part_that_has_it_now():
     peer = legacy_committed_peer().machine
-    exchange = peer.my.exchange
+    exchange = peer.rule.exchange
     peer.timetable, exchange.mate, exchange.box = b"timetable", b"member", b"sealed"
     today = peer.schedule.timetable, exchange.selected, exchange.requests.sealed_label
     assert today == (peer.timetable, exchange.mate, exchange.box) == (b"timetable", b"member", b"sealed")
     assert peer.deadlines is peer.schedule.deadlines
+
+
+@pytest.mark.parametrize("make_driver", [legacy_committed_peer, lambda: peer_that_selected(3)], ids=["0.2.0", "today"])
+def test_the_released_names_of_a_peers_rule_give_that_rule(make_driver):
+    peer = make_driver().machine
+    assert peer.my is peer.part is peer.rule is not None
+    assert peer.my.exchange.roster is peer.my.roster
 
 
 def tables(db):

@@ -106,7 +106,7 @@ def stopped(*, since, until, driver=None):
     """A member that is suspended, and then handles a message that arrived meanwhile."""
     driver = driver or legacy_committed_peer()
     driver.run(since)
-    driver.receive(Ask(OPENED.round_id, driver.machine.my.roster.digest, bytes(16)), keys(2).peer_id, until)
+    driver.receive(Ask(OPENED.round_id, driver.machine.rule.roster.digest, bytes(16)), keys(2).peer_id, until)
     driver.run(max(until, DEADLINES.exchange))
     return driver
 

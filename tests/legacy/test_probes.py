@@ -252,7 +252,7 @@ def test_probed_members_that_reply_but_are_not_ready_count_like_silent_ones(late
     driver.run(DEADLINES.exchange)
     not_ready = [number for number in MANY if address(number) in probed(driver)][:late]
     driver = restarted_peer(driver, DEADLINES.exchange + 0.5, opened=opened) if restart else driver
-    record = msgspec.msgpack.encode(ReadyRecord(opened.round_id, driver.machine.my.roster.digest, True))
+    record = msgspec.msgpack.encode(ReadyRecord(opened.round_id, driver.machine.rule.roster.digest, True))
     records = tuple(keys(number).sign(KIND, record) for number in MANY[1:] if number not in not_ready)
     driver.receive(Push(opened.round_id, Topic.CLOSING, records), keys(2).peer_id, DEADLINES.exchange + 1.0)
     driver.run(DEADLINES.closing)

@@ -216,7 +216,7 @@ def test_an_invalid_ready_record_is_logged_without_an_exception():
     before = len(driver.facts(Rejected))
     push(driver, *REFUSED.values(), ready(member))
     assert len(driver.facts(Rejected)) == before + len(REFUSED) + 1  # and the push that held them
-    assert keys(member).peer_id in driver.machine.my.closing.records
+    assert keys(member).peer_id in driver.machine.rule.closing.records
 
 
 def test_a_contradiction_of_a_process_with_the_same_key_ends_as_not_ready_without_an_exception():
@@ -307,7 +307,7 @@ def test_messages_of_another_round_are_refused():
         Push(OPENED.round_id, Topic.DIRECTORY, (record(8, opened=TOLERANT),)),
     ):
         assert driver.receive(message, keys(member).peer_id, DEADLINES.exchange + 1.0) == Refusal("another_round")
-    assert keys(member).peer_id not in driver.machine.my.closing.records
+    assert keys(member).peer_id not in driver.machine.rule.closing.records
     assert keys(8).peer_id not in driver.machine.directory.mates
 
 

@@ -32,7 +32,7 @@ def test_without_the_check_of_phases_a_late_label_request_is_answered(local_run,
 
     def any_time(self, message, sender, now):
         peer = self._peer
-        if peer.part is None or peer.state is PeerState.EXCHANGING:
+        if peer.rule is None or peer.state is PeerState.EXCHANGING:
             return answer(self, message, sender, now)
         state, peer.state = peer.state, PeerState.EXCHANGING
         try:
@@ -60,7 +60,7 @@ def late_answers(local_run):
 
     def deliver():
         victim = scene.peers[VICTIM]
-        victim.rule.exchanging._calls._take(victim.my.exchange.mate, held_back[0], "", scene.network.now)
+        victim.rule.exchanging._calls._take(victim.rule.exchange.mate, held_back[0], "", scene.network.now)
 
     scene = Scene(local_run, tamper=tamper)
     scene.network.at(AFTER_EXCHANGE, deliver)

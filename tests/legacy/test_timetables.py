@@ -25,8 +25,8 @@ def test_the_ready_record_of_a_peer_names_its_timetable():
     driver = peer_with_timetable()
     driver.run(ENDS.exchange)
     assert [event.at for event in driver.persisted(Ready)] == [ENDS.exchange]
-    (own_record,) = driver.machine.my.closing.records
-    roster_digest = driver.machine.my.roster.digest
+    (own_record,) = driver.machine.rule.closing.records
+    roster_digest = driver.machine.rule.roster.digest
     assert own_record.content.roster == timetable.followed(roster_digest, BEGIN.timetable)
     assert own_record.content.roster != roster_digest
 
@@ -34,10 +34,10 @@ def test_the_ready_record_of_a_peer_names_its_timetable():
 def test_ready_records_of_another_timetable_do_not_count():
     driver = peer_with_timetable()
     driver.run(ENDS.exchange)
-    without_timetable = ReadyRecord(EARLY_ROUND.round_id, driver.machine.my.roster.digest, holding=True)
+    without_timetable = ReadyRecord(EARLY_ROUND.round_id, driver.machine.rule.roster.digest, holding=True)
     envelope = keys(2).sign(KIND, msgspec.msgpack.encode(without_timetable))
     driver.receive(Push(EARLY_ROUND.round_id, Topic.CLOSING, (envelope,)), keys(2).peer_id, ENDS.exchange)
-    assert len(driver.machine.my.closing.records) == 1
+    assert len(driver.machine.rule.closing.records) == 1
     assert driver.sent(Probe)
 
 

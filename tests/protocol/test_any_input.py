@@ -488,7 +488,7 @@ def test_a_learner_that_accepts_a_report_before_the_certificate_is_found(monkeyp
 @pytest.mark.parametrize(
     "change",
     [
-        lambda machine: machine.part.exchange.requests._given.update({b"a": (b"b", b"c")}),
+        lambda machine: machine.rule.exchange.requests._given.update({b"a": (b"b", b"c")}),
         lambda machine: machine.rng.random(),
         lambda machine: machine.set_alarm("calls", 1.0),
         lambda machine: machine.directory.mates._refused.add(b"x"),

@@ -45,7 +45,7 @@ def round_with_forged_labels(local_run, patch, forge):
 
     def seal_or_forge(self, caller, *, wanted):
         sealed_label = seal(self, caller, wanted=wanted)
-        if caller != scene.ids[VICTIM] or self is scene.peers[VICTIM].my.exchange:
+        if caller != scene.ids[VICTIM] or self is scene.peers[VICTIM].rule.exchange:
             return sealed_label
         for_another_member = seal(self, scene.ids[VICTIM + 1], wanted=wanted)
         return forge(sealed_label, for_another_member)

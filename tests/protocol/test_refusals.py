@@ -179,7 +179,7 @@ def roster_scenarios(adversary):
 def peer_shown_two_rosters(*, label):
     driver = committed_peer(label=label, adversary=RULE_OF_0_2_0)
     second_roster = roster(holding_minimum=4, adversary=RULE_OF_0_2_0)
-    proof = Contradiction(driver.machine.my.roster.envelope, second_roster)
+    proof = Contradiction(driver.machine.rule.roster.envelope, second_roster)
     driver.receive(proof, keys(2).peer_id, driver.now)  # before the random time of its request
     return driver
 

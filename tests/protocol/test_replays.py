@@ -89,7 +89,7 @@ def accept_any_round(monkeypatch):
     learner_receive = Collector.receive
 
     def at_a_peer(self, message, sender, now):
-        roster = None if self.part is None else self.part.roster.digest
+        roster = None if self.rule is None else self.rule.roster.digest
         return peers_receive(self, of_this_round(message, self.opened.round_id, roster), sender, now)
 
     def at_the_learner(self, message, sender, now):

@@ -159,7 +159,7 @@ def test_a_report_contains_the_sealed_label_unchanged(driver):
 
 
 def test_a_receipt_ends_the_round_as_reported_and_everything_is_erased(driver):
-    part = driver.machine.my
+    part = driver.machine.rule
     give_receipt(driver)
     assert driver.end == (Outcome.REPORTED, None)
     assert part.report is None

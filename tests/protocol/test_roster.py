@@ -206,7 +206,7 @@ def test_a_peer_that_has_accepted_a_roster_neither_requests_nor_takes_another_on
     assert driver.machine.state is PeerState.EXCHANGING
     assert len(driver.sent(GetRoster)) == 1
     assert driver.machine.opened is OPENED
-    assert driver.machine.my.roster.envelope == roster()
+    assert driver.machine.rule.roster.envelope == roster()
 
 
 def test_the_only_member_of_a_cluster_abstains_for_its_size():

@@ -203,8 +203,8 @@ def test_a_peer_accepts_only_the_rosters_that_break_no_rule(case):
     [request] = [send for send in sends if isinstance(send.message, GetRoster)]
     peer.answered(request.send_id, RosterReply(case["envelope"]), 75.0)
     if case["breaks_rule"] is None:
-        assert peer.part is not None
+        assert peer.rule is not None
         assert not peer.over
     else:
-        assert peer.part is None
+        assert peer.rule is None
         assert peer.over

@@ -220,7 +220,7 @@ def test_the_comparison_detects_reports_in_the_order_of_selected_members(local, 
 
     def late(self, sealed_label, roster, now):
         peer = self._out
-        delay = 0.01 * peer.context.name_of(peer.my.exchange.selected)
+        delay = 0.01 * peer.context.name_of(peer.rule.exchange.selected)
         peer.set_alarm("report", now + delay, lambda then: send(self, sealed_label, roster, then))
 
     monkeypatch.setattr(ReportDelivery, "send", late)

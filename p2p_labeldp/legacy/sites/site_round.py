@@ -118,7 +118,7 @@ class SiteRound:
                 if peer.state is PeerState.CLOSING and part_of(peer).closing.complete:
                     hasten(host, "closing")  # stores now that it may report, so that an outage does not cost the report
                 busy |= peer.state not in (PeerState.REPORTING, PeerState.ENDED)
-                busy |= peer.part is not None and host.now < peer.deadlines.closing
+                busy |= peer.rule is not None and host.now < peer.deadlines.closing
             if not busy:
                 return
             await asyncio.sleep(CHECK_SECONDS)
@@ -155,9 +155,9 @@ class SiteRound:
                 continue
             if peer.outcome.outcome is Outcome.LATE or peer.outcome.reason is Reason.CRASHED:
                 return "this site was away for too long"
-            if peer.part is None and (missing := line_up.members.difference(self._records)):
+            if peer.rule is None and (missing := line_up.members.difference(self._records)):
                 return f"{line_up.sites.names(missing)} did not answer before the roster"
-            heard = peer.directory.mates if peer.part is None else part_of(peer).closing.records
+            heard = peer.directory.mates if peer.rule is None else part_of(peer).closing.records
             silent |= {self._site_of[member] for member in line_up.rosters[peer.cluster] if member not in heard}
         if silent == line_up.members:
             return "no site finished the exchange; are the phases too short, or is a relay overloaded?"

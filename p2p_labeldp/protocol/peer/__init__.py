@@ -22,7 +22,8 @@ function that ends the round. Only ``resampling`` uses the label.
     sealed_labels.py           seals a label in answer to a call, and checks the answers of others
     channel.py                 encrypts the calls between two members
 
-If the learner relays messages, ``joining_by_mail`` gets the roster, and ``correspondence`` carries the calls.
+If the learner relays messages, ``joining_by_mail`` gets the roster, and ``relayed_rule`` with ``correspondence``
+carries the calls. ``curious_calls`` has the calls against a curious learner, and ``replaced_flip`` serves audits.
 
 ``limits`` is the one list of the limits that an owner can set. ``limit_declaration`` says what an entry of that list
 consists of, and ``offers`` what its checks know of a round.

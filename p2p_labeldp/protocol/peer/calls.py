@@ -3,9 +3,9 @@
 A *call* is a request for a member's label, which comes back *sealed*: encrypted for the learner. The selection must
 stay secret, even under traffic analysis. If the learner saw that peer A called only C, it would know that A's report
 holds C's flipped label. It could also find this out by blocking A's messages to C, and watching whether A still
-reports. How a peer prevents this depends on the threat model that its roster names.
+reports.
 
-A **malicious** learner may watch and block any message. So a peer calls *all* other members, in random order. Only the
+A malicious learner may watch and block any message. So a peer calls *all* other members, in random order. Only the
 call to the selected member is real, and the others are dummy requests that serve as cover traffic. One encrypted bit,
 ``wanted``, tells them apart (``channel``). If A has selected C:
 
@@ -16,20 +16,15 @@ All calls have one length and cost the same work, and so do all replies. Lost ca
 not know which one is real (``retries``). So no message that the learner can see or block shows the selection. That
 response times do not show it either is an assumption of the proof. The price is s (s - 1) calls among s members.
 
-An **honest-but-curious** learner follows the protocol and does not watch the network, so a peer calls only the selected
-member. A peer that selected itself would need no call at all, but that would open a leak. Suppose that A's network is
-broken, so that all its calls fail. It could then report only if it had selected itself, and its report would reveal its
-own flipped label. So a peer that selected itself sends dummy requests to a few random members, its *decoys*. It needs
-their answers just as another peer needs the answer of its selected member.
+The result is the sealed label and the peer's reachable set, or *reach*: all members except those that it has called and
+that have not answered. ``protocol.pool`` explains how this set decides whether the peer reports.
 
-If one of two members is outbound-only, the learner relays their calls and answers (``correspondence``). They are made
-and checked here all the same. Only a roster against a malicious learner allows that.
-
-In both cases the result is the sealed label and the peer's reachable set, or *reach*: all members except those that it
-has called and that have not answered. ``protocol.pool`` explains how this set decides whether the peer reports.
+Two subclasses change who is called (``curious_calls``), and how a call travels (``correspondence``). Neither changes
+how a call is made, answered or checked, so the code that hides the real call exists only here.
 """
 
 import math
+import random
 from collections.abc import Callable
 from functools import partial
 
@@ -53,10 +48,6 @@ ALARM = "calls"
 # a process, backpressure allows each of them fewer (``runtime.outgoing``).
 IN_FLIGHT_FRACTION = 1 / 8
 MIN_IN_FLIGHT = 4
-# Fractions of the exchange phase after which a call is retried if no call has a reply. A single call cannot be
-# overtaken by another one, so only a timeout shows that it is lost.
-RETRY_TIMEOUT_FRACTION = 1 / 4
-SINGLE_CALL_TIMEOUT_FRACTION = 1 / 8
 
 
 class Calls:
@@ -67,8 +58,10 @@ class Calls:
     cannot change the peer's state or end its round.
 
     ``keys`` are those whose public key is in the peer's record. ``on_answer`` is called with ``now`` when a member has
-    answered a direct call for the first time. The attribute ``by_letter`` has the members whose calls are relayed.
+    replied to a call with its answer, for the first time.
     """
+
+    RETRY_TIMEOUT_FRACTION = 1 / 4  # of the exchange phase, after which a call is retried if no call has a reply
 
     def __init__(
         self,
@@ -90,8 +83,6 @@ class Calls:
         self._me = context.keys.peer_id
         self._keys: ChannelKeys | None = keys
         self._on_answer = on_answer
-        self.by_letter = frozenset(filter(context.needs_relay_to, self._roster.members))
-        self._places_by_letter = sum(1 << self._roster.places[member] for member in self.by_letter)
 
         self._channels: dict[bytes, Channel] = {}
         # Those of all members that have answered are kept, so that handling the real answer takes no longer.
@@ -119,11 +110,6 @@ class Calls:
         return self.has_begun and not self._unanswered
 
     @property
-    def awaits_direct_replies(self) -> bool:
-        """Whether a member that is called directly has not answered, so that the peer retries its call."""
-        return not self.has_begun or bool(self._unanswered & ~self._places_by_letter)
-
-    @property
     def sealed_label(self) -> bytes:
         """The sealed label of the selected member, or as many zeros if it has not answered."""
         zeros = bytes(self._sealed_label_length)
@@ -148,27 +134,24 @@ class Calls:
         called = self._whom_to_call()
         self._unanswered = sum(1 << self._roster.places[member] for member in called)
         self._retries = self._make_retries()
-        for member in called:
-            if member not in self.by_letter:
-                self._hurry_call_to[member] = self._retries.add(partial(self._make_attempt, member), now)
+        for member in self._to_send_to(called):
+            self._hurry_call_to[member] = self._retries.add(partial(self._make_attempt, member), now)
 
     def _make_retries(self) -> Retries:
         schedule = self._schedule
-        timeout_fraction = RETRY_TIMEOUT_FRACTION
-        max_backoff = waiting.PAUSE_SECONDS
-        if self._roster.adversary == "curious":  # a member that is ready just in time counts on one more attempt
-            timeout_fraction = SINGLE_CALL_TIMEOUT_FRACTION
-            max_backoff = min(max_backoff, schedule.between_tries - waiting.FIRST_PAUSE_SECONDS)
-        retry_timeout = timeout_fraction * (schedule.deadlines.exchange - schedule.deadlines.join)
+        exchange_seconds = schedule.deadlines.exchange - schedule.deadlines.join
         return Retries(
             self._out,
             ALARM,
             beat=waiting.FIRST_PAUSE_SECONDS,  # the retry interval
-            patience=retry_timeout,
+            patience=self.RETRY_TIMEOUT_FRACTION * exchange_seconds,  # the retry timeout
             at_once=max(MIN_IN_FLIGHT, math.ceil(IN_FLIGHT_FRACTION * len(self._roster.members))),
-            max_backoff=max(0.0, max_backoff),
+            max_backoff=self._longest_backoff(),
             kinds=2 if schedule.has_grace_period else 0,  # calls and polls share one rate of retries
         )
+
+    def _longest_backoff(self) -> float:
+        return waiting.PAUSE_SECONDS
 
     def note_progress(self, now: float) -> None:
         """Resets the retry interval of all unanswered calls, which grows while no reply arrives."""
@@ -182,23 +165,25 @@ class Calls:
         """
         assert self._retries is not None
         self._retries.note_progress(now)
-        for member in self._whom_to_call():
+        for member in self._to_send_to(self._whom_to_call()):
             needs_answer = member in self._sealed_labels and member not in self._callers
-            if needs_answer and member not in self.by_letter:
+            if needs_answer:
                 self._retries.add(partial(self._make_attempt, member), now)
 
     def _whom_to_call(self) -> list[bytes]:
         """Returns the members to call, in order. They are the same after a restart."""
         roster = self._roster
-        selected = self._exchange.selected
-        assert selected is not None
-        if roster.adversary == "curious" and selected != self._me:
-            return [selected]
         others = [member for member in roster.members if member != self._me]
-        dummy_count = math.ceil(math.log2(len(roster.members)))
-        count = len(others) if roster.adversary == "malicious" else dummy_count
-        call_order_rng = probes(self._randomness, round_id=roster.round_id, roster=roster.digest)
-        return call_order_rng.sample(others, count)
+        rng = probes(self._randomness, round_id=roster.round_id, roster=roster.digest)
+        return self._choose_among(others, rng)
+
+    def _choose_among(self, others: list[bytes], rng: random.Random) -> list[bytes]:
+        """Returns all the other members, in a random order that does not depend on the selection."""
+        return rng.sample(others, len(others))
+
+    def _to_send_to(self, called: list[bytes]) -> list[bytes]:
+        """Returns those of the called members to which the peer sends its call itself."""
+        return called
 
     def stop(self) -> None:
         """Stops calling. Later replies are ignored."""
@@ -258,14 +243,17 @@ class Calls:
         try:
             sealed_label = self._extract_sealed_label(reply, member)
         except ProtocolError as exc:
-            if self._roster.adversary == "malicious":  # otherwise the call itself shows the selection
-                self._out.reject(f"the reply of member {member.hex()[:SHORT_ID]} to a call: {cause(exc)}", now)
+            self._note_invalid_reply(member, exc, now)
             return False
         if member not in self._sealed_labels:
             self._sealed_labels[member] = sealed_label
             self._unanswered &= ~(1 << self._roster.places[member])
             self._publish_answer(member, now)
         return True
+
+    def _note_invalid_reply(self, member: bytes, error: ProtocolError, now: float) -> None:
+        """Logs it. That shows no secret, because the peer calls all members and checks all replies alike."""
+        self._out.reject(f"the reply of member {member.hex()[:SHORT_ID]} to a call: {cause(error)}", now)
 
     def _extract_sealed_label(self, reply: AnyMessage, member: bytes) -> bytes:
         """Returns the sealed label in a member's final reply. Raises ``ProtocolError`` if it has none."""

@@ -13,6 +13,8 @@ has, so a learner could deliver the victim's answer last, and would know that an
 label.
 """
 
+from functools import cached_property
+
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.protocol import letters
 from p2p_labeldp.protocol.messages import NONCE_BYTES, Call, CallReply, GetPool, Mail, Post
@@ -21,10 +23,31 @@ from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.runtime.outbox import Outbox
 
 
+class RelayedCalls(Calls):
+    """Sends only the calls that are not relayed. ``Correspondence`` asks it for the others, and brings the answers."""
+
+    @cached_property
+    def by_letter(self) -> frozenset[bytes]:
+        """The members whose calls are relayed, because they or this peer were outbound-only at the start."""
+        return frozenset(filter(self._context.needs_relay_to, self._roster.members))
+
+    @cached_property
+    def _places_by_letter(self) -> int:
+        return sum(1 << self._roster.places[member] for member in self.by_letter)
+
+    @property
+    def awaits_direct_replies(self) -> bool:
+        """Whether a member that is called directly has not answered, so that the peer retries its call."""
+        return not self.has_begun or bool(self._unanswered & ~self._places_by_letter)
+
+    def _to_send_to(self, called: list[bytes]) -> list[bytes]:
+        return [member for member in called if member not in self.by_letter]
+
+
 class Correspondence:
     """Adds a peer's relayed messages to its polls, and passes those of the replies to ``calls``. It has no timer."""
 
-    def __init__(self, out: Outbox, calls: Calls, roster: OpenedRoster) -> None:
+    def __init__(self, out: Outbox, calls: RelayedCalls, roster: OpenedRoster) -> None:
         self._out = out
         self._calls = calls
         self._roster = roster

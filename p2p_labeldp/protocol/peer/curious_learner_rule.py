@@ -3,7 +3,8 @@
 The round needs few messages, but the peer has to wait for fixed times:
 
 1. The peer flips its label, selects a member, and stores both.
-2. When all members have their rosters, it sends a ``Call`` to that member, or to decoys if it selected itself.
+2. When all members have their rosters, it sends a ``Call`` to that member, or to decoys if it selected itself
+   (``curious_calls``).
 3. At the end of the exchange phase, it sends the learner a ``GetPool`` again and again. The peer calls too few members
    to know who answers, and naming them would give away its selection. So this *poll* says only whether it is *ready*:
    whether it had its roster in time and was not suspended, so that it could answer every call.
@@ -18,6 +19,7 @@ import math
 
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.messages import GetPool, PoolReply
+from p2p_labeldp.protocol.peer.curious_calls import CuriousCalls
 from p2p_labeldp.protocol.peer.phase import PeerState, Timer
 from p2p_labeldp.protocol.peer.pool_rule import PoolRule
 
@@ -30,6 +32,7 @@ TIMETABLE_CALL_WINDOW = (0.0, 0.25)
 class CuriousLearnerRule(PoolRule):
     """Calls one member, and says whether it is ready. It also owns the timers ``FIRST_ASK`` and ``LAST_QUARTER``."""
 
+    CALLS = CuriousCalls
     _answering_since = math.inf  # from when this process has answered calls
     _was_suspended = False
 

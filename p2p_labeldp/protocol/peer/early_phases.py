@@ -40,7 +40,7 @@ from p2p_labeldp.protocol.messages import (
 )
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase, Newcomer
 from p2p_labeldp.protocol.peer.phase import PeerState, Timer
-from p2p_labeldp.protocol.peer.rule import Membership, RosterRule
+from p2p_labeldp.protocol.peer.rule import RosterRule
 from p2p_labeldp.protocol.peer.timeouts import LEAST_TIMED_SECONDS, exchange_is_shorter
 from p2p_labeldp.protocol.roster import open_roster
 from p2p_labeldp.protocol.stored_events import TimedBy
@@ -59,8 +59,6 @@ RECORD_ALARM = "own record"
 class RosterHolder(Newcomer, Protocol):
     """A peer that may have accepted its roster by now."""
 
-    @property
-    def part(self) -> Membership | None: ...
     @property
     def rule(self) -> RosterRule | None: ...
 
@@ -135,8 +133,8 @@ class EarlyPhases:
         """Handles an early roster from the learner, or its notice that this peer is alone in its cluster."""
         if not self._manifest.quorum:
             return Refusal("not_for_a_peer")
-        if self._peer.rule is not None and self._peer.part is not None:
-            return self._take_repeated_roster(message, self._peer.part.roster.envelope, now)
+        if self._peer.rule is not None:
+            return self._take_repeated_roster(message, self._peer.rule.roster.envelope, now)
         if self._phase.state is PeerState.JOINING:
             refusal = self._refusal_if_too_early(message, now)
             if refusal is not None:
@@ -274,6 +272,6 @@ def reply_to_get_roster(peer: RosterHolder, message: GetRoster) -> Message:
     """Returns a peer's reply to a member that asks for its roster and its timetable."""
     if message.round_id != peer.context.opened.round_id:
         return Refusal("another_round")
-    if peer.part is None or message.cluster != peer.context.cluster:
+    if peer.rule is None or message.cluster != peer.context.cluster:
         return Refusal("no_roster", retry=True)
-    return RosterReply(peer.part.roster.envelope, timetable=peer.schedule.timetable)
+    return RosterReply(peer.rule.roster.envelope, timetable=peer.schedule.timetable)

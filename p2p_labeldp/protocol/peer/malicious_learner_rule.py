@@ -12,36 +12,22 @@
 
 ``tests/protocol/transcripts/malicious_learner.txt`` shows such a round. Before step 5, nothing that a peer sends or
 logs may depend on its selection. It calls all members, so it may react to who has answered.
-
-In a round with relaying, the polls also carry the calls and answers of outbound-only members (``correspondence``). Such
-a peer need not stay online. It can disconnect, and so end a *visit*, as soon as the learner has replied to a poll with
-all that the peer has to say, and continue from its stored events when it comes back. For a round without
-relaying, skip the last section and each line with ``_letters``, ``by_letter`` or ``only_visits``.
 """
 
-from msgspec.structs import replace
-
 from p2p_labeldp.protocol import pool
-from p2p_labeldp.protocol.messages import GetPool, Mail, PoolReply, Post
-from p2p_labeldp.protocol.peer.correspondence import Correspondence
-from p2p_labeldp.protocol.peer.phase import PeerState
+from p2p_labeldp.protocol.messages import GetPool, PoolReply
 from p2p_labeldp.protocol.peer.pool_rule import CommittedPeer, PoolRule
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.stored_events import TookPool
 
-# Shortest interval between polls that carry relayed messages. Each step then needs a poll of every other member, so a
-# peer that asked as often as usual would mostly ask in vain.
-LETTER_PAUSE_SECONDS = 1.0
-
 
 class MaliciousLearnerRule(PoolRule):
-    """Calls all members, votes for one pool, and waits for its certificate. It owns the vote and relayed messages."""
+    """Calls all members, votes for one pool, and waits for its certificate. It owns the vote."""
 
     takes_timetable = False  # it waits for no fixed time
 
     def __init__(self, peer: CommittedPeer, exchange: Exchange) -> None:
         super().__init__(peer, exchange)
-        self._letters = Correspondence(peer, self.calls, self.roster)
         self._endorsement = b""
         self._saw_invalid_certificate = False
 
@@ -50,11 +36,7 @@ class MaliciousLearnerRule(PoolRule):
     def begin(self, now: float) -> None:
         self._spend_and_select(now)
         self.calls.begin(now)
-        self._letters.begin()
-        if self._peer.only_visits:
-            self._polls.poll_now(now)
-        else:
-            self._polls.begin(now)
+        self._begin_polls(now)
 
     def _on_answer(self, now: float) -> None:
         if self.calls.complete:
@@ -72,24 +54,19 @@ class MaliciousLearnerRule(PoolRule):
             self.calls.announce_return(now)
 
     def _counts_calls_as_open(self) -> bool:
-        return self.calls.awaits_direct_replies
+        return not self.calls.complete
 
     # -- steps 3 and 4: poll for the pool, vote, and poll for the certificate --------------------------------------
+
+    def _begin_polls(self, now: float) -> None:
+        self._polls.begin(now)
 
     def _make_poll(self) -> GetPool:
         accepted = self._accepted_pool
         reach = pool.bitmap(self.calls.reach, self._size) if accepted is None else accepted.reach
-        poll = GetPool(self.roster.digest, reach, self._endorsement)
-        return self._letters.attach_letters(poll)
+        return GetPool(self.roster.digest, reach, self._endorsement)
 
     def _take_reply(self, reply: PoolReply, now: float) -> None:
-        if isinstance(reply, Mail) and self.calls.by_letter:  # before the pool, after which no answer counts
-            self._letters.take(reply, now, calling=self._accepted_pool is None)
-        self._take_agreement(reply, now)
-        if self.calls.by_letter and self._phase.state is not PeerState.REPORTING:
-            self._follow_up(now)
-
-    def _take_agreement(self, reply: PoolReply, now: float) -> None:
         """Takes the pool and its quorum certificate, as far as the reply has them."""
         had_no_pool = self._accepted_pool is None
         self._take_first_pool(reply, now)
@@ -112,36 +89,3 @@ class MaliciousLearnerRule(PoolRule):
         """Signs the vote. The pool is stored by now, so the peer votes for no other one, also after a restart."""
         super()._adopt_pool(accepted)
         self._endorsement = pool.endorse(self.roster.digest, accepted.pool, keys=self._context.keys)
-
-    # -- relaying and visits ---------------------------------------------------------------------------------------
-
-    def _choose_first_pause(self) -> float:
-        return LETTER_PAUSE_SECONDS if self.calls.by_letter else super()._choose_first_pause()
-
-    def _follow_up(self, now: float) -> None:
-        """Sends the next poll early if relayed messages have given the peer something to say, or else ends its visit.
-
-        This depends only on the peer's polls, which the learner sees anyway.
-        """
-        confirmed = self._polls.confirmed
-        poll = self._make_poll()
-        if not isinstance(confirmed, Post):  # a later poll is on its way
-            return
-        without_calls = replace(confirmed, calls=b"")
-        without_letters = replace(confirmed, calls=b"", answers=b"")
-        has_nothing_new = poll in (confirmed, without_calls, without_letters)
-        has_just_reached_all = self.calls.complete and poll.reach != confirmed.reach
-        if has_nothing_new:
-            if self._peer.only_visits:
-                self._polls.stop()
-                self._peer.end_visit(now)
-        elif self._peer.only_visits or has_just_reached_all:
-            self._polls.poll_now(now)
-        elif self._letters.has_answers_to_post:
-            self._polls.poll_soon(now)
-        else:
-            self._polls.note_progress(now)
-
-    def erase(self) -> None:
-        super().erase()
-        self._letters.erase()

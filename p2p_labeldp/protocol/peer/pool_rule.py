@@ -48,13 +48,11 @@ class CommittedPeer(Outbox, Protocol):
     randomness: Randomness
     rng: random.Random
     learner_seconds: float  # the time that the learner's last reply took
-    only_visits: bool  # whether the peer connects only briefly
 
     @property
     def channel_keys(self) -> ChannelKeys: ...
     def spend(self, now: float) -> None: ...
     def end(self, outcome: Outcome, reason: Reason | None, now: float, *, receipt: bytes = b"") -> None: ...
-    def end_visit(self, now: float) -> None: ...
 
 
 class PoolRule(RosterRule):
@@ -66,6 +64,7 @@ class PoolRule(RosterRule):
     member, or restores that selection after a restart.
     """
 
+    CALLS = Calls
     needed_until = 0.0  # when any member is cleared, the pool is fixed and later calls are of no use
 
     def __init__(self, peer: CommittedPeer, exchange: Exchange) -> None:
@@ -79,7 +78,7 @@ class PoolRule(RosterRule):
         self._size = len(self.roster.members)
 
         # The parts
-        self.calls = Calls(
+        self.calls = self.CALLS(
             peer,
             context,
             peer.schedule,
@@ -110,14 +109,13 @@ class PoolRule(RosterRule):
 
     @property
     def report(self) -> Report | None:
-        """The peer's report, from the moment when it is sent."""
         return self._delivery.sent
 
     # -- what the threat model decides, besides ``begin``, ``on_news`` and ``takes_timetable`` ---------------------
 
     @abstractmethod
     def _on_answer(self, now: float) -> None:
-        """Called when a member has answered a direct call for the first time."""
+        """Called when a member has replied to a call with its answer, for the first time."""
 
     @abstractmethod
     def _on_return(self, now: float) -> None:
@@ -158,7 +156,8 @@ class PoolRule(RosterRule):
         return self.calls.reply(message, sender, now)
 
     def resume(self, past: Past, now: float) -> None:
-        self.exchange.resume(mate=None if past.asked is None else past.asked.mate_id)
+        if past.asked is not None:
+            self.exchange.select(past.asked.mate_id)
         if past.took is None:
             self.begin(now)
             return

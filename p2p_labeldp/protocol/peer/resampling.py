@@ -29,8 +29,7 @@ Algorithm 2.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING
+from collections.abc import Sequence
 
 import numpy as np
 import numpy.typing as npt
@@ -45,9 +44,6 @@ from p2p_labeldp.protocol.peer.sealed_labels import label_for_call, seal_label
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.roster_members import refusal_unless_member
 from p2p_labeldp.randomness import Randomness, unforeseeable
-
-if TYPE_CHECKING:
-    from p2p_labeldp.legacy.label_requests import LabelRequests
 
 
 class Exchange:
@@ -75,7 +71,6 @@ class Exchange:
         self._keys = keys
         self._randomness = randomness
         self._round_key = round_key
-        self._requests: LabelRequests | None = None
 
         # The two secrets, each also as the array from which calls and answers are made
         self._flipped = flipped
@@ -96,15 +91,6 @@ class Exchange:
         if member is not None and len(member) == len(self.roster.members[0]):  # programs may set any bytes
             differences = _as_byte_matrix(self.roster.members) ^ np.frombuffer(member, np.uint8)
             self._selection = (np.bitwise_or.reduce(differences, axis=1) == 0).view(np.uint8)
-
-    @property
-    def requests(self) -> LabelRequests:
-        """The label requests and answers of the rule of 0.2.0, which take the place of calls."""
-        if self._requests is None:
-            from p2p_labeldp.legacy.label_requests import LabelRequests  # legacy: only that rule uses them
-
-            self._requests = LabelRequests(self, self._keys.peer_id)
-        return self._requests
 
     def flip(self) -> int:
         """Returns the flipped label. The first call draws it, and later calls return the same."""
@@ -141,8 +127,7 @@ class Exchange:
 
         ``wanted`` can be the decrypted byte of a call. The caller must persist the flip before it sends the result.
         """
-        # Programs plant errors by replacing ``flip``, to try the audit. Such a function is asked for every answer.
-        if self._flipped_byte is None or type(self).flip is not _OWN_FLIP:
+        if self._flipped_byte is None:  # only at the first answer
             self._flipped_byte = np.array([self.flip()], np.uint8)
         byte = bytes([wanted]) if isinstance(wanted, bool) else wanted
         label = label_for_call(self._flipped_byte, byte)
@@ -164,10 +149,11 @@ class Exchange:
             label_id=self._example.label_id, round_id=signed.round_id, roster=self.roster.digest
         )
         selected = members[resampling.mate_index(word, len(members))]
-        self._select(selected)
+        self.select(selected)
         return selected
 
-    def _select(self, member: bytes) -> None:
+    def select(self, member: bytes) -> None:
+        """Sets the selection: the one that was just drawn, or after a restart the one that was stored."""
         if not self.may_select:
             raise LocalProtocolError("a peer selects only one member in a round")
         self.may_select = False
@@ -186,25 +172,11 @@ class Exchange:
         zeros_but_selected = _as_byte_matrix(sealed_labels) * self._selection[:, None]
         return bytes(np.bitwise_or.reduce(zeros_but_selected, axis=0).data)
 
-    def resume(
-        self, *, mate: bytes | None, box: bytes | None = None, given: Mapping[bytes, tuple[bytes, bytes]] | None = None
-    ) -> None:
-        """Restores the selected member after a restart, if it was stored. ``LabelRequests`` explains the rest."""
-        if mate is not None:
-            self._select(mate)
-        if box is not None or given:
-            self.requests.resume(box, given or {})
-
     def erase(self) -> None:
-        """Erases the selected member's id, the flipped label and all sealed labels at the end of the round."""
+        """Erases the selection and the flipped label at the end of the round."""
         self.selected = None
         self._flipped = None
         self._flipped_byte = None
-        if self._requests is not None:
-            self._requests.erase()
-
-
-_OWN_FLIP = Exchange.flip
 
 
 def _as_byte_matrix(items: Sequence[bytes]) -> npt.NDArray[np.uint8]:

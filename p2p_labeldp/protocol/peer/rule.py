@@ -8,19 +8,15 @@ from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.roster import OpenedRoster
 
 
-class Membership(Protocol):
-    """Data of a peer that has accepted a roster. It has a ``report`` from the moment when that is sent."""
-
-    @property
-    def roster(self) -> OpenedRoster: ...
-    @property
-    def exchange(self) -> Exchange: ...
-    @property
-    def report(self) -> Report | None: ...
-
-
 class RosterRule(Protocol):
     """What a peer does from the acceptance of its roster to its outcome. The roster says which rule applies."""
+
+    roster: OpenedRoster
+    exchange: Exchange
+
+    @property
+    def report(self) -> Report | None:
+        """The peer's report, from the moment when it is sent."""
 
     @property
     def takes_timetable(self) -> bool:

@@ -23,7 +23,7 @@ from p2p_labeldp.protocol import letters, pool, report, stored_events, wire
 from p2p_labeldp.protocol.messages import NONCE_BYTES, Call, GetPool, Mail, PoolReply, Post, Report
 from p2p_labeldp.protocol.peer import peer as peer_module
 from p2p_labeldp.protocol.peer.channel import Channel, RoundKey
-from p2p_labeldp.protocol.peer.malicious_learner_rule import MaliciousLearnerRule
+from p2p_labeldp.protocol.peer.relayed_rule import RelayedRule
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.roster import reopen
 from p2p_labeldp.protocol.stored_events import JoinedAs, TookPool
@@ -250,7 +250,7 @@ def test_the_view_does_not_depend_on_labels_or_selections(attack, visits):
 @pytest.mark.slow
 @pytest.mark.parametrize("visits", [False, True], ids=["online", "visits"])
 def test_the_comparison_finds_a_peer_that_reacts_to_the_wanted_answer(visits, monkeypatch):
-    follow_up = MaliciousLearnerRule._follow_up
+    follow_up = RelayedRule._follow_up
 
     def hurry_once_answered(self, now):
         if not self.calls.holding:
@@ -261,7 +261,7 @@ def test_the_comparison_finds_a_peer_that_reacts_to_the_wanted_answer(visits, mo
         else:
             self._polls.poll_soon(now)
 
-    monkeypatch.setattr(MaliciousLearnerRule, "_follow_up", hurry_once_answered)
+    monkeypatch.setattr(RelayedRule, "_follow_up", hurry_once_answered)
     attack = deliver_one_letter_at_a_time
     assert view(attack, secret=0, visits=visits) != view(attack, secret=1, visits=visits)
 

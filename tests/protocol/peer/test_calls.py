@@ -119,7 +119,7 @@ def test_only_the_lowest_bit_of_a_call_decides_between_the_flipped_label_and_zer
     driver = peer_that_selected(3, label=1)
     channel = channel_from(2, driver)
     reply = driver.receive(channel.call(wanted=bytearray([content])), keys(2).peer_id, driver.now)
-    assert open_label(channel.open_reply(reply), 2, driver.machine.my.roster) == expected
+    assert open_label(channel.open_reply(reply), 2, driver.machine.rule.roster) == expected
 
 
 def test_a_peer_answers_only_a_members_own_call_for_the_same_roster():

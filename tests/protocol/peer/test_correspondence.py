@@ -100,7 +100,7 @@ def test_one_write_stores_the_pool_the_reached_members_and_the_selected_label():
     (stored,) = driver.persisted(TookPool)
     assert stored.pool == pool_bitmap(MEMBERS)
     assert stored.reach == pool_bitmap((1, 2, 3, 4))
-    assert open_label(stored.sealed_label, 1, driver.machine.my.roster) == 1
+    assert open_label(stored.sealed_label, 1, driver.machine.rule.roster) == 1
 
 
 def test_an_answer_that_is_relayed_after_the_pool_does_not_count():

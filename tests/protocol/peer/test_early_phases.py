@@ -130,7 +130,7 @@ def test_a_peer_confirms_its_roster_again_but_refuses_a_second_one():
     second = RosterReply(roster(opened=EARLY_ROUND, flip_probability=0.4))
     assert reply_to_learner(driver, EARLY_ROSTER) == Done()
     assert reply_to_learner(driver, second) == Refusal("second_roster")
-    assert driver.machine.my.roster.envelope == EARLY_ROSTER.roster
+    assert driver.machine.rule.roster.envelope == EARLY_ROSTER.roster
 
 
 def test_a_peer_that_knows_other_members_does_not_believe_that_it_is_alone():
@@ -232,7 +232,7 @@ def test_a_peer_without_a_timetable_asks_members_for_it_whether_or_not_it_was_ca
     assert [send.to for send in called.sent(GetRoster)] == [send.to for send in requests]
 
     begin = signed_timetable(msgspec.structs.replace(ENDS, exchange=NOW + 7))
-    reply = RosterReply(uncalled.machine.my.roster.envelope, timetable=begin.timetable)
+    reply = RosterReply(uncalled.machine.rule.roster.envelope, timetable=begin.timetable)
     uncalled.answer(requests[-1], reply, NOW + 4.6)
     assert uncalled.machine.timetable == begin.timetable
 

@@ -183,7 +183,7 @@ def test_another_allowed_roster_gets_the_same_flipped_label_and_is_recorded(flip
     driver = committed_peer(members=SIX_MEMBERS, ledger=ledger, adversary=adversary)
     assert fetch_label(driver) == flipped_label
     assert [event.flipped_label for event in driver.persisted(Flipped)] == [flipped_label]
-    assert ledger.holds(LABEL_ID, round_id=OPENED.round_id, roster=driver.machine.my.roster.digest)
+    assert ledger.holds(LABEL_ID, round_id=OPENED.round_id, roster=driver.machine.rule.roster.digest)
 
 
 @under_each_rule

@@ -75,7 +75,7 @@ def test_each_decision_is_stored_before_the_first_message_that_depends_on_it():
 @pytest.mark.parametrize("first_pool", [WITHOUT_5, TOO_SMALL, OTHERS, ()])
 def test_a_peer_votes_for_its_first_pool_even_if_a_better_one_has_a_certificate(first_pool, restarts):
     driver = peer_that_selected(5)
-    roster = driver.machine.my.roster
+    roster = driver.machine.rule.roster
     answer_calls(driver)
     give_pool(driver, first_pool)
     if restarts:
@@ -264,10 +264,10 @@ def test_no_part_of_a_peer_keeps_a_secret_of_the_round(relayed, ending):
 
     assert peer.state is PeerState.ENDED
     assert secrets_within(peer, secret_bytes) == []
-    assert peer.my.report is None
-    exchange = peer.my.exchange
+    assert peer.rule.report is None
+    exchange = peer.rule.exchange
     assert exchange.selected is None
-    assert all(exchange.selection_byte_for(member) == b"\0" for member in peer.my.roster.members)
+    assert all(exchange.selection_byte_for(member) == b"\0" for member in peer.rule.roster.members)
     assert exchange._flipped is None
     assert exchange._flipped_byte is None
 

@@ -36,7 +36,7 @@ def _selecting(place_of: Callable[[Exchange, float], int]) -> Fault:
             label_id=exchange._example.label_id, round_id=roster.round_id, roster=roster.digest
         )
         selected = roster.members[place_of(exchange, word / WORDS)]
-        exchange._select(selected)
+        exchange.select(selected)
         return selected
 
     return Exchange, "draw", draw
@@ -74,6 +74,7 @@ def _seal_own_true_label(calls: Calls, now: float) -> None:
 def _answer_dummies_truly(exchange: Exchange, asker: bytes, *, wanted: bool | bytes) -> bytes:
     if wanted in (True, b"\1"):
         return _seal(exchange, asker, wanted=True)
+    exchange._flipped_byte = None
     with mock.patch.object(Exchange, "flip", lambda exchange: exchange._example.label):
         sealed_label = _seal(exchange, asker, wanted=True)
     exchange._flipped_byte = None

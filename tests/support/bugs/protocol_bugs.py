@@ -63,19 +63,14 @@ def bug(seed):
 @bug
 def no_memo(patch):
     """The peer flips its label again for each request."""
-    flip, seal, randomness = Exchange.flip, Exchange.seal, random.Random(1)
+    flip, randomness = Exchange.flip, random.Random(1)
 
     def fresh(self):
         self._flipped = None
         self._randomness = Replay(randomness.getrandbits(60), 0)
         return flip(self)
 
-    def seal_anew(self, asker, *, wanted):
-        self._flipped_byte = None
-        return seal(self, asker, wanted=wanted)
-
     patch.setattr(Exchange, "flip", fresh)
-    patch.setattr(Exchange, "seal", seal_anew)
 
 
 @bug
@@ -83,7 +78,7 @@ def second_mate_on_retry(patch):
     next_try, randomness, tried = Calls._try, random.Random(1), set()
 
     def again(self, member):
-        exchange = self._peer.my.exchange
+        exchange = self._peer.rule.exchange
         to, message, then = next_try(self, member) or (None, None, None)
         if member == exchange.selected and self in tried:
             to = address_of(randomness.choice(list(self._peer.directory.mates)))
@@ -278,7 +273,7 @@ def report_sealed_again_on_retry(patch):
     on_report = ReportPhase.on_report
 
     def anew(self, now):
-        self._peer.my.report = None
+        self._peer.rule.report = None
         on_report(self, now)
 
     patch.setattr(ReportPhase, "on_report", anew)

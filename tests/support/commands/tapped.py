@@ -56,8 +56,8 @@ def sealed_for_the_asker():
 def _for_the_asker(reply, peer_of):
     def leaky(self, message, sender, *now):
         peer = peer_of(self)
-        if peer.part is not None:
-            peer.part.exchange._round_key = peer.directory.find(sender).content.sealing_key
+        if peer.rule is not None:
+            peer.rule.exchange._round_key = peer.directory.find(sender).content.sealing_key
         return reply(self, message, sender, *now)
 
     return leaky

@@ -104,12 +104,12 @@ def channel_from(member: int, driver: Driver) -> Channel:
     """Returns a member's end of its encrypted channel to the peer."""
     peer = driver.machine
     public_key = peer.directory.find(peer.keys.peer_id).content.sealing_key
-    return Channel(keys=keys(member), roster=peer.my.roster, other=peer.keys.peer_id, public=public_key)
+    return Channel(keys=keys(member), roster=peer.rule.roster, other=peer.keys.peer_id, public=public_key)
 
 
 def fetch_label(driver: Driver, caller: int = 2) -> int:
     """Lets a member request the peer's label. Returns the flipped label that the learner would find in the reply."""
-    roster = driver.machine.my.roster
+    roster = driver.machine.rule.roster
     if roster.roster.adversary is RULE_OF_0_2_0:
         request = Ask(roster.roster.round_id, roster.digest, bytes(16))
         reply = driver.receive(request, keys(caller).peer_id, driver.now)
@@ -137,7 +137,7 @@ def answer_calls(driver: Driver, *, silent: Collection[int] = (), label: int = 1
         channel = channel_from(member, driver)
         is_wanted = channel.open_call(call.message) == b"\1"
         plaintext = bytes([label if is_wanted else 0])
-        sealed = sealed_label(reporter, plaintext, roster=driver.machine.my.roster)
+        sealed = sealed_label(reporter, plaintext, roster=driver.machine.rule.roster)
         driver.answer(call, channel.reply(sealed), driver.now)
 
 
@@ -163,13 +163,13 @@ def answer_poll(driver: Driver, bitmap: bytes, votes: tuple[bytes, ...] = ()) ->
 
 def give_pool(driver: Driver, members: Iterable[int] = MEMBERS) -> None:
     """Lets the learner propose the pool of these members."""
-    answer_poll(driver, pool_bitmap(members, driver.machine.my.roster))
+    answer_poll(driver, pool_bitmap(members, driver.machine.rule.roster))
 
 
 def give_certificate(driver: Driver, voters: Iterable[int] = MEMBERS) -> None:
     """Lets the learner pass on the votes of these members for the pool that the peer has stored."""
     (stored,) = driver.persisted(TookPool)
-    answer_poll(driver, stored.pool, signed_votes(stored.pool, voters, driver.machine.my.roster))
+    answer_poll(driver, stored.pool, signed_votes(stored.pool, voters, driver.machine.rule.roster))
 
 
 def give_receipt(driver: Driver) -> None:
@@ -200,7 +200,7 @@ def reporting_peer(number: int = 1, *, adversary: Adversary | None = "malicious"
 
 
 def _report_by_the_rule_of_0_2_0(driver: Driver, number: int, members: Iterable[int]) -> None:
-    roster = driver.machine.my.roster
+    roster = driver.machine.rule.roster
     round_id = roster.roster.round_id
     driver.run(DEADLINES.join + 6.0)
     if driver.sent(Ask):  # a peer that has selected itself sends no request

@@ -71,7 +71,7 @@ def relayed_answers(driver: Driver, members: Iterable[int] = OTHERS) -> dict[int
     """Returns the answer of each of these members to the peer. All seal the label 1."""
     answers = {}
     for member in members:
-        reply = channel_from(member, driver).reply(sealed_label(roster=driver.machine.my.roster))
+        reply = channel_from(member, driver).reply(sealed_label(roster=driver.machine.rule.roster))
         answers[member] = reply.nonce + reply.sealed_label
     return answers
 

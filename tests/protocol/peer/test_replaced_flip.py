@@ -1,0 +1,41 @@
+"""A peer asks its own ``flip`` once, but a function that a program has put in its place for every answer."""
+
+import itertools
+from unittest import mock
+
+from support.rounds.hand_driven_exchange import channel_from, exchange, open_label
+from support.rounds.hand_driven_legacy import LEGACY_ROSTER, label_request
+from support.rounds.hand_driven_round import keys
+from support.rounds.hand_driven_secrets import peer_that_selected
+
+from p2p_labeldp.protocol.peer.resampling import Exchange
+
+
+def answer_to(member, driver):
+    channel = channel_from(member, driver)
+    reply = driver.receive(channel.call(wanted=True), keys(member).peer_id, driver.now)
+    return open_label(channel.open_reply(reply), member, driver.machine.rule.roster)
+
+
+def alternating_flip():
+    return mock.patch.object(Exchange, "flip", side_effect=itertools.cycle((0, 1)))
+
+
+def test_a_peer_asks_a_replaced_flip_for_every_answer():
+    with alternating_flip():
+        driver = peer_that_selected(3)
+        assert {answer_to(2, driver), answer_to(3, driver)} == {0, 1}
+
+
+def test_so_does_an_exchange_that_a_released_program_uses_without_a_peer():
+    with alternating_flip():
+        alone = exchange(roster=LEGACY_ROSTER)
+        answers = {member: alone.answer(keys(member).peer_id, label_request(member)) for member in (2, 3)}
+    assert {open_label(answer.box, member, LEGACY_ROSTER) for member, answer in answers.items()} == {0, 1}
+
+
+def test_the_answers_of_a_correct_peer_never_turn_its_flipped_label_into_a_number():
+    driver = peer_that_selected(3)
+    first = answer_to(2, driver)
+    with mock.patch.object(Exchange, "flip", side_effect=AssertionError("the time of this call can show the label")):
+        assert answer_to(3, driver) == first
