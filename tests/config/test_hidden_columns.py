@@ -80,6 +80,13 @@ def test_a_seeded_run_gets_only_warnings(capsys):
     assert all(f"warning: {name!r} is no longer hidden" in said for name in ("ill", "income"))
 
 
+def test_a_private_repeat_leaves_out_what_was_hidden_before_its_seeded_trial(capsys):
+    assert published("t.csv --label ill --label smoker --seed 1", "trial") == [*NUMBERS, "ill"]
+    capsys.readouterr()
+    assert published("trial --csv t.csv") == NUMBERS  # naming the table drops the saved seed
+    assert "'ill' is left out, because you had hidden it before the saved trial" in capsys.readouterr().err
+
+
 @pytest.mark.parametrize("first", ["--leave-out height", "--set data.leave_out=height"])
 def test_an_empty_list_is_not_ignored_in_silence(first, capsys):
     assert "height" not in published(f"t.csv --label ill {first} --set data.leave_out=[]")

@@ -26,6 +26,7 @@ pytestmark = pytest.mark.usefixtures("coarse_accountant")
 BANDS = np.repeat(["<b>old</b>", "middle", "young"], 30)
 ANSWERS = np.where(np.arange(90) % 30 < np.repeat([24, 15, 3], 30), "yes", "no")
 MIXED = np.arange(90.0).reshape(-1, 1) % 2
+ROSTER_OF_TWELVE = {"size": 12, "flip_probability": 0.0, "epsilon": 1, "delta": 0, "local_epsilon": 1}
 
 
 def of_real_round(clusters, labels, events, features=None):
@@ -34,8 +35,7 @@ def of_real_round(clusters, labels, events, features=None):
     features = np.array(clusters if features is None else features, dtype=float)[:, None]
     noisy = NoisyReports(peers=range(len(labels)), clusters=clusters, features=features, labels=np.array(labels))
     played = RoundResult(facts=events, outcomes={}, rosters=[], noisy=noisy, seconds={})
-    same = {"size": 12, "flip_probability": 0.0, "epsilon": 1, "delta": 0, "local_epsilon": 1}
-    guarantees = {"clusters": [ClusterResult(id=cluster, **same) for cluster in (1, 4, 7)]}
+    guarantees = {"clusters": [ClusterResult(id=cluster, **ROSTER_OF_TWELVE) for cluster in (1, 4, 7)]}
     config = load("breast-cancer")
     return shares.of_round(config, played, guarantees, classes="ny", reading=None, prepared=None, is_deployed=True)
 
@@ -69,6 +69,23 @@ def test_one_report_with_another_value_rules_a_column_out():
     assert [(one.value, one.members, one.shares[1].share) for one in by_value] == [("2", 12, 1), ("5", 24, 0.5)]
     features[3] = 2
     assert not of_real_round(clusters, labels, [], features)["shares_by_value"]
+
+
+@pytest.mark.parametrize(("value_of_abstainer", "expected"), [(5, ["2", "5"]), (2, [])], ids=["same", "other"])
+def test_a_simulation_rules_a_column_out_if_a_member_without_a_report_mixes_it(value_of_abstainer, expected):
+    """All 24 members are in their pools, and only the first abstains, so the reports alone show no mixed cluster."""
+    config = load("iris", ["data.peers=24", "clusters.count=1"])
+    clusters = np.repeat([0, 1], 12)
+    features = np.array([value_of_abstainer, *[5] * 11, *[2] * 12], dtype=float)[:, None]
+    prepared = experiment.prepare(config, engine="population", seed=0)
+    prepared = replace(prepared, split=replace(prepared.split, train_features=features), clusters=clusters)
+    noisy = NoisyReports(peers=range(1, 24), clusters=clusters[1:], features=features[1:], labels=clusters[1:])
+    played = RoundResult(facts=[], outcomes={}, rosters=[], noisy=noisy, seconds={}, pool_sizes=[12, 12])
+    guarantees = {"clusters": [ClusterResult(id=cluster, **ROSTER_OF_TWELVE) for cluster in (0, 1)]}
+    found = shares.of_round(
+        config, played, guarantees, classes="ny", reading=None, prepared=prepared, is_deployed=False
+    )
+    assert [one.value for one in found["shares_by_value"]] == expected
 
 
 def test_a_late_row_can_mix_a_feature():
