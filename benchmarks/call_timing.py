@@ -71,8 +71,8 @@ from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.messages import CallReply, Done, GetRoster, Mail, PoolReply, Post, Push, RosterReply
-from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.peer.phase import PeerState
+from p2p_labeldp.protocol.peer.rules.channel import Channel
 from p2p_labeldp.protocol.wire import CODEC
 from p2p_labeldp.randomness import secure
 from p2p_labeldp.runtime.address import NOWHERE, Address

@@ -102,7 +102,7 @@ class Round:
             mail=mail,
         )
         local = LocalRound(
-            terms=terms.with_patience(
+            terms=terms.with_grace_period(
                 Exchange(mail=mail or None).patience_seconds(usual=24 * HOUR), keep_join=bool(join)
             ),
             features=centres[np.arange(peers) % clusters],

@@ -36,7 +36,7 @@ from p2p_labeldp import config, experiment, sweep
 from p2p_labeldp.accounting.remaining_pool import tolerated_loss_for
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.defaults import LOSS_IF_ALL_STAY, LOSS_IF_PEERS_LEAVE
-from p2p_labeldp.protocol.learner.gossip_survey import MAX_PERIODS
+from p2p_labeldp.protocol.learner.discovery.gossip_survey import MAX_PERIODS
 
 DEMO = "breast-cancer"
 LOSS, DELAY, LEAVING = "conditions.message_loss", "conditions.delay", "conditions.leaving"

@@ -21,5 +21,7 @@ def test_there_is_no_circle_of_imports():
     """Imports inside functions and those for type checkers count too."""
     graph = grimp.build_graph("p2p_labeldp", cache_dir=None)
     assert circle_in(graph) is None
-    graph.add_import(importer="p2p_labeldp.protocol.peer.calls", imported="p2p_labeldp.protocol.peer.pool_rule")
-    assert "p2p_labeldp.protocol.peer.calls" in circle_in(graph)
+    graph.add_import(
+        importer="p2p_labeldp.protocol.peer.rules.calls", imported="p2p_labeldp.protocol.peer.rules.pool_rule"
+    )
+    assert "p2p_labeldp.protocol.peer.rules.calls" in circle_in(graph)

@@ -64,10 +64,24 @@ def test_make_test_runs_a_round_of_processes_and_a_deployed_round(name, function
     assert not marks_of(name, function) & {"medium", "slow", "full_depth"}
 
 
-def test_make_test_leaves_out_only_the_slow_tests_of_the_premises():
+def table_of_premises():
     page = (TESTS / "README.md").read_text(encoding="utf-8")
-    table = page.partition("| step of the proof")[2].partition("\n\n")[0]
-    paths = [TESTS.parent / name for name in set(re.findall(r"`(tests/[^`]+)`", table))]
+    return page.partition("| step of the proof")[2].partition("\n\n")[0]
+
+
+def test_each_premise_names_code_that_exists():
+    for row in table_of_premises().splitlines()[2:]:
+        _step, premise, code, _tests = row.strip("| ").split(" | ")
+        for place in code.split("; "):
+            file, *names = re.findall(r"`(.*?)`", place)
+            source = (TESTS.parent / "p2p_labeldp" / file).read_text(encoding="utf-8")
+            defined = set(re.findall(r"^ *(?:def|class) (\w+)", source, re.MULTILINE))
+            assert names, premise
+            assert set(names) <= defined, premise
+
+
+def test_make_test_leaves_out_only_the_slow_tests_of_the_premises():
+    paths = [TESTS.parent / name for name in set(re.findall(r"`(tests/[^`]+)`", table_of_premises()))]
     files = [file for path in paths for file in (path.glob("test_*.py") if path.is_dir() else [path])]
     assert len(files) > 20
     assert [file for file in files if "mark.medium" in file.read_text(encoding="utf-8")] == []

@@ -22,9 +22,9 @@ page continues with these texts. Every `--out` can be shortened to `-o`, and eve
 {commands}
 ## Output
 
-An answer goes to stdout, and `--verbose` adds its details. Notes, warnings and progress go to stderr. A pipe gets each
-paragraph on one line, and a line of progress every ten seconds in place of the bar. `NO_COLOR=1` turns colours off.
-Lines are as wide as `COLUMNS` says, or else as the terminal. If neither gives at least 20 columns, they have 80.
+The output goes to stdout, and `--verbose` adds its details. Notes, warnings and progress go to stderr. A pipe gets
+each paragraph on one line, and a line of progress every ten seconds in place of the bar. `NO_COLOR=1` turns colours
+off. Lines are as wide as `COLUMNS` says, or else as the terminal. If neither gives at least 20 columns, they have 80.
 
 A script should read `--json` or the saved files, whose keys keep their names. The printed lines are for people, and are
 often reworded.

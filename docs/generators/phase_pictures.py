@@ -13,7 +13,7 @@ from enum import Enum
 from html import escape
 from types import ModuleType
 
-from p2p_labeldp.protocol.learner import cluster_phase
+from p2p_labeldp.protocol.learner.agreement import cluster_phase
 from p2p_labeldp.protocol.peer import phase
 
 # In pixels

@@ -36,7 +36,7 @@ from p2p_labeldp.errors import LabelDPError
 from p2p_labeldp.learning.erm import l2_penalty
 from p2p_labeldp.protocol import manifest, messages, pool, report, roster_members
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of, contact_of, open_record
-from p2p_labeldp.protocol.learner.pool_choice import best_pool
+from p2p_labeldp.protocol.learner.agreement.pool_choice import best_pool
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.roster import OpenedRoster, reopen
 from p2p_labeldp.protocol.roster import make as sign_roster

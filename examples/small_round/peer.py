@@ -4,7 +4,8 @@
 
 This peer stores nothing, so it is NOT FOR REAL LABELS: started again, it would release its label again, and the flips
 would average out. The package's peer records each release on disk, and refuses a second one
-(p2p_labeldp/protocol/peer/label_ledger.py). This program also uses internal modules, which can change in any version.
+(p2p_labeldp/protocol/peer/checks/label_ledger.py). This program also uses internal modules, which can change in any
+version.
 
 A peer has public features and a private label. It flips the label with a small probability, and reports the flipped
 label of a random member of its cluster. All other steps keep the learner from finding out which member that was, even
@@ -34,7 +35,7 @@ from p2p_labeldp.mechanisms.randomized_response import flip, flip_threshold
 from p2p_labeldp.protocol import messages, pool, report, roster_members
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of
 from p2p_labeldp.protocol.manifest import OpenedManifest, open_manifest
-from p2p_labeldp.protocol.peer.channel import Channel
+from p2p_labeldp.protocol.peer.rules.channel import Channel
 from p2p_labeldp.protocol.peer.sealed_labels import check_length, label_for_call, seal_label
 from p2p_labeldp.protocol.roster import OpenedRoster, check_guarantee, fits, open_roster
 from p2p_labeldp.runtime.address import Address

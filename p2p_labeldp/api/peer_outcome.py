@@ -13,8 +13,8 @@ from p2p_labeldp.api import array_warnings
 from p2p_labeldp.events import Adversary, Away, Ended, Event, Explained, Guaranteed, Outcome, Reason
 from p2p_labeldp.network import deployed_peers
 from p2p_labeldp.network.peer_causes import explain_outcome, objection_in
-from p2p_labeldp.protocol.peer.limits import LABEL_BUDGET, OF_OPTIONS
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.limits import LABEL_BUDGET, OF_OPTIONS
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.results import epsilon_scale, peer_guarantee
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.user_io.added_fields import fills_added_fields

@@ -12,7 +12,7 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.network import deployed_peers, options
 from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.network.peer_setup import PeerSetup
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.runtime.address import Address
 
 if TYPE_CHECKING:

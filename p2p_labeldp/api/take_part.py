@@ -29,7 +29,7 @@ from p2p_labeldp.network import deployed_peers, earlier_flips, options
 from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.polling_peer import PollingPeer
-from p2p_labeldp.protocol.peer.limits import OF_OPTIONS
+from p2p_labeldp.protocol.peer.checks.limits import OF_OPTIONS
 from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.runtime.sockets.tls import Tls
 from p2p_labeldp.user_io.plain_values import plain, plain_arguments

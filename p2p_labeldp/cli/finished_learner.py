@@ -194,7 +194,7 @@ def _of_labels(out: Path, keys: Keys) -> tuple[RoundOver, float, float]:
     machine = RoundOver(
         evidence.manifest,
         keys=keys,
-        until=manifest.limit if manifest.patience else 0.0,  # without a grace period, nobody waits for long
+        until=manifest.limit if manifest.grace_period else 0.0,  # without a grace period, nobody waits for long
         missing=None if manifest.mail and not (members or result.complete) else missing,  # only rosters name peers
         members=members,
         receipts=receipts,

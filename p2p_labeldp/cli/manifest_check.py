@@ -18,10 +18,10 @@ from p2p_labeldp.network.options import peer_id
 from p2p_labeldp.protocol import flip_limits
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
-from p2p_labeldp.protocol.peer import sent_limits
-from p2p_labeldp.protocol.peer.colluder_warning import colluder_warning
-from p2p_labeldp.protocol.peer.label_ledger import Ledger
-from p2p_labeldp.protocol.peer.policy import Policy, disagreement
+from p2p_labeldp.protocol.peer.checks import sent_limits
+from p2p_labeldp.protocol.peer.checks.colluder_warning import colluder_warning
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.checks.policy import Policy, disagreement
 from p2p_labeldp.protocol.roster import MAX_CERTIFIABLE_SIZE, plan_for
 from p2p_labeldp.reports.terminal import layout
 

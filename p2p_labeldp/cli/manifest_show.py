@@ -63,7 +63,7 @@ def _manifest_record(opened: OpenedManifest) -> dict[str, Any]:
             "closing": deadlines.closing,
             "report": deadlines.report,
         },
-        "patience": parameters.patience,
+        "patience": parameters.grace_period,
         **({"mail": parameters.mail} if parameters.mail else {}),
         "gossip_period": parameters.gossip_period,
         "quorum": parameters.quorum,

@@ -22,7 +22,7 @@ from p2p_labeldp.experiment import PreparedRun
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol import roster
-from p2p_labeldp.protocol.peer.limits import OF_OPTIONS
+from p2p_labeldp.protocol.peer.checks.limits import OF_OPTIONS
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.results import worst_cluster
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee

@@ -9,7 +9,7 @@ import msgspec
 
 from p2p_labeldp.deployment import example_file
 from p2p_labeldp.errors import ConfigurationError, refusing_path
-from p2p_labeldp.protocol.peer.limits import OF_OPTIONS, fields_of
+from p2p_labeldp.protocol.peer.checks.limits import OF_OPTIONS, fields_of
 
 HostsBySize: TypeAlias = Callable[[int, int | None], Sequence[str]]
 """Returns the host names of the shards. It gets the most bytes that one peer can take in a shard's file, and the number
@@ -26,7 +26,7 @@ _LimitKeys: Any = msgspec.defstruct("_LimitKeys", fields_of(OF_OPTIONS), frozen=
 
 
 class ShardLimits(_LimitKeys, frozen=True, kw_only=True, forbid_unknown_fields=True):  # type: ignore[misc, call-arg]
-    """Privacy limits of each peer in a container. ``protocol.peer.limits`` declares the fields."""
+    """Privacy limits of each peer in a container. ``protocol.peer.checks.limits`` declares the fields."""
 
 
 class ShardContent(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -53,7 +53,7 @@ def choose(
     pace = prepared.pace
     configured = prepared.config.exchange.deadlines
     quorum = prepared.parameters.quorum
-    patience = prepared.deployed_parameters.patience
+    grace_period = prepared.deployed_parameters.grace_period
     exchange_seconds = _EXCHANGE_TIMES * pace.exchange
     if prepared.deployed_parameters.adversary == "malicious":
         without_calls = phase_lengths.phases(peers=int(prepared.sizes.sum()), engine="processes")
@@ -61,7 +61,7 @@ def choose(
         if shards_return and quorum and prepared.config.resamples:
             # The learner goes on without a few members only after this phase, and their labels are then spent for
             # nothing. A round in which nobody is missing does not wait for the end of the phase.
-            exchange_seconds += waiting.gone_timeout(patience)
+            exchange_seconds += waiting.gone_timeout(grace_period)
     needed = {
         "join": pace.join + start_seconds,
         "exchange": _EXCHANGE_SECONDS + exchange_seconds,
@@ -71,15 +71,15 @@ def choose(
     lengths = {
         name: getattr(configured, name) or round(max(needed[name], minimum)) for name, minimum in _LEAST_SECONDS.items()
     }
-    longest = sum(lengths.values()) + patience
-    longest_join = min(patience, MAX_JOIN_SECONDS)
+    longest = sum(lengths.values()) + grace_period
+    longest_join = min(grace_period, MAX_JOIN_SECONDS)
     if configured.join is None and quorum and lengths["join"] < longest_join:
         # The deadline is left to the learner, which then ends joining when nobody else comes.
         longest += longest_join - lengths.pop("join")
     deadlines = (f"exchange.deadlines.{name}={seconds}" for name, seconds in lengths.items())
     settings = (
         f"exchange.quorum={quorum}",
-        f"exchange.patience={patience}",
+        f"exchange.patience={grace_period}",
         f"network.gossip_period={pace.gossip_period}",
     )
     return (*settings, *deadlines), longest

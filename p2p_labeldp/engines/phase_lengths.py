@@ -18,8 +18,8 @@ from dataclasses import dataclass
 from p2p_labeldp.config import Config
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import sharing
-from p2p_labeldp.protocol.learner import gossip_survey
-from p2p_labeldp.protocol.learner.pools import MAX_POLLS_PER_SECOND
+from p2p_labeldp.protocol.learner.agreement.pools import MAX_POLLS_PER_SECOND
+from p2p_labeldp.protocol.learner.discovery import gossip_survey
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.runtime.waiting import MIN_POLLS_LEFT
 from p2p_labeldp.user_io.added_fields import fills_added_fields

@@ -24,9 +24,9 @@ from p2p_labeldp.protocol.messages import (
     Refusal,
     RosterReply,
 )
-from p2p_labeldp.protocol.peer.early_phases import EarlyPhases
-from p2p_labeldp.protocol.peer.join_phase import JoinPhase
-from p2p_labeldp.protocol.peer.phase import PeerState, Timer
+from p2p_labeldp.protocol.peer.joining.early_phases import EarlyPhases
+from p2p_labeldp.protocol.peer.joining.join_phase import JoinPhase
+from p2p_labeldp.protocol.peer.phase import Alarm, PeerState
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.peer.state import Participant
@@ -34,7 +34,7 @@ from p2p_labeldp.protocol.roster import OpenedRoster
 
 
 class EarlierRule(Part):
-    """The rule of 0.2.0 at one peer. ``protocol.peer.rule.RosterRule`` explains the methods.
+    """The rule of 0.2.0 at one peer. ``protocol.peer.rules.rule.RosterRule`` explains the methods.
 
     It exists before the peer has a roster, to reply to older members. ``take_part`` sets the fields of ``Part``.
     """
@@ -69,10 +69,10 @@ class EarlierRule(Part):
         peer = self._peer
         self.gossip.closing = closing = ReadyRecords(roster=accepted, keys=peer.keys)
         self._early.on_timetable, self._early.on_contradiction = self._follow_timetable, self._take_proof
-        peer.on_alarm(Timer.GOSSIP, self._on_gossip)
-        peer.on_alarm(Timer.FIRST_ASK, self.exchanging.on_first_ask)
-        peer.on_alarm(Timer.REPORT, self._reporting.on_report)
-        peer.set_alarm(Timer.END, peer.deadlines.report + GRACE_SECONDS, self._reporting.on_end)
+        peer.on_alarm(Alarm.GOSSIP, self._on_gossip)
+        peer.on_alarm(Alarm.FIRST_ASK, self.exchanging.on_first_ask)
+        peer.on_alarm(Alarm.REPORT, self._reporting.on_report)
+        peer.set_alarm(Alarm.END, peer.deadlines.report + GRACE_SECONDS, self._reporting.on_end)
         self._set_deadlines()
         super().__init__(
             roster=accepted, exchange=exchange, closing=closing, since=since, able=since <= peer.able_until
@@ -87,9 +87,9 @@ class EarlierRule(Part):
 
     def _set_deadlines(self) -> None:
         peer = self._peer
-        peer.set_alarm(Timer.LAST_QUARTER, self.exchanging.last_quarter, self.exchanging.on_last_quarter)
-        peer.set_alarm(Timer.EXCHANGE, peer.deadlines.exchange, self._on_exchange_deadline)
-        peer.set_alarm(Timer.CLOSING, peer.deadlines.closing, self._reporting.on_closing_deadline)
+        peer.set_alarm(Alarm.LAST_QUARTER, self.exchanging.last_quarter, self.exchanging.on_last_quarter)
+        peer.set_alarm(Alarm.EXCHANGE, peer.deadlines.exchange, self._on_exchange_deadline)
+        peer.set_alarm(Alarm.CLOSING, peer.deadlines.closing, self._reporting.on_closing_deadline)
 
     def begin(self, now: float) -> None:
         self.exchanging.begin(now)

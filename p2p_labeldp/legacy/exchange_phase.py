@@ -6,8 +6,8 @@ from p2p_labeldp.legacy.part import part_of
 from p2p_labeldp.legacy.probes import Calls
 from p2p_labeldp.legacy.unused_methods import SLOWEST_AGAIN
 from p2p_labeldp.protocol.messages import Answer, Ask, Done, Message, Probe, Refusal
-from p2p_labeldp.protocol.peer.join_phase import JoinPhase
-from p2p_labeldp.protocol.peer.phase import PeerState, Timer, Transition
+from p2p_labeldp.protocol.peer.joining.join_phase import JoinPhase
+from p2p_labeldp.protocol.peer.phase import Alarm, PeerState, Transition
 from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.protocol.stored_events import AnsweredWith, ReadyWith, SealedFor
 
@@ -47,7 +47,7 @@ class ExchangePhase:
         first, last = (join + share * span for share in ASK_SHARES)
         if peer.timetable:  # early, because the phase ends sooner for members whose clock is ahead
             first, last = now, min(self.last_quarter, now + peer.retry_timeout)
-        peer.set_alarm(Timer.FIRST_ASK, max(now, first + (last - first) * peer.rng.random()))
+        peer.set_alarm(Alarm.FIRST_ASK, max(now, first + (last - first) * peer.rng.random()))
 
     def on_first_ask(self, now: float) -> None:
         """Sends the label request and the probes."""
@@ -113,7 +113,7 @@ class ExchangePhase:
             self._joining.on_no_roster(now)
             return
         peer.phase.go(Transition.EXCHANGE_DEADLINE)
-        peer.clear_alarm(Timer.FIRST_ASK)
+        peer.clear_alarm(Alarm.FIRST_ASK)
         self._calls.end(min(now, peer.deadlines.exchange))
         exchange = part_of(peer).exchange
         requests_of(exchange).deadline()
@@ -136,7 +136,7 @@ class ExchangePhase:
         """Restores the closing phase after a restart, with the same ready record."""
         peer = self._peer
         peer.phase.go(Transition.EXCHANGE_DEADLINE)
-        peer.clear_alarm(Timer.EXCHANGE)
+        peer.clear_alarm(Alarm.EXCHANGE)
         self._calls.draw()
         requests_of(part_of(peer).exchange).deadline()
         part_of(peer).closing.declare(holding=holding)

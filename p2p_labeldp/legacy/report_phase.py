@@ -5,8 +5,8 @@ from p2p_labeldp.legacy import probes
 from p2p_labeldp.legacy.label_requests import requests_of
 from p2p_labeldp.legacy.part import part_of
 from p2p_labeldp.protocol.messages import Report
-from p2p_labeldp.protocol.peer.phase import PeerState, Timer, Transition
-from p2p_labeldp.protocol.peer.report_delivery import ReportDelivery
+from p2p_labeldp.protocol.peer.phase import Alarm, PeerState, Transition
+from p2p_labeldp.protocol.peer.rules.report_delivery import ReportDelivery
 from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.protocol.stored_events import Cleared, ReportedAs
 
@@ -26,12 +26,12 @@ class ReportPhase:
         """
         peer = self._peer
         if peer.timetable and peer.state is PeerState.CLOSING and part_of(peer).closing.complete:
-            peer.hasten_alarm(Timer.CLOSING, now)
+            peer.hasten_alarm(Alarm.CLOSING, now)
 
     def on_closing_deadline(self, now: float) -> None:
         """Draws the time of the report if this peer may report. Otherwise the peer abstains."""
         peer, exchange = self._peer, part_of(self._peer).exchange
-        peer.clear_alarm(Timer.GOSSIP)
+        peer.clear_alarm(Alarm.GOSSIP)
         ready, holding = part_of(peer).closing.tally()
         peer.observe(Tallied(peer=peer.name, at=now, ready=ready, holding=holding))
         reason = part_of(peer).closing.verdict(
@@ -50,7 +50,7 @@ class ReportPhase:
         closing, window = min(now, peer.deadlines.closing), peer.deadlines.report - peer.deadlines.closing
         report_at = closing + window * peer.randomness.report_delay()
         peer.persist(Cleared(peer=peer.name, at=now, report_at=report_at))
-        peer.set_alarm(Timer.REPORT, report_at)
+        peer.set_alarm(Alarm.REPORT, report_at)
 
     def on_report(self, now: float) -> None:
         """Sends the report until the learner replies. After a restart, it can exist already."""
@@ -72,11 +72,11 @@ class ReportPhase:
         """Restores the phase after a restart. A report that was sent before is sent again unchanged."""
         peer, part = self._peer, part_of(self._peer)
         peer.phase.go(Transition.MAY_REPORT)
-        for alarm in (Timer.GOSSIP, Timer.CLOSING):
+        for alarm in (Alarm.GOSSIP, Alarm.CLOSING):
             peer.clear_alarm(alarm)
         if reported is not None:
             part.report = Report(peer.opened.round_id, part.roster.digest, reported.sealed)
-        peer.set_alarm(Timer.REPORT, max(now, cleared.report_at))
+        peer.set_alarm(Alarm.REPORT, max(now, cleared.report_at))
 
     def on_end(self, now: float) -> None:
         """Ends the round without a receipt."""

@@ -7,7 +7,7 @@ from p2p_labeldp.legacy.closing_gossip import ClosingGossip
 from p2p_labeldp.legacy.part import part_of
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Contradiction, GetRoster, Message
-from p2p_labeldp.protocol.peer.early_phases import reply_to_get_roster
+from p2p_labeldp.protocol.peer.joining.early_phases import reply_to_get_roster
 from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.protocol.roster import open_roster
 from p2p_labeldp.protocol.timetable import open_timetable

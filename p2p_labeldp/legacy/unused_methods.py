@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.events import Event, Name
     from p2p_labeldp.protocol.gossip.other_clusters import OtherClusters
     from p2p_labeldp.protocol.gossip.record_set import GossipSet
-    from p2p_labeldp.protocol.learner.early_endings import EarlyEndings
+    from p2p_labeldp.protocol.learner.rosters.early_endings import EarlyEndings
     from p2p_labeldp.protocol.messages import Answer, Ask, Refusal
     from p2p_labeldp.protocol.peer.phase import Transition
     from p2p_labeldp.protocol.peer.resampling import Exchange

@@ -94,7 +94,7 @@ def of_fields(given: object, signed: object, settings: Mapping[str, str]) -> lis
 
 def of_times(given: RoundParameters, signed: Manifest) -> list[Change]:
     """Returns the changes of the gossip period, the grace period and the phases."""
-    periods = {"gossip_period": "network.gossip_period", "patience": "exchange.patience"}
+    periods = {"gossip_period": "network.gossip_period", "grace_period": "exchange.patience"}
     return [*of_fields(given, signed, periods), *of_deadlines(given.deadlines, signed.deadlines)]
 
 

@@ -174,7 +174,7 @@ async def run_learner(
 
         host.server.refuses_first_release = True
         was_signed_earlier = bool(log) or setup.proposal is not None
-        if was_signed_earlier and not manifest.patience:
+        if was_signed_earlier and not manifest.grace_period:
             # Peers of 0.1.0 can finish only a round that their version began, and it signed no grace period.
             host.server.refuses_first_release = not manifests.is_of_first_release(collector.envelope, keys=setup.keys)
 
@@ -193,7 +193,7 @@ async def run_learner(
         host.stop()
         if setup.network is not None:  # peers that have missed the end still ask; the launcher knows when all are done
             await stopped.wait()
-        elif manifest.patience:
+        elif manifest.grace_period:
             await host.wait_for_open_requests(_DISMISSAL_SECONDS)
 
     if setup.on_missing is not None:

@@ -21,8 +21,9 @@ from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.polling_peer import PollingPeer
-from p2p_labeldp.protocol.peer import own_cluster, restart
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer import restart
+from p2p_labeldp.protocol.peer.checks.policy import Policy
+from p2p_labeldp.protocol.peer.joining import own_cluster
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import MERGEABLE, NOWHERE, Address
 from p2p_labeldp.runtime.sockets.tls import Tls

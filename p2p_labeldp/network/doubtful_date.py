@@ -36,7 +36,7 @@ _CLOCK_POLL_SECONDS = 1.0  # how often to check whether the clock was corrected
 def needs_clock_confirmation(manifest: Manifest, stored_at: float) -> bool:
     """Whether a peer should confirm the clock. ``stored_at`` is the round's time at its last stored event."""
     believable_seconds = min(manifest.limit, stored_at + GONE_SECONDS) if manifest.mail else manifest.limit
-    return bool(manifest.patience) and time.time() - manifest.opened >= believable_seconds
+    return bool(manifest.grace_period) and time.time() - manifest.opened >= believable_seconds
 
 
 async def wait_for_clock_confirmation(host: Host, copy: Collector, stored_at: float, stopped: asyncio.Event) -> float:

@@ -21,7 +21,7 @@ from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.polling_peer import PollingPeer
 from p2p_labeldp.protocol.manifest import OpenedManifest, open_manifest, shared_copy
 from p2p_labeldp.protocol.messages import ManifestReply
-from p2p_labeldp.protocol.peer.colluder_warning import colluder_warning
+from p2p_labeldp.protocol.peer.checks.colluder_warning import colluder_warning
 from p2p_labeldp.protocol.stored_events import exported
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.host import Host

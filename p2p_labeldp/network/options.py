@@ -18,7 +18,7 @@ from p2p_labeldp.user_io.wording import as_typed
 
 if TYPE_CHECKING:
     from p2p_labeldp.crypto.keys import Keys
-    from p2p_labeldp.protocol.peer.policy import Policy
+    from p2p_labeldp.protocol.peer.checks.policy import Policy
     from p2p_labeldp.runtime.address import Address
     from p2p_labeldp.runtime.sockets.tls import Tls
 
@@ -101,8 +101,8 @@ def policy_of(*, enrolment_key: str | None = None, **given: Any) -> Policy:
 
     The limits are ``given`` under the names of their options, such as ``max_epsilon``.
     """
-    from p2p_labeldp.protocol.peer.limits import OF_OPTIONS
-    from p2p_labeldp.protocol.peer.policy import Policy
+    from p2p_labeldp.protocol.peer.checks.limits import OF_OPTIONS
+    from p2p_labeldp.protocol.peer.checks.policy import Policy
 
     values = {limit.name: given.pop(limit.argument, limit.default) for limit in OF_OPTIONS}
     if given:

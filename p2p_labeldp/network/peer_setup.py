@@ -18,10 +18,11 @@ from p2p_labeldp.protocol import report, roster
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, STATE_BYTES, FlipLimits, GetManifest
 from p2p_labeldp.protocol.parties import load_summing_peer
-from p2p_labeldp.protocol.peer import restart, sent_limits
-from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.peer import restart
+from p2p_labeldp.protocol.peer.checks import sent_limits
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.peer import Peer
-from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.stored_events import Abandoned, EndedIn, SteppedOut
 from p2p_labeldp.randomness import Randomness

@@ -26,8 +26,8 @@ import msgspec
 from p2p_labeldp.errors import ConfigurationError, InUse
 from p2p_labeldp.events import Event, Flipped
 from p2p_labeldp.protocol import stored_events
-from p2p_labeldp.protocol.peer.label_ledger import Ledger
-from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import (
     Abandoned,
     Abstained,

@@ -1,7 +1,7 @@
 """The label protocol: sans-I/O state machines and their messages.
 
-peer/      state machine of a peer, one module for each phase, with its ledger and its limits
-learner/   state machine of the learner
+peer/      state machine of a peer, with a folder for each phase
+learner/   state machine of the learner, with a folder for each phase
 summing/   secure aggregation (masked sums): another protocol for the members of a roster
 gossip/    how peers find each other and exchange signed records
 
@@ -19,6 +19,6 @@ stored_events.py           the write-ahead log, from which a party recovers afte
 
 Some released names differ from the usual terms. A *call* is a request for a member's label, and to *flip* a label is to
 apply randomized response. ``mail`` is relaying through the learner, for outbound-only peers, and a *letter* is a
-relayed message. ``patience`` is a grace period after the deadlines, and ``holding_minimum`` is the minimum pool size.
-The manifest's ``quorum`` is the number of expected peers, and not a majority.
+relayed message. ``holding_minimum`` is the minimum pool size, and a field or argument named ``study`` is true in a
+local run. The manifest's ``quorum`` is the number of expected peers, and not a majority.
 """

@@ -14,8 +14,8 @@ Anyone can send limits, so processing them must be cheap, or it would allow a de
 does not calculate the epsilon of a roster for each of them. A limit that the round's target does not meet is met
 through the local epsilon, which bounds all others.
 
-A peer derives its limits in ``peer.sent_limits``. A learner that ignores them gains nothing, because each peer still
-checks its roster.
+A peer derives its limits in ``peer.checks.sent_limits``. A learner that ignores them gains nothing, because each peer
+still checks its roster.
 """
 
 from collections.abc import Collection

@@ -10,9 +10,9 @@ wait for the peer. So a peer needs only outgoing requests, and two members need 
     A <- learner    Mail with that answer
 
 A relayed message is the nonce and the ciphertext of a ``Call`` or a ``CallReply``. It is encrypted and authenticated
-end to end (``peer.channel``), so the learner can do no more with it than with a message on the network, which the proof
-already lets it read, block and replay. ``peer.correspondence`` is the side of the peer, and ``learner.mailbox`` that of
-the learner. This module has what they share: the encoding and the limits.
+end to end (``peer.rules.channel``), so the learner can do no more with it than with a message on the network, which the
+proof already lets it read, block and replay. ``peer.rules.correspondence`` is the side of the peer, and
+``learner.agreement.mailbox`` that of the learner. This module has what they share: the encoding and the limits.
 
 A field of ``Post`` or ``Mail`` holds several of them, ordered by the roster index (*place*) of the other member. Each
 has that index in two bytes, big-endian, and its own length in one byte before it.

@@ -4,7 +4,7 @@ A learner that equivocates, by sending different manifests to different peers, o
 rounds.
 
 Peers of earlier versions refuse a manifest with a field that they do not know. So the round's grace period
-(``patience``, see ``runtime.waiting``) is signed as a part of the ``nonce``, whose bytes those peers ignore. TLS 1.3
+(see ``runtime.waiting``) is signed as a part of the ``nonce``, whose bytes those peers ignore. TLS 1.3
 uses the random bytes of its first message in the same way (RFC 8446, section 4.1.3).
 """
 
@@ -43,7 +43,7 @@ MAX_GOSSIP_SECONDS = 86_400.0
 GRACE_SECONDS = 5.0  # after the report deadline, for the last receipts; then the round is over in any case
 MAX_OPENED = 253_402_300_799.0  # end of the year 9999
 _KEPT_MANIFESTS = 4  # by a process, whose peers are nearly always in one round
-_PATIENT = b"patience"  # begins the nonce if there is a grace period; four bytes with the seconds follow
+_GRACE_PREFIX = b"patience"  # begins the nonce if there is a grace period; four bytes with the seconds follow
 
 
 class Deadlines(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -112,7 +112,7 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     mail: Annotated[int, Meta(ge=0)] = 0
 
     def __post_init__(self) -> None:
-        if self.mail and (self.masking is not None or self.patience < VISITS * self.mail):
+        if self.mail and (self.masking is not None or self.grace_period < VISITS * self.mail):
             needed = f"it needs resampling, and a patience of at least {VISITS} times as many seconds"
             raise ConfigurationError(f"{self.mail} given; {needed}", field="exchange.mail")
         if (self.target_epsilon is None) == (self.flip_probability is None):
@@ -137,14 +137,16 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         return self.deadlines.join - NEWCOMER_PERIODS * self.gossip_period
 
     @property
-    def patience(self) -> int:
-        """The grace period: seconds by which the round can outlast its deadlines, while parties are missing."""
-        return int.from_bytes(self.nonce[8:12], "big") if self.nonce.startswith(_PATIENT) else 0
+    def grace_period(self) -> int:
+        """Seconds by which the round can outlast its deadlines, while parties are missing."""
+        return int.from_bytes(self.nonce[8:12], "big") if self.nonce.startswith(_GRACE_PREFIX) else 0
+
+    patience = grace_period  # the field's name in ``RoundParameters``, with which a manifest is compared
 
     @property
     def limit(self) -> float:
         """Time at which the round is over in any case, in seconds since it opened."""
-        return self.deadlines.report + GRACE_SECONDS + self.patience
+        return self.deadlines.report + GRACE_SECONDS + self.grace_period
 
     @property
     def last_roster_at(self) -> float:
@@ -152,9 +154,9 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         return self.limit - (VISITS - 1) * self.mail
 
 
-def nonce_for(patience: int, random: bytes) -> bytes:
+def nonce_for(grace_period: int, random: bytes) -> bytes:
     """Returns the nonce of a manifest, given 16 random bytes. With fewer of them, rounds still differ in their key."""
-    return _PATIENT + patience.to_bytes(4, "big") + random[12:] if patience else random
+    return _GRACE_PREFIX + grace_period.to_bytes(4, "big") + random[12:] if grace_period else random
 
 
 _decoder = msgspec.msgpack.Decoder(Manifest)

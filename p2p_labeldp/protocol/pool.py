@@ -5,8 +5,8 @@ to decide that alone. A learner could arrange, by blocking messages, that most p
 count it. The reports of the first group would show the learner the labels of everyone else, which are the very noise
 that should hide A's label in the reports of the second group. So the members agree on one set before anyone reports:
 
-1. Each peer calls members (``peer.calls``). Its reachable set, or *reach*, is all members except those that have not
-   answered its call.
+1. Each peer calls members (``peer.rules.calls``). Its reachable set, or *reach*, is all members except those that have
+   not answered its call.
 2. The learner collects the reachable sets, and fixes one set of members, the *pool*.
 3. A peer stores the first pool that it gets, whatever it contains, and signs a vote for it, an *endorsement*.
 4. Votes for that pool by more than half of the members are a *quorum certificate*. The learner passes it on, and a peer

@@ -315,7 +315,7 @@ def check_guarantee(roster: Roster, size: int, opened: OpenedManifest) -> None:
 
     A roster without ``adversary`` does not say which version signed it. So its target counts as met if the formula of
     version 0.1.0 says so, which leaves late members out. A peer's own limits are always checked with late members
-    (``peer.policy``).
+    (``peer.checks.policy``).
 
     Raises:
         ClusterTooSmall: The roster has fewer members than the manifest's minimum.

@@ -7,7 +7,7 @@ import msgspec
 from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.events import Adversary, Counted, Name
 from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.learner.roster_replies import RosterReplies
+from p2p_labeldp.protocol.learner.rosters.roster_replies import RosterReplies
 from p2p_labeldp.protocol.report import AcceptedReport
 
 

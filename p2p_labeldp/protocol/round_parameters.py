@@ -13,7 +13,7 @@ from p2p_labeldp.protocol import manifest_size
 from p2p_labeldp.protocol.admission import Admission
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest, Masking, nonce_for
 
-_BY_KIND_OF_RUN: Any = "by study"  # stands for the default adversary until the other fields are known
+_BY_KIND_OF_RUN: Any = "by kind of run"  # stands for the default adversary until the other fields are known
 MAX_JOIN_SECONDS = 7200.0  # less than the grace period, because no label is spent yet
 
 
@@ -62,13 +62,18 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
         """Whether the round is a local run, and not a deployment."""
         return self.study
 
+    @property
+    def grace_period(self) -> int:
+        """Seconds by which the round can outlast its deadlines. Pickled runs have it in the field ``patience``."""
+        return self.patience
+
     def manifest_fields(self) -> dict[str, Any]:
         """Returns the values that the manifest has too."""
         fields = msgspec.structs.asdict(self)
         unpublished = "adversary", "fan_out", "ends_joining", "flawless_network"
         return {name: value for name, value in fields.items() if name not in unpublished}
 
-    def with_patience(self, seconds: int, *, keep_join: bool) -> RoundParameters:
+    def with_grace_period(self, seconds: int, *, keep_join: bool) -> RoundParameters:
         """Returns these parameters with a grace period of so many seconds.
 
         A round with a quorum then waits longer for its peers too, unless the user has set the length of joining

@@ -21,7 +21,7 @@ from collections.abc import Iterator, Mapping
 from enum import StrEnum
 
 from p2p_labeldp.events import Name, Outcome, Settled, members_in
-from p2p_labeldp.protocol.learner.roster_replies import RosterReplies
+from p2p_labeldp.protocol.learner.rosters.roster_replies import RosterReplies
 
 
 class Missing(StrEnum):

@@ -17,7 +17,7 @@ import msgspec
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.config.tolerated_loss import wastes_noise
 from p2p_labeldp.events import Accepted, Event, Listed, Name, Outcome, Pooled, Settled, Signed, members_in
-from p2p_labeldp.protocol.learner.roster_replies import RosterReplies
+from p2p_labeldp.protocol.learner.rosters.roster_replies import RosterReplies
 from p2p_labeldp.results.missing_reports import Missing, causes_in_cluster
 
 SILENT = "silent"

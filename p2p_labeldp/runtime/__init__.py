@@ -1,4 +1,4 @@
-"""Runs sans-I/O state machines: it transports their signed messages, runs their timers and persists their events.
+"""Runs sans-I/O state machines: it transports their signed messages, runs their alarms and persists their events.
 
 It imports no protocol. A *host* is the driver that performs the I/O for one state machine. A state machine may import
 the modules at this level, but none of the three folders of hosts.

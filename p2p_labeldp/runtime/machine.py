@@ -1,9 +1,10 @@
-"""Base of the protocol state machines: timers, effects and pending requests.
+"""Base of the protocol state machines: alarms, effects and pending requests.
 
 The state machines are sans-I/O: they never touch a socket, a disk or a clock. A machine's host (``sockets.host`` for
 asyncio, ``virtual.network`` for the virtual clock) calls ``start``, ``receive``, ``moved``, ``answered``, ``failed``,
 ``wake`` and ``close``. The last argument, ``now``, is the time in seconds since the round opened. After each call the
-host carries out ``effects`` in order, and sets a timer for ``wake_at``. An *alarm* is a named timer.
+host carries out ``effects`` in order, and calls ``wake`` at the time ``wake_at``. An *alarm* is a named time
+at which the state machine wants a handler called. Only the host has real timers.
 """
 
 import math
@@ -22,7 +23,7 @@ from p2p_labeldp.runtime.outgoing import Outgoing, Transit
 
 MAX_SECONDS_A_SEND = 10.0  # longest timeout of a request that is sent once
 MIN_SECONDS_A_SEND = 0.05
-NEVER = (math.inf, "")  # time and name of the next timer if there is none
+NEVER = (math.inf, "")  # time and name of the next alarm if there is none
 
 
 class StateMachine(ABC):
@@ -37,7 +38,7 @@ class StateMachine(ABC):
         self._pending_requests: dict[int, Outgoing] = {}
         self._next_send = 0
         self._alarms: dict[str, tuple[float, str]] = {}  # name -> time and name
-        self._next_alarm: tuple[float, str] = NEVER  # the earliest timer, cached because every message needs it
+        self._next_alarm: tuple[float, str] = NEVER  # the earliest alarm, cached because every message needs it
         self._handlers: dict[str, Callable[[float], None]] = {}
         self._held_alarms: dict[str, tuple[Outgoing, float]] = {}  # name -> queued request and retry delay
 
@@ -46,7 +47,7 @@ class StateMachine(ABC):
     @property
     @abstractmethod
     def over(self) -> bool:
-        """Whether the state machine has finished. No timer fires after that."""
+        """Whether the state machine has finished. No alarm fires after that."""
 
     @abstractmethod
     def start(self, now: float) -> None:
@@ -99,7 +100,7 @@ class StateMachine(ABC):
         self._handle_result(send_id, None, reason, now)
 
     def wake(self, now: float) -> None:
-        """Calls the handlers of all timers that are due, the earliest first."""
+        """Calls the handlers of all alarms that are due, the earliest first."""
         while self._next_alarm[0] <= now and not self.over:
             name = self._next_alarm[1]
             if name in self._held_alarms:
@@ -122,7 +123,7 @@ class StateMachine(ABC):
     # -- called by the state machine -------------------------------------------------------------------------------
 
     def set_alarm(self, name: str, at: float, handler: Callable[[float], None] | None = None) -> None:
-        """Sets the timer ``name`` to the time ``at``, and its handler if given. This replaces an earlier setting."""
+        """Sets the alarm ``name`` to the time ``at``, and its handler if given. This replaces an earlier setting."""
         if handler is not None:
             self._handlers[name] = handler
         self._alarms[name] = alarm = (at, name)
@@ -132,16 +133,16 @@ class StateMachine(ABC):
             self._find_next_alarm()
 
     def on_alarm(self, name: str, handler: Callable[[float], None]) -> None:
-        """Sets the handler of the timer ``name``, and leaves its time as it is."""
+        """Sets the handler of the alarm ``name``, and leaves its time as it is."""
         self._handlers[name] = handler
 
     def hasten_alarm(self, name: str, at: float) -> None:
-        """Moves a timer to the time ``at`` if it is set to a later time."""
+        """Moves an alarm to the time ``at`` if it is set to a later time."""
         if name in self._alarms and at < self._alarms[name][0]:
             self.set_alarm(name, at)
 
     def hold_alarm(self, name: str, request: Outgoing) -> None:
-        """Suspends the retry timer that was just set for ``request``, until the request has left the send queue."""
+        """Suspends the retry alarm that was just set for ``request``, until the request has left the send queue."""
         if request.transit is not Transit.SENT:
             due_at, _ = self._alarms[name]
             self._held_alarms[name] = request, due_at - request.made_at
@@ -154,7 +155,7 @@ class StateMachine(ABC):
                 return
 
     def clear_alarm(self, name: str) -> None:
-        """Cancels a timer, if it is set."""
+        """Cancels an alarm, if it is set."""
         self._alarms.pop(name, None)
         self._held_alarms.pop(name, None)
         if self._next_alarm[1] == name:
@@ -222,7 +223,7 @@ class StateMachine(ABC):
             raise LocalProtocolError(f"there is no pending request {send_id}") from None
         if request.transit is not Transit.SENT:
             self._restart_held_alarm(request, now)
-        self.wake(now)  # after a pause of the process, a reply can be handled before a timer that is due
+        self.wake(now)  # after a pause of the process, a reply can be handled before an alarm that is due
         message = request.message
         if not self.hides(type(message)):
             self.observe(

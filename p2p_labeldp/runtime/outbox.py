@@ -1,4 +1,4 @@
-"""What a part of a state machine may do: set timers, send requests, and store or publish events.
+"""What a part of a state machine may do: set alarms, send requests, and store or publish events.
 
 A peer or a learner consists of several parts, each with some state of its own. If a part held the whole state machine,
 a reader could not tell what it changes without reading all the others. So a part gets the machine only as an
@@ -18,7 +18,7 @@ from p2p_labeldp.runtime.outgoing import Continuation, Outgoing
 
 
 class Outbox(Protocol):
-    """The timers and effects of a state machine. ``StateMachine`` explains each method."""
+    """The alarms and effects of a state machine. ``StateMachine`` explains each method."""
 
     @property
     def name(self) -> Name: ...

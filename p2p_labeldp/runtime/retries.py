@@ -2,7 +2,7 @@
 
 A request without a reply was either lost or waits in a queue. Retrying it helps in the first case, and makes the queue
 longer in the second. A queue keeps the order of requests, so a reply to a later one shows that the earlier one is lost.
-TCP detects loss in the same way (RFC 8985). Retries are sent only on the ticks of a timer, whose period is the *retry
+TCP detects loss in the same way (RFC 8985). Retries are sent only on the ticks of an alarm, whose period is the *retry
 interval* (``beat`` in the released names):
 
     the last attempt of a request                                  is retried on the first tick
@@ -19,9 +19,9 @@ can be repeated once early, like TCP's *tail loss probe*. Its other attempts kee
 only one request more.
 
 These times count from the moment when an attempt leaves the send queue of its process (``outgoing``). Until then it is
-never retried. And while the sender has used up its quota of that queue, it makes no further attempt, and its timer is
+never retried. And while the sender has used up its quota of that queue, it makes no further attempt, and its alarm is
 paused. A request whose attempt has ended still goes before those that are added later, because a stream of new requests
-could keep the timer paused for ever.
+could keep the alarm paused for ever.
 
 Earlier attempts stay in flight, and the first final reply counts. The policy never looks at the content of a request,
 so the pattern of retries cannot distinguish a real request from a dummy one.
@@ -86,12 +86,12 @@ class _OpenAttempt:
 
 
 class Retries:
-    """Sends requests that share one retry timer, and retries each until it has a final reply.
+    """Sends requests that share one retry alarm, and retries each until it has a final reply.
 
     Args:
         machine: State machine of the sender.
-        alarm: Name of the retry timer.
-        beat: The retry interval: seconds between two ticks of that timer.
+        alarm: Name of the retry alarm.
+        beat: The retry interval: seconds between two ticks of that alarm.
         patience: The retry timeout: seconds until an unanswered request is retried, at most ``MAX_SECONDS_A_SEND``.
         until: Time at which all attempts time out.
         last: Time after which no attempt is sent; by default ``until``. On the last tick, every request is retried. If
@@ -136,7 +136,7 @@ class Retries:
         self._in_flight: set[_Request] = set()  # requests whose last attempt can still be answered in time
         self._queued: set[_Request] = set()  # requests whose last attempt is still in the send queue
         self._failed: dict[_Request, None] = {}  # requests whose last attempt has ended, and that wait for a tick
-        self._timer_is_paused = False  # whether the timer is off until there is room in the send queue
+        self._alarm_is_paused = False  # whether the alarm is off until there is room in the send queue
         self._has_skipped_tick = False  # whether the latest tick found no room there
         self._answered_attempt_at = -math.inf  # when the latest answered attempt was sent
         self._reply_seconds = 0.0  # smoothed round-trip time
@@ -202,11 +202,11 @@ class Retries:
             self._machine.clear_alarm(self._tail_probe_alarm)
 
     def on_beat(self, now: float) -> None:
-        """Retries the requests that are due. A timer that fires late makes one tick, not all that it missed."""
+        """Retries the requests that are due. An alarm that fires late makes one tick, not all that it missed."""
         if now > self._last_attempt_at or not self._open:
             return
-        self._timer_is_paused = self._has_skipped_tick = not self._has_room_in_queue
-        if self._timer_is_paused:
+        self._alarm_is_paused = self._has_skipped_tick = not self._has_room_in_queue
+        if self._alarm_is_paused:
             return
         self._machine.set_alarm(self._alarm, now + max(self._retry_interval, self._idle_backoff(now)))
         is_last = now + self._retry_interval > self._last_attempt_at
@@ -248,8 +248,8 @@ class Retries:
                 self._close_request(request)
             else:
                 self._send_attempt(request, attempt, now)
-        if self._timer_is_paused and self._has_room_in_queue:
-            self._timer_is_paused = False
+        if self._alarm_is_paused and self._has_room_in_queue:
+            self._alarm_is_paused = False
             self._machine.set_alarm(self._alarm, now + self._retry_interval)
 
     def _send_attempt(self, request: _Request, attempt: Try, now: float) -> None:

@@ -1,8 +1,8 @@
 """Failure detection and backoff in a round with a grace period: how long parties wait, and how they keep that cheap.
 
 By default, a label is used once. If a cluster gave up because some of its members, or the learner, were suspended for
-a few minutes, all its labels would be spent for nothing. So a manifest can have a grace period, its *patience*: a
-number of seconds by which the round may outlast its deadlines. The code calls such a round *patient*. Phases then end
+a few minutes, all its labels would be spent for nothing. So a manifest can have a *grace period*: a number of
+seconds by which the round may outlast its deadlines. Users set it with the key ``exchange.patience``. Phases then end
 when they are done, and only that hard limit ends the round.
 
 Three timeouts decide how a party waits. Each counts from the last progress that the party has seen:
@@ -55,6 +55,6 @@ def late_timeout(told: float) -> float:
     return max(told, 2 * QUIET_SECONDS + PAUSE_SECONDS)
 
 
-def gone_timeout(patience: float) -> float:
+def gone_timeout(grace_period: float) -> float:
     """Returns the seconds without progress after which missing peers count as gone. The rest need time to report."""
-    return min(GONE_SECONDS, patience / 2)
+    return min(GONE_SECONDS, grace_period / 2)

@@ -12,7 +12,7 @@ from support.rounds.mail_round import MailRound
 from p2p_labeldp.cli.joining_console import JoiningConsole
 from p2p_labeldp.cli.typed_lines import TypedLines
 from p2p_labeldp.experiment.real_round.organiser import Organiser, describe
-from p2p_labeldp.protocol.learner.early_start import Presence
+from p2p_labeldp.protocol.learner.rosters.early_start import Presence
 
 
 class AttendedTerminal:

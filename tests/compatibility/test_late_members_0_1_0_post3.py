@@ -18,7 +18,7 @@ from p2p_labeldp.accounting import planning
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.experiment import preparation
 from p2p_labeldp.protocol import roster
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.results.run_directory import claimed
 from p2p_labeldp.results.statement import verify

@@ -20,7 +20,7 @@ from support.rounds.round_setup import LEARNER
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.network import store
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.round_outcome import collected
 
 

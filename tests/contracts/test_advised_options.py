@@ -17,7 +17,7 @@ import p2p_labeldp
 from p2p_labeldp.cli import app
 from p2p_labeldp.config import uses
 from p2p_labeldp.config.scopes import SCOPES
-from p2p_labeldp.protocol.peer.limits import LIMITS
+from p2p_labeldp.protocol.peer.checks.limits import LIMITS
 
 pytestmark = pytest.mark.slow
 
@@ -145,7 +145,7 @@ EXCEPTIONS = {
         ("protocol.peer.peer.NEEDS_A_PORT", "--listen", ANYONE),
     ],
     "the list of limits has the help of their options, and the refusals of a deployed peer and of a site": [
-        ("protocol.peer.limits.", " ".join(limit.option for limit in LIMITS), ANYONE),
+        ("protocol.peer.checks.limits.", " ".join(limit.option for limit in LIMITS), ANYONE),
     ],
     "the caller replaces the remedy, or adds one of its own": [
         ("cli.output.peer_guarantee._lines", "--max-delta --mechanism", "shard"),

@@ -73,7 +73,7 @@ class HostDriver:
 
 
 def _rings_by(host, moment):
-    return host._alarm is not None and host._due <= moment
+    return host._timer is not None and host._due <= moment
 
 
 class TestHost(DriverContract):

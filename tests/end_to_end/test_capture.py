@@ -28,7 +28,7 @@ from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import SHORT_ID, Accepted, Asked, Exchanged, Flipped
 from p2p_labeldp.protocol import report, wire
 from p2p_labeldp.protocol.messages import Answer, Ask, Call, CallReply, Report
-from p2p_labeldp.protocol.peer.channel import Channel
+from p2p_labeldp.protocol.peer.rules.channel import Channel
 from p2p_labeldp.protocol.report import answer_info
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]

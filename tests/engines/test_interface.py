@@ -6,7 +6,7 @@ import msgspec
 
 from p2p_labeldp.engines.interface import PeerSpec, draw_secrets, local_peer_setup, peer_specs
 from p2p_labeldp.engines.virtual import transparent_keys
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.runtime.address import Address
 
 

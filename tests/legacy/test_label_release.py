@@ -11,7 +11,7 @@ from support.suites.any_input import snapshot
 
 from p2p_labeldp.events import Answered, Flipped, Outcome, Reason
 from p2p_labeldp.protocol.messages import Ask, Refusal
-from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.stored_events import AnsweredWith
 
 NOW = DEADLINES.join + 4.0

@@ -33,7 +33,7 @@ from p2p_labeldp.protocol import report as reports
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.peer import restart
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.stored_events import JoinedAs
 from p2p_labeldp.runtime.address import NOWHERE, Address
 from p2p_labeldp.runtime.sockets.host import Host

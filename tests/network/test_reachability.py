@@ -22,7 +22,7 @@ from p2p_labeldp.network.key_state import open_beside
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
+from p2p_labeldp.protocol.learner.discovery.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Done
 from p2p_labeldp.runtime.address import Address

@@ -15,8 +15,8 @@ from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, Malform
 from p2p_labeldp.events import Committed, Outcome, Reason, Rejected
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.admission import Admission, NotAdmitted, check, enrol, signer_of
-from p2p_labeldp.protocol.learner import peer_discovery
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.learner.discovery import peer_discovery
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 
 ENROLMENT_KEYS = keys(700)
 OTHER_KEYS = keys(701)

@@ -50,7 +50,7 @@ from p2p_labeldp.events import (
 from p2p_labeldp.legacy import ready_records
 from p2p_labeldp.legacy.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol import pool, report
-from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool
+from p2p_labeldp.protocol.learner.agreement.cluster_pool import ClusterPool
 from p2p_labeldp.protocol.learner.collector import CollectorState
 from p2p_labeldp.protocol.messages import (
     Answer,
@@ -74,8 +74,8 @@ from p2p_labeldp.protocol.messages import (
     RosterReply,
     Topic,
 )
-from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.peer.phase import PeerState
+from p2p_labeldp.protocol.peer.rules.channel import Channel
 from p2p_labeldp.protocol.stored_events import Certified
 
 # The examples also depend on the constants of all imported modules, so a rare state can need more of them.

@@ -12,7 +12,7 @@ from p2p_labeldp import events
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import timetable
-from p2p_labeldp.protocol.learner import roster_delivery
+from p2p_labeldp.protocol.learner.rosters import roster_delivery
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Begin, GetManifest, Refusal, RosterReply
 from p2p_labeldp.runtime.address import Address

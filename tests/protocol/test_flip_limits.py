@@ -19,9 +19,9 @@ from p2p_labeldp.network import options
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol import flip_limits, wire
 from p2p_labeldp.protocol.messages import FlipLimits, GetManifest
-from p2p_labeldp.protocol.peer import sent_limits
-from p2p_labeldp.protocol.peer.label_ledger import Ledger
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks import sent_limits
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.stored_events import Introduced
 
 TEN_CLASSES = msgspec.structs.replace(

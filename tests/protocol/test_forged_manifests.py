@@ -21,7 +21,7 @@ from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.admission import enrol
 from p2p_labeldp.protocol.messages import Ask, Call
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 
 SIZE = 12
 IMPOSTOR = transparent_keys(b"impostor")

@@ -21,8 +21,8 @@ from p2p_labeldp.events import Outcome, Reason, Rejected
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.gossip.directory import KIND, Directory, PeerRecord, sign_record
 from p2p_labeldp.protocol.gossip.record_set import Entry, GossipSet, open_entry
-from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
-from p2p_labeldp.protocol.learner.peer_records import PeerRecords
+from p2p_labeldp.protocol.learner.discovery.peer_discovery import PeerDiscovery
+from p2p_labeldp.protocol.learner.discovery.peer_records import PeerRecords
 from p2p_labeldp.protocol.messages import MAX_RECORD_BYTES, Push, Topic
 
 ATTACKER = 4

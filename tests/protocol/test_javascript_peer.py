@@ -17,7 +17,7 @@ from support.network.free_ports import free_ports
 from p2p_labeldp import open_round
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.data import copies
-from p2p_labeldp.protocol.learner.peer_records import PeerRecords
+from p2p_labeldp.protocol.learner.discovery.peer_records import PeerRecords
 
 pytestmark = pytest.mark.slow
 

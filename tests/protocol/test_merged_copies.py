@@ -9,7 +9,7 @@ from p2p_labeldp.data import copies
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol.gossip.directory import Directory
 from p2p_labeldp.protocol.messages import Push, Topic
-from p2p_labeldp.protocol.peer import own_cluster
+from p2p_labeldp.protocol.peer.joining import own_cluster
 from p2p_labeldp.protocol.stored_events import CommittedTo, JoinedAs, Rostered
 
 pytestmark = pytest.mark.slow

@@ -45,11 +45,13 @@ from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.admission import Admission, enrol
 from p2p_labeldp.protocol.manifest import Deadlines, Masking, nonce_for
 from p2p_labeldp.protocol.messages import Contradiction, Done, GetRoster, Push, RosterReply
-from p2p_labeldp.protocol.peer import join_phase, label_ledger, peer, policy, roster_check, round_check
-from p2p_labeldp.protocol.peer import limits as declared
-from p2p_labeldp.protocol.peer.label_ledger import Ledger
-from p2p_labeldp.protocol.peer.limit_declaration import Checked
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer import peer
+from p2p_labeldp.protocol.peer.checks import label_ledger, policy, roster_check, round_check
+from p2p_labeldp.protocol.peer.checks import limits as declared
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.checks.limit_declaration import Checked
+from p2p_labeldp.protocol.peer.checks.policy import Policy
+from p2p_labeldp.protocol.peer.joining import join_phase
 from p2p_labeldp.protocol.stored_events import Summed
 from p2p_labeldp.protocol.summing.peer import SummingPeer
 from p2p_labeldp.runtime.address import NOWHERE, Address

@@ -3,7 +3,7 @@
 import pytest
 from support.rounds.transcribed_rounds import FOLDER, ROUNDS, curious_learner, path_of, transcribe
 
-from p2p_labeldp.protocol.peer.calls import Calls
+from p2p_labeldp.protocol.peer.rules.calls import Calls
 
 
 def recorded(play):

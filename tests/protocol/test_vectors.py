@@ -21,11 +21,11 @@ from p2p_labeldp.network.options import keys_of
 from p2p_labeldp.protocol import letters, manifest, pool, report, roster, wire
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.gossip.record_set import GossipSet
-from p2p_labeldp.protocol.learner.mailbox import Mailbox
+from p2p_labeldp.protocol.learner.agreement.mailbox import Mailbox
 from p2p_labeldp.protocol.messages import GetRoster, PoolReply, Post, Push, Report, RosterReply, Topic
-from p2p_labeldp.protocol.peer.channel import Channel
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.peer import Peer
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.rules.channel import Channel
 from p2p_labeldp.protocol.stored_events import Posted
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import Address

@@ -31,7 +31,7 @@ from p2p_labeldp.events import (
 from p2p_labeldp.mechanisms import resampling
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.peer import resampling as exchange
-from p2p_labeldp.protocol.peer.report_delivery import ReportDelivery
+from p2p_labeldp.protocol.peer.rules.report_delivery import ReportDelivery
 from p2p_labeldp.reports.adversary_view import parse_adversary, view
 
 SIZES = (5, 12)

@@ -11,7 +11,7 @@ from support.rounds.rules import ADVERSARIES, RULES
 from support.rounds.waiting_round import DAY, WaitingRound
 
 from p2p_labeldp.protocol.messages import Call, GetPool, Report
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.round_outcome import collected
 from p2p_labeldp.reports import losses
 from p2p_labeldp.reports.dashboard.page import closing_of

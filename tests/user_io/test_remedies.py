@@ -21,7 +21,7 @@ from p2p_labeldp.data.user_tables.columns import feature_columns
 from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.legacy import stored_sentences
-from p2p_labeldp.protocol.peer.limits import LIMITS
+from p2p_labeldp.protocol.peer.checks.limits import LIMITS
 from p2p_labeldp.reports import losses, privacy_answer
 from p2p_labeldp.results import verdict
 from p2p_labeldp.user_io.remedies import Wording, for_python, plainly, remedy, with_options
@@ -54,7 +54,7 @@ UNMARKED = {
     "network/peer_context.py": ["--updates"],
     "protocol/peer/peer.py": ["--listen"],
     # The same, and the help of the options of limits, and the refusals of `join`.
-    "protocol/peer/limits.py": [limit.option for limit in LIMITS],
+    "protocol/peer/checks/limits.py": [limit.option for limit in LIMITS],
 }
 
 

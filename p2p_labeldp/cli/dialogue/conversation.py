@@ -31,7 +31,7 @@ from p2p_labeldp.errors import ConfigurationError, MalformedMessage, PeerUnreach
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.peer_setup import PeerSetup
-from p2p_labeldp.protocol.peer.policy import disagreement
+from p2p_labeldp.protocol.peer.checks.policy import disagreement
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.stored_events import Described
 from p2p_labeldp.runtime.sockets import event_loop

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
 from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE, DIALOGUE_MINIMUM_SIZE
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS, exchange_is_shorter
 from p2p_labeldp.reports.chances import about_guessing
 

@@ -22,9 +22,9 @@ from p2p_labeldp.optional.sites.invitation import Invitation
 from p2p_labeldp.optional.sites.study import Study
 from p2p_labeldp.optional.sites.table import read_examples
 from p2p_labeldp.protocol.messages import Place
-from p2p_labeldp.protocol.peer.limit_declaration import against_offer
-from p2p_labeldp.protocol.peer.limits import OF_STUDIES, PeerLimits, in_order
-from p2p_labeldp.protocol.peer.offers import OfferedStudy
+from p2p_labeldp.protocol.peer.checks.limit_declaration import against_offer
+from p2p_labeldp.protocol.peer.checks.limits import OF_STUDIES, PeerLimits, in_order
+from p2p_labeldp.protocol.peer.checks.offers import OfferedStudy
 from p2p_labeldp.results.epsilon_scale import delta_warning
 from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping

@@ -13,12 +13,12 @@ from p2p_labeldp.data import class_lists
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.network.options import policy_of as policy_of
-from p2p_labeldp.protocol.peer.limit_declaration import Limit
-from p2p_labeldp.protocol.peer.limits import OF_OPTIONS, fields_of
+from p2p_labeldp.protocol.peer.checks.limit_declaration import Limit
+from p2p_labeldp.protocol.peer.checks.limits import OF_OPTIONS, fields_of
 from p2p_labeldp.results.epsilon_scale import NEGLIGIBLE_ABOVE
 
 if TYPE_CHECKING:
-    from p2p_labeldp.protocol.peer.policy import Policy
+    from p2p_labeldp.protocol.peer.checks.policy import Policy
 
 
 def _option(argument: str) -> Any:
@@ -53,7 +53,10 @@ MinimumSize: TypeAlias = Annotated[int, _option("minimum_size")]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Limits(group_of(OF_OPTIONS)):  # type: ignore[misc]  # mypy cannot follow a computed class
-    """Group of the options that limit the rounds in which a peer takes part. ``protocol.peer.limits`` declares them."""
+    """Group of the options that limit the rounds in which a peer takes part.
+
+    ``protocol.peer.checks.limits`` declares them.
+    """
 
     def policy(self, enrolment_key: str | None) -> Policy:
         """Checks the limits, and returns them as the peer's policy."""

@@ -80,7 +80,7 @@ def _given_values(names: list[str], words: list[str]) -> list[tuple[str, str]]:
 
 def _keeps_limit(name: str, values: list[str]) -> bool:
     """Whether this option is a peer's limit, and its last value is at least as strict as the earlier ones."""
-    from p2p_labeldp.protocol.peer.limits import LIMITS  # other commands need not load it
+    from p2p_labeldp.protocol.peer.checks.limits import LIMITS  # other commands need not load it
 
     if name == "--mechanism":
         return len(set(values)) == 1

@@ -12,7 +12,7 @@ from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.flattening import Options, Usage
 from p2p_labeldp.cli.options.policy import group_of
 from p2p_labeldp.cli.options.serving import Bind
-from p2p_labeldp.protocol.peer.limits import OF_STUDIES
+from p2p_labeldp.protocol.peer.checks.limits import OF_STUDIES
 
 HELP = """\
 The command asks for the study code. Call the office for it, at a number that you already had. It then shows a site

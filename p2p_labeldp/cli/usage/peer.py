@@ -13,7 +13,7 @@ from p2p_labeldp.cli.options.flattening import Options, Usage, parameters_of
 from p2p_labeldp.cli.options.policy import EnrolmentKey, Limits
 from p2p_labeldp.cli.options.serving import TLS_OPTIONS, Serving
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.protocol.peer.limits import OF_OPTIONS
+from p2p_labeldp.protocol.peer.checks.limits import OF_OPTIONS
 
 HELP = """\
 In a terminal and without EXAMPLE, the command asks for the learner's address and for your answers. It keeps your key

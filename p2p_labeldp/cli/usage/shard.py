@@ -20,7 +20,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.options import bind_of, parse_learner_address, policy_of
 
 if TYPE_CHECKING:
-    from p2p_labeldp.protocol.peer.policy import Policy
+    from p2p_labeldp.protocol.peer.checks.policy import Policy
     from p2p_labeldp.runtime.sockets.tls import Tls
 
 HELP = """\

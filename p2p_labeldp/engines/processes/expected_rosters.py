@@ -36,12 +36,13 @@ class ExpectedRosters(msgspec.Struct, frozen=True, array_like=True):
 
 def expected_rosters(study: LocalRound) -> ExpectedRosters | None:
     """Plans the rosters that a run has if all its peers join. None if there is no flip probability to plan."""
-    parameters = study.parameters
+    local = study
+    parameters = local.parameters
     if parameters.target_epsilon is None or parameters.masking is not None:
         return None
-    clusters = study.clusters
+    clusters = local.clusters
     if clusters is None:
-        clusters = Clustering.from_payload(parameters.clustering).assign(study.features)
+        clusters = Clustering.from_payload(parameters.clustering).assign(local.features)
     counts = np.bincount(clusters)
     sizes = sorted({int(count) for count in counts if count >= max(2, parameters.minimum_size)})
     roster.plan_together(sizes, parameters)

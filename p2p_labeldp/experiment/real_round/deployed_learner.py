@@ -92,7 +92,7 @@ async def lead(
         parameters.deadlines,
         say,
         setup.watcher,
-        patience=parameters.patience,
+        grace_period=parameters.grace_period,
         warn=warn,
         meanwhile=so_far.update,
         how_to_end=how_to_end,

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.events import Event
-from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
+from p2p_labeldp.protocol.learner.rosters.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import Rostered

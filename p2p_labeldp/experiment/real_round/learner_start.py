@@ -146,8 +146,8 @@ def with_signed_defaults(planned: _Labels, signed: Manifest | None, say: _Say, *
     prepared = prepare_deployed(planned, signed=clustering_of(signed))
     if signed is None:
         return prepared
-    if not signed.patience and _has_other_loss_or_split(prepared, planned, signed):
-        from p2p_labeldp.legacy import signed_rounds  # legacy: versions up to 0.3.0 signed no patience
+    if not signed.grace_period and _has_other_loss_or_split(prepared, planned, signed):
+        from p2p_labeldp.legacy import signed_rounds  # legacy: versions up to 0.3.0 signed no grace period
 
         prepared = signed_rounds.as_signed(prepared, planned, signed, loss_is_given=loss_is_given, say=say)
     return _adopt_signed_times(prepared, signed, say)
@@ -186,9 +186,9 @@ def _adopt_signed_times(prepared: PreparedRun, signed: Manifest, say: Callable[[
     times = SignedTimes(
         gossip_period=period,
         deadlines=pace.deadlines() if has_other_length else signed.deadlines,  # a sum of lengths rounds differently
-        patience=signed.patience if config.exchange.patience is None else planned.patience,
+        grace_period=signed.grace_period if config.exchange.patience is None else planned.grace_period,
     )
-    if times == SignedTimes(planned.gossip_period, planned.deadlines, planned.patience):
+    if times == SignedTimes(planned.gossip_period, planned.deadlines, planned.grace_period):
         return prepared
 
     resumed = replace(prepared, pace=pace, signed_times=times)

@@ -42,7 +42,7 @@ class LearnerStatus:
         deadlines: Those of the manifest. Phases can end earlier.
         say: Gets each line.
         watcher: Also gets the learner's host, unless it is None.
-        patience: The round's grace period after its deadlines, in seconds.
+        grace_period: Seconds by which the round can outlast its deadlines.
         warn: Gets the lines about waiting clusters. By default ``say`` does.
         meanwhile: Called with the learner and ``now``, whenever it is seen to wait.
         how_to_end: Tells the operator what ends the round.
@@ -55,7 +55,7 @@ class LearnerStatus:
         say: Callable[[str], None],
         watcher: HostWatcher | None = None,
         *,
-        patience: float = 0.0,
+        grace_period: float = 0.0,
         warn: Callable[[str], None] | None = None,
         meanwhile: Callable[[Collector, float], None] = lambda _collector, _now: None,
         how_to_end: str = "stop the learner",
@@ -65,7 +65,7 @@ class LearnerStatus:
         self._deadlines = deadlines
         self._say = say
         self._watcher = watcher
-        self._patience = patience
+        self._grace_period = grace_period
         self._warn = warn or say
         self._meanwhile = meanwhile
         self._how_to_end = how_to_end
@@ -112,7 +112,7 @@ class LearnerStatus:
                 machine = self._host.machine
                 progress = machine.find_progress(self._host.now) if isinstance(machine, Collector) else None
                 expected = machine.opened.manifest.quorum if isinstance(machine, Collector) else 0
-                if self._patience and isinstance(machine, Collector):
+                if self._grace_period and isinstance(machine, Collector):
                     self.report_waits(machine, self._host.now)  # first, because the next line repeats its forecast
                 self.report_progress(self._host.now, joined=self._host.records, expected=expected, progress=progress)
             self.report_merging()
@@ -166,7 +166,7 @@ class LearnerStatus:
     def _next_deadline(self, now: float) -> float:
         """Returns the time at which the learner will go on or give up, if nothing changes before."""
         if not self._is_joining(now):
-            return self._forecast.goes_on_at or self._deadlines.report + self._patience
+            return self._forecast.goes_on_at or self._deadlines.report + self._grace_period
         return min(self._joining_ends_at or math.inf, self._deadlines.join)
 
     def _describe_future(self, now: float) -> str:
@@ -178,7 +178,7 @@ class LearnerStatus:
         return f"joining ends within {duration(deadline - now)}"
 
     def _longest_silence(self, unchanged_seconds: float) -> float:
-        if not self._patience or unchanged_seconds <= waiting.SLOW_SECONDS:
+        if not self._grace_period or unchanged_seconds <= waiting.SLOW_SECONDS:
             return wording.MOST_SILENT_SECONDS
         return _WAITING_LINE_SECONDS if unchanged_seconds <= _LONG_WAIT_SECONDS else waiting.GONE_SECONDS
 

@@ -4,8 +4,8 @@ If the table has a row for each expected peer, its clusters can be as small as t
 report if a single member stays away. The estimate assumes that each peer joins independently, with the same probability
 in every cluster.
 
-In a round with relaying, the learner merges such clusters (``protocol.learner.merging``), but only for outbound-only
-peers.
+In a round with relaying, the learner merges such clusters (``protocol.learner.rosters.merging``), but only for
+outbound-only peers.
 """
 
 from collections.abc import Callable, Sequence
@@ -14,7 +14,7 @@ import numpy as np
 
 from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
 from p2p_labeldp.defaults import DIALOGUE_MINIMUM_SIZE
-from p2p_labeldp.protocol.learner.merging import Grouping
+from p2p_labeldp.protocol.learner.rosters.merging import Grouping
 from p2p_labeldp.user_io.remedies import remedy
 
 TURNOUT = 0.8

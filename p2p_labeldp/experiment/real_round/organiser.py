@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import SHORT_ID
 from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.learner.early_start import EarlyStart, Presence
+from p2p_labeldp.protocol.learner.rosters.early_start import EarlyStart, Presence
 from p2p_labeldp.user_io.wording import counted
 
 if TYPE_CHECKING:

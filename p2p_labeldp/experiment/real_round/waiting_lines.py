@@ -10,8 +10,8 @@ import math
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 
+from p2p_labeldp.protocol.learner.agreement.outlook import Outlook, Prospect
 from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.learner.outlook import Outlook, Prospect
 from p2p_labeldp.user_io.wording import clock_time, counted, duration
 
 _MAX_NAMED = 10  # clusters in a line; more are only counted
@@ -118,7 +118,7 @@ class Forecast:
 
 
 def in_about(seconds: float) -> str:
-    """Returns words such as "in about 15 min". The learner acts at its next timer, so a time can have just passed."""
+    """Returns words such as "in about 15 min". The learner acts at its next alarm, so a time can have just passed."""
     return f"in about {_roughly(seconds)}" if seconds >= 1 else "in a moment"
 
 

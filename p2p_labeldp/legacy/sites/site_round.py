@@ -31,9 +31,9 @@ from p2p_labeldp.optional.sites.services import FAILURES
 from p2p_labeldp.optional.sites.site_state import Row, SiteState
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, RosterReply
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.phase import PeerState
-from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.effects import Persist, Send
 from p2p_labeldp.runtime.sockets.host import Host

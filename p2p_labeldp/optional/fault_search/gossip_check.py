@@ -18,7 +18,7 @@ from msgspec import structs
 
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.events import Event
-from p2p_labeldp.protocol.learner import gossip_survey
+from p2p_labeldp.protocol.learner.discovery import gossip_survey
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.stored_events import Recorded, Rostered
 from p2p_labeldp.runtime.machine import StateMachine

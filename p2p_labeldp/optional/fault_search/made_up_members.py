@@ -28,8 +28,8 @@ from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.messages import STATE_BYTES, AnyMessage, Ask, GetPool, Message, RosterReply
-from p2p_labeldp.protocol.peer.channel import Channel
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
+from p2p_labeldp.protocol.peer.rules.channel import Channel
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.runtime.virtual.faults import LEARNER, AnyFault, Lie
 

@@ -2,7 +2,7 @@
 
 from p2p_labeldp.events import Event, Flipped
 from p2p_labeldp.protocol import stored_events
-from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.stored_events import Abandoned, Closed, EndedIn, JoinedAs, LeftRound, OpenedWith, Summed
 
 

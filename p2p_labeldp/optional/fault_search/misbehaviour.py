@@ -56,7 +56,7 @@ from p2p_labeldp.protocol.messages import (
     RosterReply,
     Topic,
 )
-from p2p_labeldp.protocol.peer.channel import Channel
+from p2p_labeldp.protocol.peer.rules.channel import Channel
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.runtime.virtual.faults import LEARNER, STRANGER, Lie
 from p2p_labeldp.runtime.virtual.network import Tamper, VirtualNetwork

@@ -71,7 +71,7 @@ def draw(
     if not has_any and rng.random() < _NO_QUORUM_SHARE:
         longer = local.terms.slowed(1.0, joining=_LONG_JOIN_SECONDS / local.terms.deadlines.join)
         return replace(local, terms=structs.replace(longer, quorum=len(local) + 1, patience=patience)), tuple(faults)
-    return replace(local, terms=local.terms.with_patience(patience, keep_join=has_any)), tuple(faults)
+    return replace(local, terms=local.terms.with_grace_period(patience, keep_join=has_any)), tuple(faults)
 
 
 def _draw_pause(rng: random.Random, peers: int, start: float, seconds: float) -> list[AnyFault]:

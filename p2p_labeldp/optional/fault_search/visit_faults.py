@@ -39,7 +39,9 @@ def draw(local: LocalRound, rng: random.Random) -> tuple[LocalRound, tuple[AnyFa
     terms = structs.replace(local.terms, mail=mail)
     if is_long:
         terms = terms.slowed(1.0, joining=_LONG_JOIN_HOURS * HOUR / terms.deadlines.join)
-    terms = terms.with_patience(Exchange(mail=mail).patience_seconds(usual=waiting.PATIENCE_SECONDS), keep_join=is_long)
+    terms = terms.with_grace_period(
+        Exchange(mail=mail).patience_seconds(usual=waiting.PATIENCE_SECONDS), keep_join=is_long
+    )
     signed = int(terms.deadlines.join // HOUR) if is_long or not terms.quorum else 0  # about the hour of the rosters
 
     def group() -> list[int]:

@@ -27,10 +27,10 @@ from p2p_labeldp.optional.updates.engines.interface import ContributorSpec, comp
 from p2p_labeldp.optional.updates.protocol.contributor import Contributor, PeerRandomness
 from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation, open_federation
 from p2p_labeldp.optional.updates.protocol.policy import UpdatePolicy
-from p2p_labeldp.protocol.peer.limit_declaration import PassedOn, Refused
-from p2p_labeldp.protocol.peer.limits import in_order
-from p2p_labeldp.protocol.peer.policy import Policy
-from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
+from p2p_labeldp.protocol.peer.checks.limit_declaration import PassedOn, Refused
+from p2p_labeldp.protocol.peer.checks.limits import in_order
+from p2p_labeldp.protocol.peer.checks.policy import Policy
+from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import Described, RunClosed
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import Address

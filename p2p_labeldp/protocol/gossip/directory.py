@@ -69,7 +69,7 @@ class PeerRecord(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fi
 
     @property
     def is_mergeable(self) -> bool:
-        """Whether the peer accepts a roster with members of other clusters (``learner.merging``)."""
+        """Whether the peer accepts a roster with members of other clusters (``learner.rosters.merging``)."""
         return (self.host, self.port) == MERGEABLE
 
     @property
@@ -140,8 +140,8 @@ def open_record(
 class Directory:
     """All peers that one peer knows: every record of its ``cluster``, and contacts in the round's other ``clusters``.
 
-    Records stay valid for ``patience`` seconds after their expiry, because peers of earlier versions refuse a record
-    that expires after the report deadline. The other arguments are those of ``open_record``.
+    Records stay valid for ``grace_period`` seconds after their expiry, because peers of earlier versions refuse a
+    record that expires after the report deadline. The other arguments are those of ``open_record``.
     """
 
     def __init__(
@@ -153,7 +153,7 @@ class Directory:
         round_id: bytes,
         expires_by: float,
         enrolment_key: bytes | None = None,
-        patience: float = 0.0,
+        grace_period: float = 0.0,
     ) -> None:
         self.cluster = cluster
         self.mates: GossipSet[PeerRecord] = GossipSet()
@@ -162,7 +162,7 @@ class Directory:
         self._keys = keys
         self._round_id = round_id
         self._expires_by = expires_by
-        self._patience = patience
+        self._grace_period = grace_period
         self._enrolment_key = enrolment_key
         self._own_key = b""
         self.is_mergeable = False  # as the peer's own record says
@@ -210,7 +210,7 @@ class Directory:
                     keys=self._keys,
                     round_id=self._round_id,
                     expires_by=self._expires_by,
-                    now=now - self._patience,
+                    now=now - self._grace_period,
                     enrolment_key=self._enrolment_key,
                 )
                 if self.mates.knows(entry):

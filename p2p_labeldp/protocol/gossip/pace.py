@@ -34,7 +34,7 @@ def slow_until(manifest: Manifest) -> float:
 
 @dataclass(slots=True, kw_only=True)
 class Pace:
-    """Sets the gossip timer of a peer's state machine."""
+    """Sets the gossip alarm of a peer's state machine."""
 
     machine: Outbox
     rng: random.Random

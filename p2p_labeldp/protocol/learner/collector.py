@@ -1,10 +1,12 @@
-"""The learner's state machine for one round. It passes each message, timer and stored event to the part that it is for.
+"""The learner's state machine for one round. It passes each message, alarm and stored event to the part that it is for.
 
-1. ``joining`` finds out who takes part, and ``roster_signer`` then signs a roster for each cluster.
-2. The members call each other, which the learner does not see. ``pools`` helps each cluster to agree on a pool.
-3. ``report_intake`` accepts one report from each member of a pool.
-4. When the round is over, ``reports`` has the examples for the training, and the learner drops the key that opens
-   reports.
+1. ``discovery.joining`` finds out who takes part.
+2. ``rosters.roster_signer`` then signs a roster for each cluster.
+3. The members call each other, which the learner does not see. ``agreement.pools`` helps each cluster to agree on a
+   pool.
+4. ``report_intake`` accepts one report from each member of a pool.
+
+When the round is over, ``reports`` has the examples for the training, and the learner drops the key that opens reports.
 
 The class is sans-I/O: messages and the time come in, and effects go out (``runtime.machine``). ``state`` lists which
 messages it answers in which state. After a restart, it restores the rosters, pools, certificates, reports and receipts
@@ -21,16 +23,18 @@ from typing import Any
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.events import SHORT_ID, Adversary, Counted, Event, Name, Opened, Pooled, Settled
-from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool
-from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
-from p2p_labeldp.protocol.learner.joining import Joining
+from p2p_labeldp.protocol.learner.agreement.cluster_pool import ClusterPool
+from p2p_labeldp.protocol.learner.agreement.outlook import Outlook
+from p2p_labeldp.protocol.learner.agreement.pools import Pools
+from p2p_labeldp.protocol.learner.discovery.joining import Joining
 from p2p_labeldp.protocol.learner.leavers import Leavers
-from p2p_labeldp.protocol.learner.merging import Grouping
-from p2p_labeldp.protocol.learner.outlook import Outlook
-from p2p_labeldp.protocol.learner.pools import Pools
 from p2p_labeldp.protocol.learner.report_intake import ReportIntake
-from p2p_labeldp.protocol.learner.roster_replies import RosterReplies
-from p2p_labeldp.protocol.learner.roster_signer import RosterSigner
+from p2p_labeldp.protocol.learner.rosters.cluster_roster import ClusterRoster
+from p2p_labeldp.protocol.learner.rosters.early_start import EarlyStart
+from p2p_labeldp.protocol.learner.rosters.merging import Grouping
+from p2p_labeldp.protocol.learner.rosters.roster_replies import RosterReplies
+from p2p_labeldp.protocol.learner.rosters.roster_signer import RosterSigner
+from p2p_labeldp.protocol.learner.rosters.rule_choice import RuleChoice
 from p2p_labeldp.protocol.learner.state import TRANSITIONS, CollectorState, PhaseProgress
 from p2p_labeldp.protocol.learner.stragglers import Stragglers
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines, OpenedManifest
@@ -116,9 +120,15 @@ class Collector(StateMachine):
         self._fan_out = fan_out
         self._deadlines = opened.manifest.deadlines
         self._period = opened.manifest.gossip_period
-        self._patience = opened.manifest.patience
+        self._grace_period = opened.manifest.grace_period
 
         # Parts
+        self._rules = RuleChoice(
+            machine=self,
+            adversary=adversary,
+            tolerated_loss=opened.manifest.tolerated_loss,
+            mail=bool(opened.manifest.mail),
+        )
         self._joining = Joining(
             self,
             envelope=envelope,
@@ -129,11 +139,13 @@ class Collector(StateMachine):
             fan_out=fan_out,
             ends_joining=ends_joining,
             is_gathering=lambda: self.state is CollectorState.GATHERING,
+            on_newcomer=self._rules.note,
             on_deadline=self._on_join_deadline,
         )
         self._signer = RosterSigner(
             self,
             self._joining,
+            self._rules,
             opened=opened,
             keys=keys,
             flawless_network=flawless_network,
@@ -149,7 +161,13 @@ class Collector(StateMachine):
         self._intake = ReportIntake(
             self, opened=opened, keys=keys, signer=self._signer, pools=self._pools, stragglers=self._stragglers
         )
-        self.early_start = self._joining.early_start
+        self.early_start = EarlyStart(
+            opened=opened,
+            records=self._joining.records,
+            attendance=self._joining.attendance,
+            is_joining=self._joining.admits_newcomers,
+            end_joining=self._joining.end_early,
+        )
         self.survey = self._joining.survey
 
         # State of the parts, which only they change
@@ -224,8 +242,8 @@ class Collector(StateMachine):
 
         self.set_alarm("closing", self.accepts_from)
         self.set_alarm("end", self.opened.manifest.limit)
-        if self._patience:
-            self._stragglers.start_timer()
+        if self._grace_period:
+            self._stragglers.start_alarm()
             self._shorten_wait_for_stragglers(now)
 
     def _replay_log(self) -> None:
@@ -267,8 +285,10 @@ class Collector(StateMachine):
             case Heard():
                 self._joining.recall(event)
                 self._signer.recall(event)
-            case Recorded() | Introduced() | Visited():
+            case Recorded() | Visited():
                 self._joining.recall(event)
+            case Introduced():
+                self._rules.recall(event)
             case Departed():
                 self._leavers.recall(event)
             case Rostered():
@@ -287,7 +307,7 @@ class Collector(StateMachine):
 
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
         """Replies to a message of an authenticated sender."""
-        self.wake(now)  # a message may come in before the timer that is due
+        self.wake(now)  # a message may come in before the alarm that is due
         self.refusal_detail = ""
         if isinstance(message, GetManifest | GetRoster | Refusal):
             agreement = self._find_agreement(sender)
@@ -311,7 +331,7 @@ class Collector(StateMachine):
                 return self._joining.introduce(message, sender)
             case Push():
                 self._leavers.note(sender, now, is_gone=False)
-                if self._patience and self.state is not CollectorState.GATHERING:
+                if self._grace_period and self.state is not CollectorState.GATHERING:
                     return self._signer.take_late_record(message, sender, now)
                 return self._joining.take_record(message, sender, now)
             case GetRoster():
@@ -324,7 +344,7 @@ class Collector(StateMachine):
                 return self._pools.reply(message, sender, now, roster=self._signer.roster_of(sender))
             case Report():
                 return self._take_report(message, sender, now)
-            case Refusal(reason="left") if self._patience:
+            case Refusal(reason="left") if self._grace_period:
                 self._on_refusal(sender, now)
                 return Done()
             case _:
@@ -339,7 +359,7 @@ class Collector(StateMachine):
         for event in self.summarize_clusters(now):
             self.persist(event)
         self.persist(Closed(peer=self.name, at=now, manifest=self.envelope, whole=self.whole))
-        if self._patience and now < self.opened.manifest.limit:
+        if self._grace_period and now < self.opened.manifest.limit:
             self._dismiss_waiting_peers(now)
 
     def _dismiss_waiting_peers(self, now: float) -> None:
@@ -359,7 +379,7 @@ class Collector(StateMachine):
         return [self.addresses[member] for member in self._pools.unfinished_members]
 
     def _mark_closed(self, at: float) -> None:
-        self.whole = self.complete or at >= self._deadlines.report + self._patience
+        self.whole = self.complete or at >= self._deadlines.report + self._grace_period
         self._transition("end")
         self._round_keys = None
         self._joining.end()
@@ -379,7 +399,7 @@ class Collector(StateMachine):
         return self._pools.find_agreement(self._signer.roster_of(member))
 
     def _on_refusal(self, member: bytes, now: float) -> None:
-        if self._patience and self._signer.knows(member) and not self.over:
+        if self._grace_period and self._signer.knows(member) and not self.over:
             self._leavers.note(member, now, is_gone=True)
 
     def _note_leaver(self, member: bytes, is_gone: bool) -> None:
@@ -402,7 +422,7 @@ class Collector(StateMachine):
             return Refusal("too_late")
         if manifest.mail and roster is None:  # such as a peer from a full cluster
             return Refusal("too_late")
-        if not self._patience or roster is None:
+        if not self._grace_period or roster is None:
             return None
         if len(roster.members) < manifest.minimum_size:  # its members spend nothing, and learn why from the roster
             return None
@@ -435,7 +455,7 @@ class Collector(StateMachine):
 
     def foresee_end_of_joining(self) -> float | None:
         """Returns when the learner will go on without the expected peers that have not joined, if it knows that."""
-        return self._joining.discovery.foresee_early_end() if self.early_start.is_joining() else None
+        return self._joining.discovery.foresee_early_end() if self._joining.admits_newcomers() else None
 
     @property
     def open_clusters(self) -> set[int]:
@@ -454,7 +474,7 @@ class Collector(StateMachine):
         unreported = self._cluster_of.keys() - self.reports.keys()
         accepted = {member.peer_id for member in self._delivery.accepted}
         # Without a grace period, nobody sends a notice that it leaves.
-        withdrawn = self._gone if self._patience else self._delivery.refused
+        withdrawn = self._gone if self._grace_period else self._delivery.refused
         return RosterReplies(
             accepted=frozenset(map(self.name_of, unreported & accepted)),
             withdrawn=frozenset(map(self.name_of, unreported & withdrawn)),

@@ -16,8 +16,8 @@ A member that abstains sends an empty report, so that the learner need not wait 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.protocol import report
-from p2p_labeldp.protocol.learner.pools import Pools
-from p2p_labeldp.protocol.learner.roster_signer import RosterSigner
+from p2p_labeldp.protocol.learner.agreement.pools import Pools
+from p2p_labeldp.protocol.learner.rosters.roster_signer import RosterSigner
 from p2p_labeldp.protocol.learner.stragglers import Stragglers
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import Done, Message, Receipt, Refusal, Report

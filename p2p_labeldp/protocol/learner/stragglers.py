@@ -3,7 +3,7 @@
 A cluster with a pool decides by itself when it is done (``cluster_pool``). Two kinds of members have no such cluster:
 those under the rule of 0.2.0, who report without a pool, and those of a cluster that is too small, who only have to
 fetch their roster. One of them could hold up a round with a grace period until its limit, so the wait for them has its
-own timer.
+own alarm.
 """
 
 from collections.abc import Iterable
@@ -43,7 +43,7 @@ class Stragglers:
         """Stops waiting for a member, because it has reported or left."""
         self._unreported.discard(member)
 
-    def start_timer(self) -> None:
+    def start_alarm(self) -> None:
         """Waits until shortly after the report deadline at most. Only a grace period makes a round last longer."""
         self._out.set_alarm(_ALARM, self._deadlines.report + GRACE_SECONDS)
 

@@ -1,4 +1,4 @@
-"""The states of a peer, the table of their transitions, and the names of its timers.
+"""The states of a peer, the table of their transitions, and the names of its alarms.
 
 A round has four phases, and the manifest contains their deadlines. ``early_phases`` explains how they can end sooner.
 In a round with a grace period (``runtime.waiting``), the states after JOINING can last until the manifest's limit.
@@ -51,8 +51,8 @@ class Transition(StrEnum):
     OUTCOME = "outcome"
 
 
-class Timer(StrEnum):
-    """Timers that a peer's phases share. Those that are due at the same time fire in the order of their values."""
+class Alarm(StrEnum):
+    """Alarms that a peer's phases share. Those that are due at the same time fire in the order of their values."""
 
     GOSSIP = pace.ALARM
     SNAPSHOT = "snapshot"

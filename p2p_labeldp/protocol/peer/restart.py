@@ -35,7 +35,7 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Event, Outcome, Ready, Reason
 from p2p_labeldp.protocol import roster
-from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.stored_events import (
     Abandoned,

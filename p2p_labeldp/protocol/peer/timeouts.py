@@ -81,7 +81,7 @@ class PeerSchedule(Timeouts):
         self.deadlines = manifest.deadlines
         self.timetable = b""
         self.period = manifest.gossip_period
-        self.has_grace_period = manifest.patience > 0
+        self.has_grace_period = manifest.grace_period > 0
 
     def follow(self, timetable: bytes, deadlines: Deadlines) -> None:
         """Replaces the manifest's deadlines by those of a verified timetable."""

@@ -20,10 +20,10 @@ import numpy as np
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
 from p2p_labeldp.events import Counted, Event, Reason, Rejected, SumEnded
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
-from p2p_labeldp.protocol.learner import early_endings
-from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
+from p2p_labeldp.protocol.learner.agreement.outlook import Outlook
 from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.learner.outlook import Outlook
+from p2p_labeldp.protocol.learner.rosters import early_endings
+from p2p_labeldp.protocol.learner.rosters.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.state import CollectorState, PhaseProgress
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
@@ -60,7 +60,7 @@ class SumCollector(Collector):
         self._retry_interval = TICK_PERIODS * self._period
         retry_timeout = max(1.0, NOTICE_PERIODS * self._period)
         self._notices = Retries(
-            self, "notices", beat=self._retry_interval, patience=retry_timeout, kinds=bool(self._patience)
+            self, "notices", beat=self._retry_interval, patience=retry_timeout, kinds=bool(self._grace_period)
         )
         self._handlers |= {ALARM: self._on_tick, early_endings.TIMETABLE_ALARM: self._on_rosters_delivered}
 
@@ -148,7 +148,7 @@ class SumCollector(Collector):
 
     def _on_refusal(self, member: bytes, now: float) -> None:
         """Stops waiting for the member, also in a round without a grace period, which stores no departures."""
-        if self._patience:
+        if self._grace_period:
             super()._on_refusal(member, now)
         else:
             self._note_leaver(member, is_gone=True)
@@ -186,7 +186,7 @@ class SumCollector(Collector):
             deadlines=(ends.exchange, (ends.exchange + ends.closing) / 2, ends.closing, ends.report),
             ended=partial(self._on_sum, group),
             beat=self._retry_interval,
-            patient=bool(self._patience),
+            has_grace_period=bool(self._grace_period),
         )
 
     def _on_tick(self, now: float) -> None:

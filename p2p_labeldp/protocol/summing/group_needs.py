@@ -1,13 +1,21 @@
-"""The least limits that a peer needs for any group of a masked sum. ``peer.round_check`` explains their purpose."""
+"""The least limits that a peer needs for any group of a masked sum.
+
+``peer.checks.round_check`` explains their purpose.
+"""
 
 from p2p_labeldp.accounting import masked_sums
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts, groups_for_peers
 from p2p_labeldp.protocol.manifest import OpenedManifest
-from p2p_labeldp.protocol.peer.label_ledger import Ledger, total
-from p2p_labeldp.protocol.peer.policy import Policy
-from p2p_labeldp.protocol.peer.roster_check import Objection
-from p2p_labeldp.protocol.peer.round_check import Need, name_of_colluder_epsilon, need_of_local_epsilon, objection_to
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger, total
+from p2p_labeldp.protocol.peer.checks.policy import Policy
+from p2p_labeldp.protocol.peer.checks.roster_check import Objection
+from p2p_labeldp.protocol.peer.checks.round_check import (
+    Need,
+    name_of_colluder_epsilon,
+    need_of_local_epsilon,
+    objection_to,
+)
 from p2p_labeldp.protocol.summing.counts import mechanism_of
 
 

@@ -16,7 +16,7 @@ from itertools import pairwise
 
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.learner.outlook import Outlook, Prospect, longest_absence, stuck_from
+from p2p_labeldp.protocol.learner.agreement.outlook import Outlook, Prospect, longest_absence, stuck_from
 from p2p_labeldp.protocol.messages import AnyMessage, Refusal
 from p2p_labeldp.protocol.stored_events import Replied, StepEnded
 from p2p_labeldp.protocol.summing.adder import Adder, Step
@@ -40,7 +40,7 @@ class GroupSum:
         deadlines: Latest end of each of the four steps.
         ended: Called with ``now`` when the adder has its total or has failed.
         beat: The retry interval: seconds until a failed request is retried.
-        patient: Whether the round can outlast its deadlines.
+        has_grace_period: Whether the round can outlast its deadlines.
     """
 
     def __init__(
@@ -53,7 +53,7 @@ class GroupSum:
         deadlines: Sequence[float],
         ended: Callable[[float], None],
         beat: float = 0.5,
-        patient: bool = False,
+        has_grace_period: bool = False,
     ) -> None:
         self.adder = adder
         self._out = machine
@@ -63,9 +63,9 @@ class GroupSum:
         self._on_ended = ended
         retry_timeout = min(end - start for start, end in pairwise(deadlines)) / TRIES
         self._new_retries = partial(
-            Retries, machine, f"sum {group}", beat=beat, patience=retry_timeout, at_once=AT_ONCE, kinds=patient
+            Retries, machine, f"sum {group}", beat=beat, patience=retry_timeout, at_once=AT_ONCE, kinds=has_grace_period
         )
-        self._patient = patient
+        self._has_grace_period = has_grace_period
         self._retry_interval = beat
         self._left_places: set[int] = set()
 
@@ -104,7 +104,7 @@ class GroupSum:
     def _is_overdue(self, now: float) -> bool:
         if self.adder.waiting <= self._left_places:
             return True
-        if not self._patient:
+        if not self._has_grace_period:
             return now >= self._deadlines[self.adder.step]
         if self._retries is None or now > self._ticked_at + self._retry_interval + waiting.PAUSE_SECONDS:
             self._news_at = now  # the learner itself was down or suspended

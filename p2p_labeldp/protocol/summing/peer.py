@@ -33,10 +33,10 @@ from p2p_labeldp.protocol.messages import (
     Report,
     Summands,
 )
-from p2p_labeldp.protocol.peer.label_ledger import Ledger, Spent, total
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger, Spent, total
+from p2p_labeldp.protocol.peer.checks.roster_check import Approval, Objection, RosterCheck
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.restart import Past
-from p2p_labeldp.protocol.peer.roster_check import Approval, Objection, RosterCheck
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import ReportedAs, Summed, TookList
 from p2p_labeldp.protocol.summing import counts, group_needs

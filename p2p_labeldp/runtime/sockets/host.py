@@ -145,7 +145,7 @@ class Host:
         self._machine: StateMachine | None = None
         self._opened_at = 0.0
         self._sleep = SleepCounter()
-        self._alarm: asyncio.TimerHandle | shared_clock.Timer | None = None
+        self._timer: asyncio.TimerHandle | shared_clock.Timer | None = None
         self._due: float | None = None  # time for which the timer is set
         self._tasks: set[asyncio.Task[None]] = set()
         self._over = asyncio.Event()
@@ -259,8 +259,8 @@ class Host:
             self._clock.release()
         if self._machine is not None and not self._machine.over:
             self._machine = None  # a request that arrives meanwhile must not start timers or further requests
-        if self._alarm is not None:
-            self._alarm.cancel()
+        if self._timer is not None:
+            self._timer.cancel()
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
@@ -373,7 +373,7 @@ class Host:
             self._faults.say(f"{request} failed: {fault}")
 
     def _wake(self) -> None:
-        self._alarm = None
+        self._timer = None
         if self._machine is not None and self._fatal_error is None:
             try:
                 self._machine.wake(self.now)
@@ -395,14 +395,14 @@ class Host:
         if machine.over:
             self._over.set()
         due = machine.wake_at()
-        if self._alarm is not None:
+        if self._timer is not None:
             if due == self._due:
                 return
-            self._alarm.cancel()
-            self._alarm = None
+            self._timer.cancel()
+            self._timer = None
         self._due = due
         if due is not None:  # must not fire early: nothing would be due yet, and the host would wake it in a loop
-            self._alarm = self._timers.call_at(self._opening_time + due + TIMER_SECONDS, self._wake)
+            self._timer = self._timers.call_at(self._opening_time + due + TIMER_SECONDS, self._wake)
 
     def _carry_out(self, machine: StateMachine) -> None:
         members = () if self._has_resolved_members else getattr(machine, "members", ())  # a user's machine can lack it

@@ -33,7 +33,7 @@ _SOON_SECONDS = 1e-6
 
 @dataclass(order=True, slots=True)
 class Timer:
-    """A call at a simulated time. Import it as ``shared_clock.Timer``, because a peer's state has a ``Timer`` too."""
+    """A call at a simulated time."""
 
     when: float
     call: Callable[[], None] | None = field(compare=False)

@@ -73,7 +73,7 @@ def test_gossip_calls_and_sums_show_how_far_they_are():
 
 def test_a_patient_round_that_stands_still_gets_a_line_each_minute_for_an_hour():
     said = []
-    status = LearnerStatus(DEADLINES, said.append, patience=86_400)
+    status = LearnerStatus(DEADLINES, said.append, grace_period=86_400)
     for now in range(2, 3600, 2):
         status.report_progress(now, joined=20)
     times = [int(line.split()[0]) for line in said]
@@ -98,7 +98,7 @@ def test_the_progress_counts_answered_calls_only_where_all_call_all(selections):
 
 def test_it_offers_no_reports_so_far_if_there_are_none():
     said = []
-    LearnerStatus(DEADLINES, said.append, patience=86_400).report_waits(waiting_cluster().learner, 200.0)
+    LearnerStatus(DEADLINES, said.append, grace_period=86_400).report_waits(waiting_cluster().learner, 200.0)
     assert "to end the round without any report" in said[-1]
 
 
@@ -144,7 +144,7 @@ def test_the_log_and_the_metrics_show_that_peers_have_not_joined(monkeypatch):
 
 
 def test_the_metrics_show_the_members_for_which_a_cluster_waits(monkeypatch):
-    status = LearnerStatus(DEADLINES, lambda _line: None, patience=86_400)
+    status = LearnerStatus(DEADLINES, lambda _line: None, grace_period=86_400)
     status.count_event(signed(0, "malicious"))
     status.report_waits(waiting_cluster().learner, 200.0)
     metrics = metrics_at(200.0, status, monkeypatch, joined=SIZE, expected=SIZE)

@@ -7,7 +7,7 @@ import pytest
 
 from p2p_labeldp.config import from_mapping
 from p2p_labeldp.experiment.real_round import low_turnout, public_round
-from p2p_labeldp.protocol.learner.merging import Grouping
+from p2p_labeldp.protocol.learner.rosters.merging import Grouping
 
 
 def test_the_estimate_agrees_with_a_simulation():

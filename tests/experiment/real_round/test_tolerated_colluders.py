@@ -21,7 +21,7 @@ from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
 from p2p_labeldp.network import collector_host, options
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.manifest import Masking
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.summing import counts
 from p2p_labeldp.results.statement import content, evidence_checks
 

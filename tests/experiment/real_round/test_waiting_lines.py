@@ -12,7 +12,7 @@ from support.rounds.round_setup import LEARNER
 
 from p2p_labeldp.events import Pooled
 from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
-from p2p_labeldp.protocol.learner.outlook import Prospect
+from p2p_labeldp.protocol.learner.agreement.outlook import Prospect
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
 from p2p_labeldp.protocol.messages import Call, GetPool, Report
 from p2p_labeldp.protocol.stored_events import Rostered
@@ -39,7 +39,9 @@ class Operator:
 
     def _follow_new_learner(self):
         manifest = self.round.opened.manifest
-        self.status = LearnerStatus(manifest.deadlines, self._read, patience=manifest.patience, how_to_end=COMMAND)
+        self.status = LearnerStatus(
+            manifest.deadlines, self._read, grace_period=manifest.grace_period, how_to_end=COMMAND
+        )
 
     def _read(self, line):
         self.lines.append(line)

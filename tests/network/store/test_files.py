@@ -13,7 +13,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.legacy.state_files import MIGRATIONS
 from p2p_labeldp.network import store as stores
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
+from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import AskedFor, TookPool
 
 

@@ -12,7 +12,7 @@ from support.inputs.stored_events import ME, A, B, contributed, release
 import p2p_labeldp
 from p2p_labeldp.errors import LabelAlreadyReleased, PrivacyError
 from p2p_labeldp.events import Ended, Outcome
-from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
+from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger
 
 
 def test_a_release_is_unchanged_after_a_restart(open_store):

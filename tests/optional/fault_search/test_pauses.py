@@ -8,12 +8,12 @@ from support import depth
 from support.rounds.chosen_scenarios import search_seeds
 
 from p2p_labeldp.optional.fault_search import search, storms
-from p2p_labeldp.protocol.learner.certified_pool import CertifiedPool
+from p2p_labeldp.protocol.learner.agreement.certified_pool import CertifiedPool
 from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
-from p2p_labeldp.protocol.peer.early_phases import EarlyPhases
-from p2p_labeldp.protocol.peer.join_phase import JoinPhase
-from p2p_labeldp.protocol.peer.own_record import OwnRecord
+from p2p_labeldp.protocol.learner.discovery.peer_discovery import PeerDiscovery
+from p2p_labeldp.protocol.peer.joining.early_phases import EarlyPhases
+from p2p_labeldp.protocol.peer.joining.join_phase import JoinPhase
+from p2p_labeldp.protocol.peer.joining.own_record import OwnRecord
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.summing.group_sum import GroupSum
 from p2p_labeldp.runtime.retries import Retries

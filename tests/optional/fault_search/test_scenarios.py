@@ -20,7 +20,7 @@ from p2p_labeldp.events import Outcome
 from p2p_labeldp.optional.fault_search import presets, scenario, scenario_run, search, splitting
 from p2p_labeldp.optional.fault_search.checks.invariants import MATE_FAILURE
 from p2p_labeldp.protocol import admission
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.runtime.virtual.faults import LEARNER, Lie
 
 FIRST_SEED = 2330

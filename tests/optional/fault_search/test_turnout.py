@@ -7,9 +7,9 @@ from p2p_labeldp.events import Signed
 from p2p_labeldp.optional.fault_search import search
 from p2p_labeldp.optional.fault_search.turnout_run import TurnoutScenarioRun
 from p2p_labeldp.protocol.gossip.directory import PeerRecord
-from p2p_labeldp.protocol.learner import merging
-from p2p_labeldp.protocol.learner.early_start import EarlyStart
-from p2p_labeldp.protocol.learner.peer_records import PeerRecords
+from p2p_labeldp.protocol.learner.discovery.peer_records import PeerRecords
+from p2p_labeldp.protocol.learner.rosters import merging
+from p2p_labeldp.protocol.learner.rosters.early_start import EarlyStart
 from p2p_labeldp.runtime.address import has_port
 
 pytestmark = pytest.mark.slow

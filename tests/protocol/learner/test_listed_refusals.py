@@ -22,8 +22,8 @@ from support.rounds.hand_driven_round import (
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.manifest import nonce_for
 from p2p_labeldp.protocol.messages import GetPool, Refusal
-from p2p_labeldp.protocol.peer.join_phase import ROSTER_SHARE
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
+from p2p_labeldp.protocol.peer.joining.join_phase import ROSTER_SHARE
 
 PAGE = (Path(__file__).parents[3] / "docs" / "reference" / "protocol.md").read_text(encoding="utf-8")
 OTHER_HASH = bytes(32)

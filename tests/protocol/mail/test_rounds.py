@@ -14,7 +14,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Guaranteed, Outcome, Reason, Rejected
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import letters
-from p2p_labeldp.protocol.learner import peer_records
+from p2p_labeldp.protocol.learner.discovery import peer_records
 from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.messages import Call, Digest, Mail, Post, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.resampling import Exchange

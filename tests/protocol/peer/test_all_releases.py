@@ -6,7 +6,7 @@ import pytest
 from support.rounds.deployed_rounds import SUM, DeployedRound
 from support.rounds.rules import RULE_OF_0_2_0
 
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 
 FLIP = {"target_epsilon": None, "flip_probability": 0.25}
 FLIP_EPSILON = math.log(3)

@@ -5,20 +5,18 @@ import inspect
 
 import pytest
 
-from p2p_labeldp.protocol.peer import (
+from p2p_labeldp.protocol.peer.checks import roster_check
+from p2p_labeldp.protocol.peer.joining import early_phases, own_record, roster_watch
+from p2p_labeldp.protocol.peer.rules import (
     calls,
     correspondence,
     curious_calls,
     curious_learner_rule,
-    early_phases,
     malicious_learner_rule,
-    own_record,
     polls,
     pool_rule,
     relayed_rule,
     report_delivery,
-    roster_check,
-    roster_watch,
 )
 
 

@@ -14,7 +14,7 @@ from p2p_labeldp.engines import virtual
 from p2p_labeldp.network.collector_host import TOTAL_RATE
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
-from p2p_labeldp.protocol.learner import pools
+from p2p_labeldp.protocol.learner.agreement import pools
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import STATE_BYTES

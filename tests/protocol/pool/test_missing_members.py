@@ -11,13 +11,13 @@ from support.rounds.rules import ADVERSARIES, RULE_OF_0_2_0
 
 from p2p_labeldp.events import Accepted, Outcome, Pooled, Reason, Rejected, Settled, Signed
 from p2p_labeldp.protocol import pool, roster, wire
-from p2p_labeldp.protocol.learner import certified_pool
-from p2p_labeldp.protocol.learner.pool_choice import Choice, best_pool
-from p2p_labeldp.protocol.learner.rule_choice import RuleChoice
+from p2p_labeldp.protocol.learner.agreement import certified_pool
+from p2p_labeldp.protocol.learner.agreement.pool_choice import Choice, best_pool
+from p2p_labeldp.protocol.learner.rosters.rule_choice import RuleChoice
 from p2p_labeldp.protocol.messages import Call, CallReply, GetManifest, GetPool, Refusal, Report
-from p2p_labeldp.protocol.peer.malicious_learner_rule import MaliciousLearnerRule
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.resampling import Exchange
+from p2p_labeldp.protocol.peer.rules.malicious_learner_rule import MaliciousLearnerRule
 from p2p_labeldp.protocol.stored_events import TookPool
 
 BOTH_ADVERSARIES = pytest.mark.parametrize("adversary", ADVERSARIES)

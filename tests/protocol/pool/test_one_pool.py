@@ -27,8 +27,9 @@ from p2p_labeldp.events import Committed, Flipped, Outcome, Pooled, Reason, Reje
 from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol import pool, roster
 from p2p_labeldp.protocol.messages import Call, CallReply, GetPool, PoolReply, Report, RosterReply
-from p2p_labeldp.protocol.peer import channel, resampling
-from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.peer import resampling
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.rules import channel
 from p2p_labeldp.protocol.stored_events import Certified, TookPool
 
 WHOLE_POOL = b"\xff"

@@ -10,8 +10,9 @@ from support.rounds.rules import ADVERSARIES
 
 from p2p_labeldp.events import Committed, Ended, Flipped, Outcome, Patient, Pooled, Reason
 from p2p_labeldp.protocol.messages import Call, Digest, GetPool, GetRoster, Push, Report
-from p2p_labeldp.protocol.peer import calls, roster_watch
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
+from p2p_labeldp.protocol.peer.joining import roster_watch
+from p2p_labeldp.protocol.peer.rules import calls
 from p2p_labeldp.protocol.stored_events import Certified, CommittedTo, Rostered, TookPool
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.virtual.faults import LEARNER as LEARNER_PLACE

@@ -12,8 +12,8 @@ from support.rounds.round_setup import LEARNER
 from p2p_labeldp import open_round, take_part
 from p2p_labeldp.cli import main
 from p2p_labeldp.events import Joined
-from p2p_labeldp.protocol.peer.colluder_warning import colluder_warning
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.colluder_warning import colluder_warning
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 
 OFFICE = KEYS[0].peer_id
 DEMANDING = Policy(colluders=1, colluder_epsilon=1.0)

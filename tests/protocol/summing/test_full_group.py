@@ -7,9 +7,9 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Ended, Outcome
 from p2p_labeldp.mechanisms import masked_counts
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
-from p2p_labeldp.protocol.learner import peer_discovery
+from p2p_labeldp.protocol.learner.discovery import peer_discovery
 from p2p_labeldp.protocol.messages import Done, Push, Refusal, Topic
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 
 DAY = 86_400
 

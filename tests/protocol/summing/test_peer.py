@@ -25,7 +25,7 @@ from p2p_labeldp.protocol.messages import (
     Shares,
     Summands,
 )
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.stored_events import CommittedTo, EndedIn, JoinedAs, ReportedAs, Summed, TookList
 from p2p_labeldp.protocol.summing import counts
 from p2p_labeldp.protocol.summing.member import Member

@@ -24,8 +24,8 @@ from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
 from p2p_labeldp.protocol.messages import Dealers, Refusal, Summands
 from p2p_labeldp.protocol.peer import restart
-from p2p_labeldp.protocol.peer.label_ledger import Ledger
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.stored_events import Summed
 from p2p_labeldp.protocol.summing import lists
 from p2p_labeldp.protocol.summing.collector import SumCollector

@@ -12,7 +12,7 @@ from support.results.verdicts import failed_checks, statuses, texts
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.events import Accepted
-from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.results import round_guarantees
 from p2p_labeldp.results.statement import (
     Engine,

@@ -5,9 +5,9 @@ from functools import partial
 
 from p2p_labeldp.crypto import pair_masks
 from p2p_labeldp.protocol.messages import NONCE_BYTES, CallReply, Refusal
-from p2p_labeldp.protocol.peer.calls import Calls
-from p2p_labeldp.protocol.peer.channel import Channel, PrivateChannel
 from p2p_labeldp.protocol.peer.resampling import Exchange
+from p2p_labeldp.protocol.peer.rules.calls import Calls
+from p2p_labeldp.protocol.peer.rules.channel import Channel, PrivateChannel
 from support.bugs.selection_leaks import call_the_selected_member_first
 
 REAL = b"\1"

@@ -9,9 +9,9 @@ from contextlib import contextmanager
 from typing import Any
 from unittest import mock
 
-from p2p_labeldp.protocol.peer.calls import Calls
-from p2p_labeldp.protocol.peer.pool_rule import PoolRule
 from p2p_labeldp.protocol.peer.resampling import Exchange
+from p2p_labeldp.protocol.peer.rules.calls import Calls
+from p2p_labeldp.protocol.peer.rules.pool_rule import PoolRule
 
 WORDS = 2**64
 Fault = tuple[type, str, Callable[..., Any]]  # a class, the name of its method, and the replacement

@@ -20,13 +20,13 @@ from p2p_labeldp.protocol import pool, report, roster
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.messages import PoolReply
-from p2p_labeldp.protocol.peer import calls
-from p2p_labeldp.protocol.peer.channel import Channel
-from p2p_labeldp.protocol.peer.join_phase import JoinPhase
-from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.joining.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.peer import Peer
-from p2p_labeldp.protocol.peer.pool_rule import PoolRule
 from p2p_labeldp.protocol.peer.resampling import Exchange
+from p2p_labeldp.protocol.peer.rules import calls
+from p2p_labeldp.protocol.peer.rules.channel import Channel
+from p2p_labeldp.protocol.peer.rules.pool_rule import PoolRule
 from p2p_labeldp.protocol.peer.state import PeerState
 from p2p_labeldp.protocol.stored_events import AcceptedFrom, TookPool
 from p2p_labeldp.randomness import Replay

@@ -1,9 +1,9 @@
 """Bugs by which a peer shows whom it has selected before it is cleared. Each function plants one with ``patch``."""
 
 from p2p_labeldp.protocol.peer import public_events
-from p2p_labeldp.protocol.peer.calls import Calls
-from p2p_labeldp.protocol.peer.malicious_learner_rule import MaliciousLearnerRule
 from p2p_labeldp.protocol.peer.resampling import Exchange
+from p2p_labeldp.protocol.peer.rules.calls import Calls
+from p2p_labeldp.protocol.peer.rules.malicious_learner_rule import MaliciousLearnerRule
 from p2p_labeldp.protocol.peer.state import Participant
 
 

@@ -1,6 +1,6 @@
 """A planted fault: a peer remembers across a restart whom it has reached, but not their sealed labels."""
 
-from p2p_labeldp.protocol.peer.calls import Calls
+from p2p_labeldp.protocol.peer.rules.calls import Calls
 
 
 def store_the_reach(patch):

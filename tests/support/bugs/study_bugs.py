@@ -12,7 +12,7 @@ from p2p_labeldp.optional.sites.protocol.rows import RowMember
 from p2p_labeldp.optional.sites.protocol.site import SiteMachine
 from p2p_labeldp.optional.sites.protocol.votes import Votes
 from p2p_labeldp.protocol import pool
-from p2p_labeldp.protocol.peer.channel import PrivateChannel
+from p2p_labeldp.protocol.peer.rules.channel import PrivateChannel
 from p2p_labeldp.protocol.stored_events import EnteredRound, GotSealedLabels, SentReports, Voted
 from p2p_labeldp.runtime.effects import Persist
 

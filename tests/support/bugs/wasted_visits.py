@@ -1,9 +1,9 @@
 """Turns off the rules by which a round of visits wastes no label. Each function plants one behaviour of 0.5.0."""
 
 from p2p_labeldp.config.sections import Exchange
-from p2p_labeldp.protocol.learner.attendance import Attendance
-from p2p_labeldp.protocol.learner.certified_pool import CertifiedPool
-from p2p_labeldp.protocol.learner.mail_pool import MailPool
+from p2p_labeldp.protocol.learner.agreement.certified_pool import CertifiedPool
+from p2p_labeldp.protocol.learner.agreement.mail_pool import MailPool
+from p2p_labeldp.protocol.learner.discovery.attendance import Attendance
 
 
 def count_all_silence(monkeypatch):

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.network import visits
-from p2p_labeldp.protocol.learner.attendance import Attendance
+from p2p_labeldp.protocol.learner.discovery.attendance import Attendance
 from p2p_labeldp.randomness import Secret
 from support.commands import forked, unhurried
 from support.network.free_ports import free_ports

@@ -22,8 +22,8 @@ from p2p_labeldp.optional.updates.protocol import manifest as federation
 from p2p_labeldp.protocol import admission, letters, manifest, pool, report, roster, timetable, wire
 from p2p_labeldp.protocol import messages as m
 from p2p_labeldp.protocol.gossip import directory
-from p2p_labeldp.protocol.learner.roster_replies import RosterReplies
-from p2p_labeldp.protocol.peer.channel import Channel
+from p2p_labeldp.protocol.learner.rosters.roster_replies import RosterReplies
+from p2p_labeldp.protocol.peer.rules.channel import Channel
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.summing import counts, lists
 from p2p_labeldp.protocol.summing.adder import Adder, Step

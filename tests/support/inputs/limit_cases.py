@@ -2,8 +2,8 @@
 
 from typing import Any, NamedTuple
 
-from p2p_labeldp.protocol.peer.limit_declaration import NotNeeded, Refused
-from p2p_labeldp.protocol.peer.limits import LIMITS, OF_OPTIONS
+from p2p_labeldp.protocol.peer.checks.limit_declaration import NotNeeded, Refused
+from p2p_labeldp.protocol.peer.checks.limits import LIMITS, OF_OPTIONS
 
 
 class Case(NamedTuple):

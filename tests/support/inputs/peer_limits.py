@@ -6,7 +6,7 @@ from typing import NamedTuple
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from support.rounds.hand_driven_round import planned_flip
 
 

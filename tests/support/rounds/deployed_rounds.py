@@ -22,8 +22,8 @@ from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.peer import Peer
-from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.round_outcome import collected, evidence_of
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.randomness import Secret

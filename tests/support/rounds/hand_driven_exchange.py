@@ -26,9 +26,9 @@ from p2p_labeldp.mechanisms import randomized_response
 from p2p_labeldp.protocol import pool, report
 from p2p_labeldp.protocol.learner.collector import CollectorState
 from p2p_labeldp.protocol.messages import Answer, Ask, Call, CallReply, GetPool, PoolReply, Push, Receipt, Report, Topic
-from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.protocol.peer.resampling import Exchange
+from p2p_labeldp.protocol.peer.rules.channel import Channel
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import TookPool
 from support.rounds.driver import Driver

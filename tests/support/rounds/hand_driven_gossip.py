@@ -35,7 +35,7 @@ def referral_to(*members, cluster=0):
 def gossiping_peer(*, knows=(), contacts=(), opened=LONG_ROUND, queue_quota=math.inf, **changes):
     """Returns peer 1 before its first tick. With a ``queue_quota``, each request waits until the test moves it."""
     driver = started_peer(contacts=tuple(map(address, contacts)), opened=opened, **changes)
-    if opened.manifest.patience:
+    if opened.manifest.grace_period:
         driver.answer(driver.sent(Push)[0], Done(), 0.0)  # the learner confirms its record
     driver.machine.queue_quota = queue_quota
     if knows:

@@ -44,7 +44,7 @@ from p2p_labeldp.protocol.messages import (
     Offer,
     RosterReply,
 )
-from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.protocol.roster import OpenedRoster

@@ -24,7 +24,7 @@ from p2p_labeldp.optional.updates.protocol.contributor import Compute, Contribut
 from p2p_labeldp.optional.updates.protocol.manifest import FederationManifest, OpenedFederation
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.messages import Contribute
-from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
+from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.effects import Observed, Persist
 from support.rounds.hand_driven_round import LEARNER, keys

@@ -5,9 +5,9 @@ from unittest import mock
 from p2p_labeldp.api.peer_start import PeerStart
 from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.messages import GetRoster, RosterReply
-from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.peer import Peer
-from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.summing.peer import SummingPeer
 from support.rounds import hand_driven_updates
 from support.rounds.driver import Driver

@@ -21,8 +21,8 @@ from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol import admission, pool, wire
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import ManifestReply
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.peer import Peer
-from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import AskedFor, TookPool
 from p2p_labeldp.randomness import Replay

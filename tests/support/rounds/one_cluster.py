@@ -16,8 +16,8 @@ from p2p_labeldp.protocol import stored_events, wire
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import GetManifest, Report
 from p2p_labeldp.protocol.peer import public_events
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.peer import Peer
-from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.codec import Message
@@ -176,7 +176,7 @@ class Cluster(RecordedRound):
         self.crash = crash
         self.away = away
 
-        parameters = replace(terms, quorum=quorum).with_patience(patience, keep_join=False)
+        parameters = replace(terms, quorum=quorum).with_grace_period(patience, keep_join=False)
         self._manifest = sign_manifest(parameters)
         self.opened = self._manifest.opened
         self.stores = {party: MemoryStore(f"{party or 0:02}" * 16) for party in self.ids}

@@ -14,7 +14,7 @@ from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.optional.fault_search.checks.no_repeats import violations
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import Ask, GetPool
-from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.round_outcome import Collected, collected
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.effects import Send

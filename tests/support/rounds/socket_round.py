@@ -17,7 +17,7 @@ from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.protocol.admission import enrol
 from p2p_labeldp.protocol.manifest import Deadlines
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.runtime.address import Address

@@ -15,7 +15,7 @@ from typing import Any
 
 from p2p_labeldp import events
 from p2p_labeldp.protocol import letters, messages, stored_events
-from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.runtime.effects import Persist
 from support.rounds.mail_round import MailRound
 from support.rounds.recorded_round import THE_LEARNER, Party, is_write

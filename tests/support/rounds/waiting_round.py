@@ -37,7 +37,7 @@ class WaitingRound:
     ) -> None:
         deadlines = Deadlines(join=300.0, exchange=330.0, closing=350.0, report=370.0)
         parameters = replace(PARAMETERS, deadlines=deadlines, quorum=quorum, adversary=adversary)
-        self._manifest = sign_manifest(parameters.with_patience(DAY, keep_join=False))
+        self._manifest = sign_manifest(parameters.with_grace_period(DAY, keep_join=False))
         self._adversary = adversary
         self._contacts = contacts
         self.opened = self._manifest.opened

@@ -43,7 +43,7 @@ from p2p_labeldp.optional.fault_search.checks.no_repeats import violations
 from p2p_labeldp.protocol import stored_events, timetable
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Call
-from p2p_labeldp.protocol.peer.channel import Channel
+from p2p_labeldp.protocol.peer.rules.channel import Channel
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import TookPool

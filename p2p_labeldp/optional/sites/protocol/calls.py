@@ -22,7 +22,7 @@ from p2p_labeldp.optional.sites.protocol.rosters import SiteRosters
 from p2p_labeldp.optional.sites.protocol.rows import RowMember
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.messages import AnyMessage, Message, Refusal, SiteCall, SiteCallReply
-from p2p_labeldp.protocol.peer.channel import PrivateChannel
+from p2p_labeldp.protocol.peer.rules.channel import PrivateChannel
 from p2p_labeldp.protocol.peer.sealed_labels import seal_label
 from p2p_labeldp.protocol.stored_events import GotSealedLabels
 from p2p_labeldp.runtime.address import Address

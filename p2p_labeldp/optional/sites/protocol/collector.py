@@ -26,9 +26,9 @@ from p2p_labeldp.events import Event, Settled
 from p2p_labeldp.optional.sites.protocol.rosters import SiteRosters
 from p2p_labeldp.optional.sites.protocol.votes import Votes
 from p2p_labeldp.protocol import pool
-from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
+from p2p_labeldp.protocol.learner.agreement.pools import TICK_SECONDS
 from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.learner.pools import TICK_SECONDS
+from p2p_labeldp.protocol.learner.rosters.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
     GetPool,
@@ -231,10 +231,10 @@ class SiteChoice(NamedTuple):
 def best_pool(rosters: SiteRosters, reaches: Mapping[int, int], *, present: int) -> SiteChoice | None:
     """Returns the best pool that the search finds, or None if a majority would vote for none.
 
-    The search is that of ``protocol.learner.pool_choice``, with sites weighted by their rows. It starts with all sites.
-    Each site divides as many votes as it has rows among the sites of the pool that it has not reached. The site with
-    the most votes is removed, and so on. The pool with the most expected reports on the way wins, among those for which
-    more than half of the sites would vote.
+    The search is that of ``protocol.learner.agreement.pool_choice``, with sites weighted by their rows. It starts with
+    all sites. Each site divides as many votes as it has rows among the sites of the pool that it has not reached. The
+    site with the most votes is removed, and so on. The pool with the most expected reports on the way wins, among those
+    for which more than half of the sites would vote.
 
     The guarantee does not depend on this choice, because it holds for every pool.
 

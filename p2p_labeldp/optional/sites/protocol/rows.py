@@ -10,7 +10,7 @@ from p2p_labeldp.events import SHORT_ID, Event, Outcome, Reason
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, OpenedManifest
 from p2p_labeldp.protocol.messages import Report
-from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import EndedIn, JoinedAs

@@ -40,7 +40,7 @@ from p2p_labeldp.protocol.messages import (
     SiteReceipts,
     SiteReports,
 )
-from p2p_labeldp.protocol.peer.polls import Polls
+from p2p_labeldp.protocol.peer.rules.polls import Polls
 from p2p_labeldp.protocol.stored_events import EnteredRound, GotReceipts, GotSealedLabels, LeftRound, SentReports, Voted
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.machine import StateMachine, after

@@ -30,7 +30,7 @@ from p2p_labeldp.optional.updates.protocol.aggregator import Aggregator
 from p2p_labeldp.optional.updates.protocol.contributor import Compute, Contributor
 from p2p_labeldp.optional.updates.protocol.manifest import FederationManifest, OpenedFederation
 from p2p_labeldp.optional.updates.protocol.policy import UpdatePolicy
-from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
+from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.randomness import Replay, Secret
 from p2p_labeldp.runtime.address import Address

@@ -52,7 +52,7 @@ from p2p_labeldp.optional.updates.protocol.policy import UpdatePolicy
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.messages import AnyMessage, Contribute, GetRound, Message, Refusal, RoundReply
 from p2p_labeldp.protocol.peer import restart
-from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
+from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.randomness import Randomness, RoundRandomness, Secret, secure
 from p2p_labeldp.runtime.address import Address

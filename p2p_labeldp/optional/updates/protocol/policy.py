@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 
 from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation
 from p2p_labeldp.protocol import admission
-from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger, check_limit
+from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger, check_limit
 
 MOST_LOCAL_STEPS = 100
 """Largest ``local_steps`` that a deployed peer accepts. Each step adds to any difference in time between two rows."""

@@ -7,7 +7,7 @@ from support.rounds.hand_driven_sites import FIRST_ROUND, ROSTERS, HandDrivenSit
 from p2p_labeldp.optional.fault_search.studies.rounds import id_of, keys_of
 from p2p_labeldp.optional.sites.protocol.calls import NOBODY
 from p2p_labeldp.protocol.messages import Refusal, SiteCallReply
-from p2p_labeldp.protocol.peer.channel import PrivateChannel
+from p2p_labeldp.protocol.peer.rules.channel import PrivateChannel
 from p2p_labeldp.protocol.stored_events import GotSealedLabels
 
 

@@ -14,7 +14,7 @@ from p2p_labeldp.optional.sites.protocol.collector import best_pool
 from p2p_labeldp.optional.sites.protocol.votes import Votes
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.messages import GetPool, Refusal, SiteCall, SiteReports
-from p2p_labeldp.protocol.peer.channel import PrivateChannel
+from p2p_labeldp.protocol.peer.rules.channel import PrivateChannel
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.runtime.virtual.faults import LEARNER, Crash, Partition, Stop
 

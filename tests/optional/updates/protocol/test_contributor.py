@@ -28,7 +28,7 @@ from p2p_labeldp.optional.updates.protocol import manifest as federation
 from p2p_labeldp.optional.updates.protocol.contributor import TRANSITIONS, ContributorState
 from p2p_labeldp.optional.updates.protocol.policy import UpdatePolicy
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Contribute, Done, GetRound, Refusal, RoundReply
-from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
+from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.runtime.effects import Persist, Send
 

@@ -25,7 +25,7 @@ from p2p_labeldp.events import Averaged, Outcome
 from p2p_labeldp.optional.updates import public_run
 from p2p_labeldp.optional.updates.public_rows import PublicRows
 from p2p_labeldp.protocol.messages import GetRound, Refusal, RoundReply
-from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
+from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger
 from p2p_labeldp.runtime.effects import Persist, Send
 
 DAY = 86_400.0

@@ -1,0 +1,105 @@
+"""On a network that loses messages, the learner tells each peer again that it has the peer's record.
+
+In a round with a grace period, a peer stays hidden from the others until the learner has confirmed its record
+(``peer.joining.own_record``). If the record or the reply is lost, the peer waits for 10 s, then for 20 s, and so on,
+because it cannot tell a loss from a learner with a long queue. The learner has the record by then and waits for gossip,
+but no member of that cluster can know all others as long as one of them is hidden.
+
+The learner knows its own queue, so it is the one to repeat. It sends the peer its own record in a ``Push`` until the
+peer replies. Earlier versions of the peer reply to such a push, and otherwise ignore it.
+
+The learner cannot know which of its replies were lost. Three rules keep a learner that is merely slow from making more
+work for itself:
+
+* It waits for ``TRUSTING_PERIODS``, in which gossip usually ends. Once a confirmation has had to be retried, which
+  suggests loss, it waits only for one period. That does not apply to the long periods of a large round, because there
+  the peer's own retry comes sooner anyway.
+* It leaves out every peer that has made a later request of the round by then. In a large round, nearly all have.
+* ``Retries`` makes no further attempt while the learner's send queue is full.
+"""
+
+from collections import deque
+from collections.abc import Callable
+
+from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of
+from p2p_labeldp.protocol.messages import AnyMessage, Push, Topic
+from p2p_labeldp.runtime.address import has_port
+from p2p_labeldp.runtime.machine import MAX_SECONDS_A_SEND
+from p2p_labeldp.runtime.outbox import Outbox
+from p2p_labeldp.runtime.retries import Retries, Try
+
+TRUSTING_PERIODS = 5
+TRIES = 8  # a limit, because a record can name the address of a host that is not in the round
+MAX_PENDING = 512  # pushes in flight; a lost one keeps its place until it is retried
+_DUE_ALARM = "confirm"
+_RETRY_ALARM = "confirm again"
+
+
+class Confirmations:
+    """Sends stored records back to their signers.
+
+    Args:
+        period: Seconds of a gossip period.
+        on_progress: Called with ``now`` when a peer may only just have come out of hiding.
+    """
+
+    def __init__(self, machine: Outbox, *, period: float, on_progress: Callable[[float], None]) -> None:
+        self._machine = machine
+        self._period = period
+        self._on_progress = on_progress
+        self._retries = Retries(machine, _RETRY_ALARM, beat=period / 2, patience=2 * period, at_once=MAX_PENDING)
+        self._waiting: deque[tuple[float, PeerEntry]] = deque()  # records and when they were stored, in that order
+        self._maybe_hidden: set[bytes] = set()
+        self._wait_periods = TRUSTING_PERIODS
+
+    def add(self, entries: list[PeerEntry], now: float) -> None:
+        """Takes new records. They must be stored already, because their peers will rely on that."""
+        for entry in entries:
+            if has_port(entry.content.host):
+                self._waiting.append((now, entry))
+                self._maybe_hidden.add(entry.signer)
+        self._send_due(now)
+
+    def note_later_request(self, peer_id: bytes) -> None:
+        """Notes that a peer has made a request which no hidden peer makes."""
+        self._maybe_hidden.discard(peer_id)
+
+    def end(self) -> None:
+        """Stops, because the roster confirms the record too."""
+        self._waiting.clear()
+        self._machine.clear_alarm(_DUE_ALARM)
+        self._retries.stop()
+
+    def _send_due(self, now: float) -> None:
+        while self._waiting:
+            stored_at, entry = self._waiting[0]
+            due_at = stored_at + self._wait_periods * self._period
+            if now < due_at:
+                self._machine.set_alarm(_DUE_ALARM, due_at, self._send_due)
+                return
+            self._waiting.popleft()
+            if entry.signer in self._maybe_hidden:
+                self._confirm(entry, now)
+
+    def _shorten_wait(self) -> None:
+        if self._wait_periods > 1 and self._period < MAX_SECONDS_A_SEND:
+            self._wait_periods = 1
+            self._machine.hasten_alarm(_DUE_ALARM, 0.0)  # at once
+
+    def _confirm(self, entry: PeerEntry, now: float) -> None:
+        tries_left = TRIES
+
+        def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
+            if reply is not None:
+                self._on_progress(now)
+
+        def make_attempt() -> Try | None:
+            nonlocal tries_left
+            if not tries_left or entry.signer not in self._maybe_hidden:
+                return None
+            if tries_left < TRIES:
+                self._shorten_wait()
+            tries_left -= 1
+            return address_of(entry), Push(entry.content.round_id, Topic.DIRECTORY, (entry.envelope,)), on_reply
+
+        self._retries.add(make_attempt, now)

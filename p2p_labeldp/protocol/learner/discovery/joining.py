@@ -1,0 +1,264 @@
+"""The first step of the learner's round: it finds out who takes part, and decides when joining is over.
+
+The flip probability of a cluster depends on its size, and each peer selects from a fixed list of members. So the
+learner has to know the members before any label is used:
+
+1. A new peer requests the signed manifest, and names its own address in the request.
+2. The learner collects the signed record of each peer, which names the peer's cluster (``peer_discovery``). It first
+   asks the peers that have requested the manifest.
+3. At the join deadline, ``roster_signer`` turns the records into rosters.
+
+If the manifest names the number of expected peers, its ``quorum``, the learner need not wait for the deadline. Suppose
+that it expects 100 peers within ten minutes, and all have joined after one. It then lets gossip finish
+(``gossip_survey``), signs the rosters, and sends them to the members itself (``early_endings``). A peer that comes
+after that is told that joining is over. In a round with relaying, the learner's operator can also end joining without
+the quorum (``early_start``).
+
+In a round with relaying, the rosters leave out the outbound-only peers that have stopped coming (``attendance``). While
+the learner cannot tell them from the victims of an outage, it signs nothing, also after the join deadline. Peers that
+have only just stopped asking are left out if the quorum is there without them. Otherwise they may be needed to fill a
+roster, so they stay. But if a cluster could not report without them, it waits until they are back or absent.
+
+After a restart the learner still has the addresses of the peers, and in a round with a grace period their records. It
+requests what it lacks. If the join deadline has passed meanwhile, it signs the rosters a few gossip periods later.
+"""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Callable
+
+from p2p_labeldp.accounting.planning import holding_minimum
+from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.events import Adversary
+from p2p_labeldp.protocol.learner.discovery.attendance import Attendance
+from p2p_labeldp.protocol.learner.discovery.confirmations import Confirmations
+from p2p_labeldp.protocol.learner.discovery.gossip_survey import GossipSurvey
+from p2p_labeldp.protocol.learner.discovery.peer_discovery import PeerDiscovery
+from p2p_labeldp.protocol.learner.discovery.peer_records import PeerRecords
+from p2p_labeldp.protocol.manifest import OpenedManifest
+from p2p_labeldp.protocol.messages import Digest, GetManifest, ManifestReply, Message, Push
+from p2p_labeldp.protocol.stored_events import Heard, Recorded, Visited
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.outbox import Outbox
+
+RECOVERY_PERIODS = 3  # gossip periods after a restart in which the learner collects the peer records again
+
+
+class Joining:
+    """Lets peers join, and owns their records and the alarms. ``Collector`` explains the arguments that are not listed.
+
+    Args:
+        is_gathering: Whether peers can still join, which ends with the rosters or with the round.
+        on_newcomer: Called with the request of a peer that may still join, before the peer gets the manifest.
+        on_deadline: Called when joining is over, so that the rosters are signed.
+    """
+
+    def __init__(
+        self,
+        out: Outbox,
+        *,
+        envelope: bytes,
+        opened: OpenedManifest,
+        keys: KeyRing,
+        rng: random.Random,
+        adversary: Adversary | None,
+        fan_out: int,
+        ends_joining: bool,
+        is_gathering: Callable[[], bool],
+        on_newcomer: Callable[[GetManifest, bytes, float], None],
+        on_deadline: Callable[[float], None],
+    ) -> None:
+        self._out = out
+        self._envelope = envelope
+        self._opened = opened
+        self.is_gathering = is_gathering
+        self._on_newcomer = on_newcomer
+        self._on_deadline = on_deadline
+        manifest = opened.manifest
+        self._deadlines = manifest.deadlines
+        self._period = manifest.gossip_period
+        self.fan_out = fan_out
+        self._join_due = self._deadlines.join
+        self.is_put_off = False  # whether joining would be over, if it were clear who is absent
+
+        self.records = PeerRecords(mail=bool(manifest.mail))
+        self.attendance = Attendance(out, mail=manifest.mail, absent=self.records.left_out)
+        self.survey = GossipSurvey(
+            machine=out,
+            records=self.records,
+            opened=opened,
+            rng=rng,
+            finished=self._on_gossip_finished,
+            overdue=self._on_gossip_overdue,
+        )
+        self._confirmations = Confirmations(out, period=self._period, on_progress=self.survey.note_progress)
+        self.discovery = PeerDiscovery(
+            machine=out,
+            census=self.records,
+            opened=opened,
+            keys=keys,
+            rng=rng,
+            all_there=self.end_early,
+            rule=Rule.of(adversary),
+            ends_joining=ends_joining,
+            awaits_gossip=bool(fan_out),
+            late=lambda now: len(self.attendance.find_silent_peers(now)),
+            stored=self._confirmations.add if fan_out else lambda _entries, _now: None,
+        )
+
+        out.on_alarm("pull", self.discovery.on_pull)
+        out.on_alarm("final pull", self._on_final_pull)
+        out.on_alarm("join", self._on_join_alarm)
+
+    def admits_newcomers(self) -> bool:
+        """Whether joining is open, and does not merely wait for gossip to finish."""
+        return self.is_gathering() and self.survey.began is None
+
+    def recall(self, event: Heard | Recorded | Visited) -> None:
+        """Applies a stored event of joining after a restart."""
+        match event:
+            case Heard():
+                self.discovery.recall(event)
+            case Recorded():
+                self.discovery.recall_records(event)
+            case Visited():
+                self.attendance.recall(event)
+
+    def end(self) -> None:
+        """Stops all requests, because joining or the whole round is over."""
+        self.discovery.end()
+        self._confirmations.end()
+
+    def start(self, now: float, *, restarted: bool) -> None:
+        """Begins joining, or continues it after a restart."""
+        self.attendance.expect(self.records.ids_without_port() - self.records.gone)
+        if self.fan_out:  # restored records, whose peers may have missed the reply and now retry only rarely
+            self._confirmations.add([entry for cluster in self.records for entry in self.records.members(cluster)], now)
+        self._set_alarms(now, restarted=restarted)
+
+    def _set_alarms(self, now: float, *, restarted: bool) -> None:
+        if restarted:
+            first_pull = now
+            self._join_due = max(self._deadlines.join, now + RECOVERY_PERIODS * self._period)
+        else:
+            first_pull = now + self._period
+            self._join_due = self._deadlines.join
+        self._out.set_alarm("pull", first_pull)
+        self._out.set_alarm("final pull", self._join_due - self._period / 2)
+        self._out.set_alarm("join", self._join_due)
+
+    def reply_with_manifest(self, message: GetManifest, sender: bytes, now: float, *, is_rostered: bool) -> Message:
+        """Admits peers until all expected ones have joined. A later one is told a time at which joining is over."""
+        if self.is_gathering():
+            has_quorum = self.survey.began is not None
+            is_late = has_quorum and not self.records.has(sender)
+            if not is_late:
+                self._on_newcomer(message, sender, now)
+                self.discovery.note(Address(sender, message.host, message.port), now)
+        else:
+            is_late = not is_rostered
+
+        elapsed = max(now, self._deadlines.join) if is_late else now
+        fan_out = self.fan_out if message.state else 0
+        return ManifestReply(self._envelope, elapsed, fan_out)
+
+    def take_record(self, message: Push, sender: bytes, now: float) -> Message:
+        """Takes a peer's own record. In a round with a grace period, ``Done`` says that the learner has stored it."""
+        reply = self.discovery.take_record(message, now)
+        if self.records.has_no_port(sender):
+            self.attendance.note_record(sender, now)
+        elif self.fan_out and self.records.has(sender):
+            self.survey.note_progress(now)  # the sender was still hidden
+        self._note_presence(sender, now)
+        return reply
+
+    def introduce(self, digest: Digest, sender: bytes) -> Message:
+        """Names members to a peer that has begun to gossip without a bootstrap peer."""
+        self._confirmations.note_later_request(sender)
+        return self.discovery.introduce(digest, sender)
+
+    def note_roster_request(self, sender: bytes, now: float) -> None:
+        """Notes that a peer has asked for its roster, which shows that it is still there."""
+        self._confirmations.note_later_request(sender)
+        if self.records.has_no_port(sender):
+            self.attendance.note_poll(sender, now)
+        self._note_presence(sender, now)
+
+    def _note_presence(self, peer_id: bytes, now: float) -> None:
+        """Notes that a peer waits for its roster. That can complete the quorum, or show who else is absent."""
+        waits_for_roster = self.is_gathering() and self.records.has(peer_id)
+        if not (self._opened.manifest.mail and waits_for_roster):
+            return
+        if self.records.has_no_port(peer_id):
+            self.attendance.note_visit(peer_id, now)
+        else:
+            self.attendance.note_request(peer_id, now)
+        if not self.is_put_off:
+            self.discovery.end_early(now)
+        elif not self._must_put_off(now):
+            self._out.clear_alarm("join")
+            self._on_deadline(now)
+
+    def _must_put_off(self, now: float) -> bool:
+        return self.attendance.is_in_doubt(now) or self._needs_stopped_peers(now)
+
+    def _needs_stopped_peers(self, now: float) -> bool:
+        """Whether more members of some cluster have stopped asking than its roster could lose."""
+        stopped = self.attendance.update_stopped(now)
+        if not stopped:
+            return False
+        tolerated_loss = self._opened.manifest.tolerated_loss
+        for entries in self.records.by_cluster().values():
+            size = len(entries)
+            remaining = sum(entry.signer not in stopped for entry in entries)
+            if remaining < size and remaining < holding_minimum(size, tolerated_loss):
+                return True
+        return False
+
+    def _on_final_pull(self, now: float) -> None:
+        self.discovery.on_final_pull(now)
+        if self.fan_out:
+            self.survey.ask_all(now)
+
+    def end_early(self, now: float) -> None:
+        """Ends the join phase before its deadline, because all expected peers have joined, or lets gossip finish."""
+        if not self.is_gathering() or self.survey.began is not None or self.attendance.is_in_doubt(now):
+            return
+        if self.discovery.has_quorum(now):
+            for peer_id in list(self.attendance.update_stopped(now)):
+                self.attendance.leave_out(peer_id)
+        elif self._needs_stopped_peers(now):
+            return
+        if self.fan_out and list(self.records):  # there is no gossip if all peers are outbound-only
+            self.survey.begin(now)
+        else:
+            self._out.clear_alarm("final pull")
+            self._out.hasten_alarm("join", now)
+
+    def _on_gossip_finished(self, now: float) -> None:
+        """Signs the rosters in half a period, because a peer checks them only for members that it has known so long."""
+        if self.survey.began is not None:
+            self._out.clear_alarm("final pull")
+            self._out.hasten_alarm("join", now + self._period / 2)
+
+    def _on_gossip_overdue(self, now: float) -> None:
+        self._out.hasten_alarm("final pull", now)
+        self._out.hasten_alarm("join", now + self._period / 2)
+
+    def _on_join_alarm(self, now: float) -> None:
+        """Ends joining. A learner that was suspended first catches up with the members, as it does after a restart."""
+        manifest = self._opened.manifest
+        last_signing = manifest.last_roster_at - manifest.mail  # so that every member still connects in time
+        was_frozen = now > self._join_due + waiting.PAUSE_SECONDS
+        if manifest.grace_period and was_frozen:
+            self.is_put_off = False
+            self._set_alarms(now, restarted=True)
+        elif self._deadlines.join <= now < last_signing and self._must_put_off(now):
+            self.is_put_off = True
+            self._join_due = last_signing
+            self._out.set_alarm("join", last_signing)
+        else:
+            self._on_deadline(now)

@@ -1,0 +1,14 @@
+"""Decides whether a peer accepts a round and a roster. Nothing here depends on the label, so a refusal shows nothing.
+
+    roster_check.py       decides on a roster, with the next two; begin here
+    policy.py             applies the owner's limits to a round of labels
+    label_ledger.py       knows the earlier releases of the label, and refuses a further one
+    round_check.py        keeps the peer out of a round in which it would refuse every roster
+    sent_limits.py        tells the learner beforehand which flip probabilities the peer accepts
+
+``limits`` is the one list of the limits that an owner can set. ``limit_declaration`` says what an entry of that list
+consists of, and ``offers`` what its checks know of a round.
+
+Two modules serve other mechanisms: ``colluder_warning`` warns the owner if the threshold of a masked sum cannot be
+relied on, and ``update_ledger`` keeps the budget of private updates.
+"""

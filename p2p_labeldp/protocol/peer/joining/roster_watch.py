@@ -1,0 +1,110 @@
+"""In a round with a grace period, a peer polls for its roster, in case it has missed the learner's message.
+
+If it knows how many peers to expect (``quorum``), the learner signs the rosters as soon as all peers are there, and
+sends them to the members. A peer that is suspended or down at that moment misses its roster. The join deadline, at
+which it would fetch the roster, can be hours away, and all that time its cluster would wait. So it asks the learner in
+three cases:
+
+* It has restarted.
+* A member calls it, which shows that there is a roster.
+* It has heard nothing for a while. This also covers a suspended peer, whose alarm is overdue when it continues. That
+  while is a minute, or longer among thousands of peers, whose requests would keep the learner from admitting the rest.
+
+The learner's reply has the members' latest records. So the peer also asks while it lacks the record of a member, and
+once after a restart with a roster, because members may have moved while it was down.
+"""
+
+import math
+from collections.abc import Callable
+
+from p2p_labeldp.events import Outcome
+from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, Message, Refusal, RosterReply
+from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.peer.phase import EndRound, PeerPhase, PeerState
+from p2p_labeldp.protocol.peer.timeouts import Timeouts
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.outbox import Outbox
+from p2p_labeldp.runtime.retries import WAIT_SECONDS, Try
+
+ALARM = "roster watch"
+_REQUESTS_PER_SECOND = 25  # of all expected peers together, while there is no sign of a roster
+_MAX_PAUSE_SECONDS = 300.0
+
+
+class RosterWatch:
+    """Requests the roster before the join deadline. ``take`` handles it as if the learner had pushed it."""
+
+    def __init__(
+        self,
+        out: Outbox,
+        context: PeerContext,
+        phase: PeerPhase,
+        *,
+        take: Callable[[RosterReply | Refusal, float], Message],
+        lacks_records: Callable[[], bool],
+        end: EndRound,
+    ) -> None:
+        self._out = out
+        self._context = context
+        self._phase = phase
+        self._take = take
+        self._end = end
+        self._lacks_records = lacks_records
+        self._request = GetRoster(context.opened.round_id, context.cluster)
+        self._signed_at = math.inf  # when this peer first learned that there is a roster
+
+    def begin(self, now: float, *, restarted: bool = False) -> None:
+        """Starts to watch. A round without faults has its rosters before the first request."""
+        if self._context.opened.manifest.grace_period and self._context.opened.manifest.quorum:
+            self._out.set_alarm(ALARM, now if restarted else now + waiting.QUIET_SECONDS, self._ask)
+
+    def on_call(self, now: float) -> None:
+        """Asks soon, but not at once: the first calls often arrive a moment before the learner's message."""
+        self._signed_at = min(self._signed_at, now)
+        self._out.hasten_alarm(ALARM, now + self._next_pause(now))
+
+    def fetch_records(
+        self, schedule: Timeouts, now: float, *, then: Callable[[tuple[bytes, ...], float], None]
+    ) -> None:
+        """Requests the records of the members while the peer still calls them, and passes them to ``then``."""
+
+        def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
+            if isinstance(reply, RosterReply) and self._phase.state is PeerState.EXCHANGING:
+                then(reply.records, now)
+
+        def make_attempt() -> Try | None:
+            if self._phase.state is not PeerState.EXCHANGING:
+                return None
+            return self._context.learner, self._request, on_reply
+
+        retries = schedule.make_learner_retries(self._out, "records", now, self._context.opened.manifest.limit)
+        retries.add(make_attempt, now)
+
+    def _next_pause(self, now: float) -> float:
+        waited = now - self._signed_at if now >= self._signed_at else math.inf
+        pause = max(waiting.PAUSE_SECONDS, waiting.idle_backoff(waited, kinds=2))  # it gossips too
+        if now >= self._signed_at:
+            return pause
+        pause_in_crowd = self._context.opened.manifest.quorum / _REQUESTS_PER_SECOND
+        return max(pause, min(pause_in_crowd, _MAX_PAUSE_SECONDS))
+
+    @property
+    def _is_needed(self) -> bool:
+        state = self._phase.state
+        return state is PeerState.JOINING or (state is PeerState.COMMITTING and self._lacks_records())
+
+    def _ask(self, now: float) -> None:
+        if self._is_needed:
+            self._out.set_alarm(ALARM, now + self._next_pause(now))
+            learner = self._context.learner
+            outgoing = self._out.send(learner, self._request, self._on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
+            self._out.hold_alarm(ALARM, outgoing)
+
+    def _on_reply(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
+        if not self._is_needed:
+            return
+        if reply == Refusal("too_late"):  # its cluster has gone on without it
+            self._end(Outcome.LATE, None, now)
+        elif isinstance(reply, RosterReply | Refusal) and reply != Refusal("not_yet", retry=True):
+            self.on_call(now)
+            self._take(reply, now)

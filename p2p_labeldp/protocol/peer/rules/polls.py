@@ -1,0 +1,149 @@
+"""Schedules the polls with which a peer or a site asks the learner for the pool and its quorum certificate.
+
+Polls back off exponentially, so that a long wait costs few requests. The backoff is reset when the peer has something
+new for the learner. A learner with many waiting peers can ask for a longer interval.
+
+A poll without a reply is lost, or waits in the learner's queue. Retrying it in the second case would make the queue
+longer for everyone, until no report gets through. So both the poll interval and the retry timeout grow with the
+learner's last round-trip time.
+
+In a round with a grace period, the interval grows further while nothing happens (``runtime.waiting``).
+"""
+
+import math
+from collections.abc import Callable
+from functools import partial
+
+from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.protocol.messages import AnyMessage, GetPool, PoolReply, Refusal
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.outbox import Outbox
+from p2p_labeldp.runtime.retries import BACKOFF_FACTOR, WAIT_SECONDS
+from p2p_labeldp.runtime.waiting import FIRST_PAUSE_SECONDS
+
+ALARM = "poll"
+OVERDUE_FACTOR = 3.0  # multiple of the last round-trip time, after which a poll is probably lost
+MIN_RETRY_TIMEOUT_SECONDS = 1.25
+
+
+class Polls:
+    """Sends the poll that ``request`` returns, again and again, and passes pools and final refusals to ``on_reply``.
+
+    It owns the backoff and the alarm ``ALARM``. ``reply_seconds`` returns the time that the learner's last reply took.
+    The attribute ``confirmed`` is the latest poll if the learner has replied to it, and otherwise None.
+
+    In a round with a grace period, ``kinds`` returns the number of kinds of requests that the peer retries.
+    ``on_return`` is called with ``now`` when the learner replies after a long gap, in which the peer may have been
+    suspended or cut off.
+    """
+
+    def __init__(
+        self,
+        out: Outbox,
+        learner: Address,
+        ends: Deadlines,
+        *,
+        reply_seconds: Callable[[], float],
+        request: Callable[[], GetPool],
+        on_reply: Callable[[PoolReply | Refusal, float], None],
+        kinds: Callable[[], int] = lambda: 0,
+        on_return: Callable[[float], None] = lambda _now: None,
+        first_pause: float = FIRST_PAUSE_SECONDS,
+    ) -> None:
+        self._out = out
+        self._learner = learner
+        self._reply_seconds = reply_seconds
+        self._request = request
+        self._on_reply = on_reply
+        self._count_request_kinds = kinds
+        self._on_return = on_return
+
+        # The intervals between polls
+        pause_that_fits = (ends.report - ends.closing) / waiting.MIN_POLLS_LEFT
+        self._max_pause = max(first_pause, min(waiting.PAUSE_SECONDS, pause_that_fits))
+        self._first_pause = first_pause
+        self._pause = first_pause
+        self._asked_pause = 0.0  # by the learner
+        self._retry_timeout = 0.0  # until the last poll is retried, if it has no reply
+
+        # What has happened so far
+        self._latest_poll: GetPool | None = None
+        self.confirmed: GetPool | None = None
+        self._stopped = False
+        self._progress_at = 0.0
+        self._reply_due = math.inf  # when the next reply would come if the learner answered at once
+
+    def begin(self, now: float) -> None:
+        """Sends the first poll after a pause."""
+        self._progress_at = now
+        self._reply_due = now
+        self._out.set_alarm(ALARM, now + max(self._pause, self._reply_seconds()), self._send)
+
+    def poll_now(self, now: float) -> None:
+        """Polls now, and resets the backoff."""
+        self._pause = self._first_pause
+        self._progress_at = now
+        self._reply_due = min(self._reply_due, now)
+        self._send(now)
+
+    def poll_soon(self, now: float) -> None:
+        """Polls after the shortest interval, because other members wait for this peer's relayed answers."""
+        self._pause = self._first_pause
+        self._progress_at = now
+        self._out.hasten_alarm(ALARM, now + max(self._first_pause, self._asked_pause))
+
+    def note_progress(self, now: float) -> None:
+        """Resets the idle backoff, because the peer has an update that can wait for the next usual poll."""
+        if self._idle_pause(now):
+            self._out.hasten_alarm(ALARM, now + max(self._max_pause, self._asked_pause))
+        self._progress_at = now
+
+    def _idle_pause(self, now: float) -> float:
+        return waiting.idle_backoff(now - self._progress_at, kinds=self._count_request_kinds())
+
+    def stop(self) -> None:
+        """Stops polling. Later replies are ignored."""
+        self._stopped = True
+        self._out.clear_alarm(ALARM)
+
+    def _send(self, now: float) -> None:
+        grown_timeout = min(BACKOFF_FACTOR * self._retry_timeout, max(waiting.PAUSE_SECONDS, self._asked_pause))
+        overdue_after = min(OVERDUE_FACTOR * self._reply_seconds(), WAIT_SECONDS)
+        self._retry_timeout = max(MIN_RETRY_TIMEOUT_SECONDS, grown_timeout, overdue_after)
+        self._out.set_alarm(ALARM, now + max(self._retry_timeout, self._idle_pause(now)), self._send)
+        poll = self._request()
+        self._latest_poll = poll
+        self.confirmed = None
+        on_reply = partial(self._take_reply, poll)
+        outgoing = self._out.send(self._learner, poll, on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
+        self._out.hold_alarm(ALARM, outgoing)
+
+    def _take_reply(self, poll: GetPool, reply: AnyMessage | None, _reason: str, now: float) -> None:
+        if self._stopped:
+            return
+        if isinstance(reply, PoolReply):
+            self._notice_return(now)
+            self._schedule_next_poll(poll, reply, now)
+            self._on_reply(reply, now)
+        elif isinstance(reply, Refusal) and not reply.retry:
+            self._on_reply(reply, now)
+
+    def _notice_return(self, now: float) -> None:
+        """Calls ``on_return`` if a reply ends a long gap. That matters only in a round with a grace period."""
+        if self._count_request_kinds() and now > self._reply_due + waiting.QUIET_SECONDS:
+            self._progress_at = now
+            self._reply_due = now
+            self._on_return(now)
+
+    def _schedule_next_poll(self, poll: GetPool, reply: PoolReply, now: float) -> None:
+        if poll != self._latest_poll:
+            # This reply does not show that the learner has the newer poll, so it must not start a long backoff.
+            self._out.hasten_alarm(ALARM, now + max(MIN_RETRY_TIMEOUT_SECONDS, self._retry_timeout))
+            return
+        self._asked_pause = reply.pause
+        self._retry_timeout = 0.0
+        self.confirmed = poll
+        self._reply_due = now + max(self._pause, reply.pause, self._reply_seconds(), self._idle_pause(now))
+        self._out.set_alarm(ALARM, self._reply_due)
+        self._pause = min(2 * self._pause, self._max_pause)
