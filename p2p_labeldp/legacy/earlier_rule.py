@@ -123,19 +123,18 @@ class EarlierRule(Part):
                 peer.end(Outcome.ABSTAINED, Reason.CRASHED, now)
 
     def receive(self, message: Digest | Push | Ask | Probe | Contradiction, sender: bytes, now: float) -> Message:
-        """Replies to a message that only this rule has. The peer may have no roster yet, or one of today's rule."""
-        follows_the_pool = self._peer.rule not in (None, self)
+        """Replies to a message that only this rule has. The peer may have no roster yet.
+
+        With a roster of today's rule, only gossip about ready records gets here, and ``ClosingGossip`` refuses it.
+        """
         match message:
             case Digest():
                 return self.gossip.reply_to_digest(message, sender, now)
             case Push():
                 return self.gossip.reply_to_push(message, now)
             case Contradiction():
-                if not follows_the_pool:
-                    self._take_proof(message, now)
+                self._take_proof(message, now)
                 return Done()
-        if follows_the_pool:  # the reply to an ``Ask`` is not encrypted, so the learner could open it
-            return Refusal("roster_mismatch")
         return self.exchanging.reply(message, sender, now)
 
     def reply(self, message: Call, sender: bytes, now: float) -> Message:

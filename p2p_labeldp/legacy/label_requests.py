@@ -74,6 +74,19 @@ class LabelRequests:
     # -- requesting ------------------------------------------------------------------------------------------------
 
     @property
+    def mate(self) -> bytes | None:
+        """The id of the selected member. Released programs may set it again, and to any bytes."""
+        return self._exchange.selected
+
+    @mate.setter
+    def mate(self, member: bytes | None) -> None:
+        exchange = self._exchange
+        exchange._selected = member
+        exchange._selection[:] = 0
+        if member is not None and len(member) == len(exchange.roster.members[0]):
+            exchange._set_selection(member)
+
+    @property
     def state(self) -> Asking:
         """State of the peer's own label request."""
         return self._result or (Asking.IDLE if self._exchange.may_select else Asking.ASKING)

@@ -88,7 +88,10 @@ def unforeseeable(choices: Randomness) -> Randomness:
 
 
 def new_round_secret(choices: Randomness) -> bytes:
-    """Returns a secret for one masked sum. It is empty in a seeded run, where the seed decides everything."""
+    """Returns a secret for one masked sum, or for the relayed calls of one round.
+
+    It is empty in a seeded run, where the seed decides everything.
+    """
     return b"" if isinstance(choices, Replay) else os.urandom(32)
 
 

@@ -3,8 +3,10 @@
 The state machines are sans-I/O: they never touch a socket, a disk or a clock. A machine's host (``sockets.host`` for
 asyncio, ``virtual.network`` for the virtual clock) calls ``start``, ``receive``, ``moved``, ``answered``, ``failed``,
 ``wake`` and ``close``. The last argument, ``now``, is the time in seconds since the round opened. After each call the
-host carries out ``effects`` in order, and calls ``wake`` at the time ``wake_at``. An *alarm* is a named time
-at which the state machine wants a handler called. Only the host has real timers.
+host carries out ``effects`` in order, and calls ``wake`` at the time ``wake_at``. A stored event is on disk before any
+later request leaves, and before the reply that ``receive`` has returned.
+
+An *alarm* is a named time at which the state machine wants a handler called. Only the host has real timers.
 """
 
 import math

@@ -1,6 +1,6 @@
 """The state machine of a peer, and the parts of which it consists.
 
-A peer goes through three phases:
+Three folders follow its way through a round, whose states ``phase`` lists:
 
     joining/            finds the members of its cluster, and gets their roster
     checks/             decides whether the peer accepts that roster, by its owner's limits and its earlier releases

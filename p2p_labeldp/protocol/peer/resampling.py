@@ -4,9 +4,12 @@ This is the algorithm itself, as one peer sees it. Suppose that the peers A, B a
 
 1. Each of them applies randomized response to its own label, with the roster's flip probability (``Exchange.flip``).
 2. Each selects one of the three, uniformly and possibly itself (``Exchange.draw``). Say that A selects C.
-3. Peer A calls C (``calls``). C encrypts its flipped label so that only the learner can read it (``Exchange.seal``).
-   This is a *sealed label*, which fields and messages call ``box``.
-4. Peer A reports its own features with that sealed label (``report_delivery``).
+3. Peer A asks C for its label. C encrypts its flipped label so that only the learner can read it (``Exchange.seal``).
+   This is a *sealed label*.
+4. Peer A reports its own features with that sealed label.
+
+The folder ``rules`` sends the messages of steps 3 and 4. It hides A's request among dummy requests to the other
+members, and lets A report only after the members have agreed on a pool.
 
 Peer A cannot read C's label. The learner can read it, but cannot tell whether it is A's, B's or C's: all sealed
 labels have the same length and a new ephemeral key, and none names the peer that sealed it. Each is bound to the member
@@ -20,8 +23,9 @@ sends no report.
 Both choices are secrets, and a learner can time the handling of a call as often as it likes. To avoid a timing side
 channel, the code that runs for each call is written in constant-time style. The selection is an array with a 1 at the
 selected place, and the flipped label is an array of one byte. They are only multiplied and passed to a cipher, so no
-branch and no memory address depends on them. Neither may become a Python number or a ``bytes`` of length one, because
-Python takes those from a table, by their value.
+branch and no memory address depends on them. In that code, neither may be turned into a Python number or a ``bytes``
+of length one, because Python takes those from a table, by their value. The decrypted byte of a call is safe, because
+the cipher writes it into a new object. The steps that run once for each start, such as the flip, use plain numbers.
 
 Source: Esfandiari, Mirrokni, Syed, Vassilvitskii, "Label differential privacy via clustering", arXiv 2110.02159,
 Algorithm 2.
@@ -81,16 +85,8 @@ class Exchange:
 
     @property
     def selected(self) -> bytes | None:
-        """The id of the selected member. Setting it also sets the array from which the calls are made."""
+        """The id of the selected member, or None before the selection and after the round."""
         return self._selected
-
-    @selected.setter
-    def selected(self, member: bytes | None) -> None:
-        self._selected = member
-        self._selection[:] = 0
-        if member is not None and len(member) == len(self.roster.members[0]):  # programs may set any bytes
-            differences = _as_byte_matrix(self.roster.members) ^ np.frombuffer(member, np.uint8)
-            self._selection = (np.bitwise_or.reduce(differences, axis=1) == 0).view(np.uint8)
 
     def flip(self) -> int:
         """Returns the flipped label. The first call draws it, and later calls return the same."""
@@ -157,7 +153,12 @@ class Exchange:
         if not self.may_select:
             raise LocalProtocolError("a peer selects only one member in a round")
         self.may_select = False
-        self.selected = member
+        self._set_selection(member)
+
+    def _set_selection(self, member: bytes) -> None:
+        self._selected = member
+        differences = _as_byte_matrix(self.roster.members) ^ np.frombuffer(member, np.uint8)
+        self._selection = (np.bitwise_or.reduce(differences, axis=1) == 0).view(np.uint8)
 
     def selection_byte_for(self, member: bytes) -> bytearray:
         """Returns the content of the call to a member: one byte, which is 1 if it is selected and otherwise 0."""
@@ -174,7 +175,8 @@ class Exchange:
 
     def erase(self) -> None:
         """Erases the selection and the flipped label at the end of the round."""
-        self.selected = None
+        self._selected = None
+        self._selection[:] = 0
         self._flipped = None
         self._flipped_byte = None
 

@@ -23,7 +23,7 @@ from p2p_labeldp.protocol import letters, pool, report, stored_events, wire
 from p2p_labeldp.protocol.messages import NONCE_BYTES, Call, GetPool, Mail, PoolReply, Post, Report
 from p2p_labeldp.protocol.peer import peer as peer_module
 from p2p_labeldp.protocol.peer.resampling import Exchange
-from p2p_labeldp.protocol.peer.rules.channel import Channel, RoundKey
+from p2p_labeldp.protocol.peer.rules.channel import Channel, EphemeralKey
 from p2p_labeldp.protocol.peer.rules.relayed_rule import RelayedRule
 from p2p_labeldp.protocol.roster import reopen
 from p2p_labeldp.protocol.stored_events import JoinedAs, TookPool
@@ -281,7 +281,7 @@ def test_the_key_of_the_round_opens_no_part_of_a_letter():
 
 def keys_left_on_disk(played, member):
     secrets = [event.round_secret for event in played.stores[member].facts() if isinstance(event, JoinedAs)]
-    ephemeral_keys = [RoundKey(played.ids[member], secret) for secret in secrets if secret]
+    ephemeral_keys = [EphemeralKey(played.ids[member], secret) for secret in secrets if secret]
     return [played.keys[member], *ephemeral_keys]
 
 

@@ -29,7 +29,7 @@ from p2p_labeldp.crypto import pair_masks
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Exchanged, Held, Reason, Rejected
 from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.messages import Ask, Call, CallReply, Probe, Refusal
+from p2p_labeldp.protocol.messages import Call, CallReply
 from p2p_labeldp.protocol.peer import state
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.stored_events import AskedFor
@@ -138,15 +138,6 @@ def test_without_the_channel_the_same_search_finds_labels_and_selections(monkeyp
     cluster = round_with_all_labels_one("malicious")
     assert labels_in_recorded_replies(cluster).count(b"\1") == SIZE
     assert len(set(recorded_selection_flags(cluster))) == 2
-
-
-@pytest.mark.parametrize("adversary", ADVERSARIES)
-def test_a_request_of_the_rule_of_0_2_0_gets_no_sealed_label_because_its_reply_is_not_encrypted(adversary):
-    cluster = Cluster(adversary, crash=crash_after_roster(LAST)).play(until=DEADLINES.exchange - 1)
-    ask = Ask(cluster.opened.round_id, cluster.roster_digest, bytes(16))
-    probe = Probe(cluster.opened.round_id, cluster.roster_digest)
-    for request in (ask, probe):
-        assert cluster.network.reached(IDS[0], request, sender=IDS[1]) == Refusal("roster_mismatch")
 
 
 # -- against a curious learner, where a peer does not call everyone ---------------------------------------------------

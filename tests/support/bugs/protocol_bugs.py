@@ -292,7 +292,7 @@ def mate_is_never_oneself(patch):
         member = draw(self)
         members = self.roster.members
         if member == self._keys.peer_id:
-            self.selected = members[(members.index(member) + 1) % len(members)]
+            self._set_selection(members[(members.index(member) + 1) % len(members)])
         return self.selected
 
     patch.setattr(Exchange, "draw", others)

@@ -3,6 +3,7 @@
     roster_check.py       decides on a roster, with the next two; begin here
     policy.py             applies the owner's limits to a round of labels
     label_ledger.py       knows the earlier releases of the label, and refuses a further one
+    stated_guarantee.py   then tells the owner which guarantee the accepted roster gives
     round_check.py        keeps the peer out of a round in which it would refuse every roster
     sent_limits.py        tells the learner beforehand which flip probabilities the peer accepts
 

@@ -11,9 +11,9 @@ A peer accepts a roster under these conditions:
 from typing import NamedTuple
 
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, PrivacyError, RosterMismatch
-from p2p_labeldp.events import Guaranteed, Name, Reason
+from p2p_labeldp.events import Reason
 from p2p_labeldp.mechanisms import randomized_response
-from p2p_labeldp.protocol import admission, letters, roster, roster_members
+from p2p_labeldp.protocol import letters, roster, roster_members
 from p2p_labeldp.protocol.gossip.directory import PeerRecord
 from p2p_labeldp.protocol.gossip.record_set import GossipSet
 from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger, Spent
@@ -123,32 +123,3 @@ class RosterCheck:
         num_classes = len(self._opened.label_space)
         local_epsilon = randomized_response.local_epsilon(accepted.flip_probability, num_classes)
         return Approval(self._ledger.spent(self._label_id, num_classes=num_classes), local_epsilon)
-
-    def guarantee(self, accepted: OpenedRoster, approval: Approval, *, peer: Name, now: float) -> Guaranteed:
-        """Returns the event that tells the peer's user which guarantee the accepted roster gives."""
-        opened = self._opened
-        signed = accepted.roster
-        epsilon = self._opened.manifest.target_epsilon
-        if signed.adversary is None and not signed.is_for_sum:
-            from p2p_labeldp.legacy.first_release import met_target  # legacy: a roster of 0.1.0 can miss its target
-
-            epsilon = met_target(accepted, opened)
-        return Guaranteed(
-            peer=peer,
-            at=now,
-            size=len(accepted.members),
-            holding_minimum=signed.holding_minimum,
-            num_classes=len(opened.label_space),
-            flip_probability=None if signed.is_for_sum else signed.flip_probability,
-            epsilon=epsilon,
-            delta=signed.delta,
-            local_epsilon=approval.local_epsilon,
-            colluders=approval.colluders,
-            open_to_all=admission.is_open_to_all(opened.manifest.enrolment_key, learner=opened.learner),
-            releases=approval.spent.releases,
-            total_epsilon=approval.spent.epsilon,
-            total_local_epsilon=approval.spent.local_epsilon,
-            adversary=signed.adversary,
-            by_letter=sum(map(self._context.needs_relay_to, accepted.members)),
-            has_port=self._context.has_port,
-        )

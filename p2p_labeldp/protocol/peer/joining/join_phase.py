@@ -17,6 +17,7 @@ from p2p_labeldp.protocol.gossip.directory import Directory
 from p2p_labeldp.protocol.gossip.dissemination import PeerGossip
 from p2p_labeldp.protocol.letters import VISITS
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, Refusal, RosterReply
+from p2p_labeldp.protocol.peer.checks import stated_guarantee
 from p2p_labeldp.protocol.peer.checks.roster_check import Approval, RosterCheck
 from p2p_labeldp.protocol.peer.context import PeerContext
 from p2p_labeldp.protocol.peer.phase import Alarm, PeerPhase, PeerState, Transition
@@ -210,15 +211,15 @@ class JoinPhase:
             about = f"policy: the round ends too soon for {VISITS} visits that are {manifest.mail} s apart"
             self._peer.refuse(Reason.POLICY, about, now)
             return
-        check = self._peer.roster_check
-        verdict = check.verdict(pending, known=self._known, must_list=self._must_list)
+        verdict = self._peer.roster_check.verdict(pending, known=self._known, must_list=self._must_list)
         if verdict is None:
             return  # gossip goes on for the missing records; the exchange deadline ends the wait
         if isinstance(verdict, Approval):
             self._peer.clear_alarm(Alarm.GOSSIP)
             self._on_accepted(pending, now)
             if not self._context.is_local:
-                self._peer.observe(check.guarantee(pending, verdict, peer=self._peer.name, now=now))
+                stated = stated_guarantee.event_of(pending, verdict, self._context, peer=self._peer.name, now=now)
+                self._peer.observe(stated)
         elif verdict.reason is Reason.CLUSTER_TOO_SMALL:
             self._peer.reject(verdict.about, now)
             self._peer.end(Outcome.ABSTAINED, verdict.reason, now)

@@ -4,6 +4,7 @@ The rule of the theorem, which a real round follows by default, is in these modu
 
     malicious_learner_rule.py   its five steps: select, call, propose, vote, and report or abstain
     pool_rule.py                stores the selection and the pool, and decides on the report
+    ../../pool.py               has the votes, the certificate and the three conditions of a report
     calls.py                    hides the one real call among dummies, and answers the calls of others
     channel.py                  encrypts the calls between two members
     polls.py                    decides when the peer asks the learner for the pool

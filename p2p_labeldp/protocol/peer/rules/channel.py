@@ -17,7 +17,7 @@ another round, to another member or in the other direction therefore cannot be d
 
 In a round with relaying, the learner stores these ciphertexts. If they depended on a member's long-term key, someone
 who stole that key years later could read whom the member had selected, and would know whose label its report holds. So
-the key in the record is then an ephemeral ``RoundKey``, which the member erases with the round. That gives forward
+the key in the record is then an ephemeral ``EphemeralKey``, which the member erases with the round. That gives forward
 secrecy.
 """
 
@@ -41,7 +41,7 @@ class ChannelKeys(Protocol):
     def shared(self, public: bytes) -> bytes: ...
 
 
-class RoundKey:
+class EphemeralKey:
     """A member's ephemeral channel key for one round. It derives only from the 32 random bytes ``round_secret``."""
 
     def __init__(self, peer_id: bytes, round_secret: bytes) -> None:

@@ -1,7 +1,7 @@
 """What a peer does against a malicious learner. The steps are those of "The rule" in ``docs/reference/proof.md``.
 
 1. Select. The peer flips its label, selects a member, and stores both.
-2. Call. It sends a ``Call`` to every other member at once (``calls``), and answers their calls.
+2. Call. It sends a ``Call`` to every other member, in random order (``calls``), and answers their calls.
 3. Propose. Meanwhile it sends the learner a ``GetPool`` again and again. Each of these *polls* says whom the peer has
    reached so far, until a reply brings the pool.
 4. Vote. The peer stores that pool and stops calling. Its next polls carry its signed vote for the pool, the

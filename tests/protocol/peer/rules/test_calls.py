@@ -18,7 +18,7 @@ from support.rounds.hand_driven_exchange import (
 from support.rounds.hand_driven_round import MEMBERS, committed_peer, keys, record
 from support.rounds.hand_driven_secrets import DIRECT_ROUND, OTHERS, peer_that_selected
 
-from p2p_labeldp.protocol.messages import Call, CallReply, Done, GetPool, Refusal
+from p2p_labeldp.protocol.messages import Ask, Call, CallReply, Done, GetPool, Probe, Refusal
 
 
 def called_members(driver):
@@ -120,6 +120,14 @@ def test_only_the_lowest_bit_of_a_call_decides_between_the_flipped_label_and_zer
     channel = channel_from(2, driver)
     reply = driver.receive(channel.call(wanted=bytearray([content])), keys(2).peer_id, driver.now)
     assert open_label(channel.open_reply(reply), 2, driver.machine.rule.roster) == expected
+
+
+@pytest.mark.parametrize("adversary", ["malicious", "curious"])
+def test_a_request_of_the_rule_of_0_2_0_gets_no_sealed_label_because_its_reply_is_not_encrypted(adversary):
+    driver = peer_that_selected(3, adversary=adversary)
+    roster = driver.machine.rule.roster
+    for request in Ask(roster.round_id, roster.digest, bytes(16)), Probe(roster.round_id, roster.digest):
+        assert driver.receive(request, keys(2).peer_id, driver.now) == Refusal("roster_mismatch")
 
 
 def test_a_peer_answers_only_a_members_own_call_for_the_same_roster():

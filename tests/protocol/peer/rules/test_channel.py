@@ -9,12 +9,12 @@ from support.rounds.hand_driven_round import OPENED, keys, open_roster, roster
 
 from p2p_labeldp.errors import AuthenticationFailed
 from p2p_labeldp.protocol.messages import Call, CallReply
-from p2p_labeldp.protocol.peer.rules.channel import Channel, PrivateChannel, RoundKey
+from p2p_labeldp.protocol.peer.rules.channel import Channel, EphemeralKey, PrivateChannel
 
 ROSTER = open_roster()
 OTHER_ROSTER = open_roster(roster(flip_probability=0.5))
-SENDER = RoundKey(keys(1).peer_id, b"1" * 32)
-RECIPIENT = RoundKey(keys(2).peer_id, b"2" * 32)
+SENDER = EphemeralKey(keys(1).peer_id, b"1" * 32)
+RECIPIENT = EphemeralKey(keys(2).peer_id, b"2" * 32)
 THIRD_ID = keys(3).peer_id
 
 
@@ -27,9 +27,9 @@ RECEIVING_END = channel(RECIPIENT, SENDER)
 WRONG_ENDS = {
     "the sender's own end": SENDING_END,
     "another roster": channel(RECIPIENT, SENDER, OTHER_ROSTER),
-    "the recipient's id with another key": channel(RoundKey(RECIPIENT.peer_id, b"3" * 32), SENDER),
-    "the recipient's key with another id": channel(RoundKey(THIRD_ID, b"2" * 32), SENDER),
-    "the sender's key with another id": channel(RECIPIENT, RoundKey(THIRD_ID, b"1" * 32)),
+    "the recipient's id with another key": channel(EphemeralKey(RECIPIENT.peer_id, b"3" * 32), SENDER),
+    "the recipient's key with another id": channel(EphemeralKey(THIRD_ID, b"2" * 32), SENDER),
+    "the sender's key with another id": channel(RECIPIENT, EphemeralKey(THIRD_ID, b"1" * 32)),
 }
 
 

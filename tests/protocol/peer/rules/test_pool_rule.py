@@ -34,7 +34,7 @@ from p2p_labeldp.events import Flipped, Outcome, Reason
 from p2p_labeldp.protocol import report, stored_events, wire
 from p2p_labeldp.protocol.messages import Call, Done, GetPool, Message, Refusal, Report
 from p2p_labeldp.protocol.peer.phase import PeerState
-from p2p_labeldp.protocol.peer.rules.channel import Channel, RoundKey
+from p2p_labeldp.protocol.peer.rules.channel import Channel, EphemeralKey
 from p2p_labeldp.protocol.stored_events import AskedFor, ReportedAs, TookPool
 from p2p_labeldp.runtime.effects import Persist, Send
 
@@ -231,7 +231,7 @@ def secrets_within(peer, secret_bytes):
     def is_secret(value):
         if isinstance(value, bytes):
             return any(secret in value for secret in secret_bytes)
-        return isinstance(value, Channel | RoundKey | TookPool | AskedFor)
+        return isinstance(value, Channel | EphemeralKey | TookPool | AskedFor)
 
     return [value for value in objects_within(peer) if is_secret(value)]
 

@@ -1,0 +1,37 @@
+"""The event that tells a peer's owner which guarantee its roster gives. The peer has accepted that roster by then."""
+
+from p2p_labeldp.events import Guaranteed, Name
+from p2p_labeldp.protocol import admission
+from p2p_labeldp.protocol.peer.checks.roster_check import Approval
+from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.roster import OpenedRoster
+
+
+def event_of(accepted: OpenedRoster, approval: Approval, context: PeerContext, *, peer: Name, now: float) -> Guaranteed:
+    """Returns the event for a roster, from what ``roster_check`` has found it to cost."""
+    opened = context.opened
+    signed = accepted.roster
+    epsilon = opened.manifest.target_epsilon
+    if signed.adversary is None and not signed.is_for_sum:
+        from p2p_labeldp.legacy.first_release import met_target  # legacy: a roster of 0.1.0 can miss its target
+
+        epsilon = met_target(accepted, opened)
+    return Guaranteed(
+        peer=peer,
+        at=now,
+        size=len(accepted.members),
+        holding_minimum=signed.holding_minimum,
+        num_classes=len(opened.label_space),
+        flip_probability=None if signed.is_for_sum else signed.flip_probability,
+        epsilon=epsilon,
+        delta=signed.delta,
+        local_epsilon=approval.local_epsilon,
+        colluders=approval.colluders,
+        open_to_all=admission.is_open_to_all(opened.manifest.enrolment_key, learner=opened.learner),
+        releases=approval.spent.releases,
+        total_epsilon=approval.spent.epsilon,
+        total_local_epsilon=approval.spent.local_epsilon,
+        adversary=signed.adversary,
+        by_letter=sum(map(context.needs_relay_to, accepted.members)),
+        has_port=context.has_port,
+    )
