@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 pytestmark = pytest.mark.slow
-OPTIONAL = ("optional", "protocol.summing")
+OPTIONAL = ("optional", "api.optional", "cli.optional", "protocol.summing")
 
 
 def loaded_by(program):
@@ -47,6 +47,16 @@ def test_the_population_engine_loads_no_network_library(program, tmp_path, monke
 def test_a_round_of_labels_loads_no_optional_part():
     loaded = loaded_by("from p2p_labeldp import load, run; run(load('iris'), engine='virtual', seed=0)")
     assert not loaded & {f".{part}" for part in (*OPTIONAL, "reports")}
+
+
+def test_the_commands_and_functions_of_a_real_round_of_labels_load_no_optional_part():
+    """``tests/end_to_end/test_core_alone.py`` runs them, but would not notice an import that may fail."""
+    program = (
+        "from p2p_labeldp.api.round_kinds import CLASSES, load; [load('labels', one) for one in CLASSES['labels']]"
+    )
+    loaded = loaded_by(f"{program}; import p2p_labeldp.cli.deploy_compose, p2p_labeldp.cli.deploy_k8s")
+    assert {".cli.learner", ".cli.peer", ".cli.shard", ".api.learner_round", ".api.take_part"} <= loaded
+    assert not loaded & {f".{part}" for part in OPTIONAL}
 
 
 def test_a_protocol_of_your_own_loads_nothing_of_the_label_protocol():

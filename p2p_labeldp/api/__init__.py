@@ -19,6 +19,7 @@
 - ``learner_round`` and ``take_part``: a real learner and a real peer; ``public_table`` reads that learner's table,
   and ``peer_start`` sets up that peer, also for the command ``peer``
 - ``parties``: what those two functions share; ``peer_outcome``: how the round has ended for that peer
+- ``round_kinds``: the table of the kinds of round, which those two functions and the commands of real rounds ask
 - ``own_mechanism``: loads a user's own mechanism; ``own_files`` reads its files, and ``edited_code`` notices if a
   given class or function is older than they are
 - ``optional/``: ``federate``, and the functions for a user's own protocol

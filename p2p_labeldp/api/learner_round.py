@@ -13,15 +13,14 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequenc
 from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any, Protocol, TypeAlias
 
 import numpy as np
 
-from p2p_labeldp.api import array_warnings, public_table
+from p2p_labeldp.api import array_warnings, public_table, round_kinds
 from p2p_labeldp.api.arguments import check_keys, knows_keys
 from p2p_labeldp.api.chosen_data import kept_in, left_out_of, without_left_out
 from p2p_labeldp.api.common_arguments import changes_of
-from p2p_labeldp.api.optional.federated_model import FederatedModel
 from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, place_of, running, secret_in
 from p2p_labeldp.api.public_table import PublicTable
 from p2p_labeldp.api.simulation import Simulated, account_of
@@ -42,10 +41,6 @@ from p2p_labeldp.experiment.real_round.public_round import PublicRound
 from p2p_labeldp.experiment.real_round.signed_columns import SignedRound
 from p2p_labeldp.network import key_state, options
 from p2p_labeldp.network.collector_host import Farewell, LearnerSetup, signed_manifest
-from p2p_labeldp.optional.updates import deployed_learner as update_learner
-from p2p_labeldp.optional.updates import public_run
-from p2p_labeldp.optional.updates.public_rows import PublicRows
-from p2p_labeldp.optional.updates.public_run import PublicRun
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.results.run_directory import RunDirectory
@@ -54,7 +49,8 @@ from p2p_labeldp.user_io.remedies import for_python
 
 _log = logging.getLogger("p2p_labeldp.api.take_part")  # the name under which programs have configured it
 
-_Lead: TypeAlias = Coroutine[Any, Any, Simulated | FederatedModel]
+Lead: TypeAlias = Coroutine[Any, Any, Any]
+"""Runs a round to its end, and returns what ``OpenRound.result`` does."""
 _DATA = sources.of_values({"data": {"name": "public features"}})
 _LOOPBACK_LINGER_SECONDS = 1.0  # a caller waits meanwhile, and within one computer no receipt is lost in silence
 
@@ -79,7 +75,7 @@ class OpenRound:
     """
 
     address: str
-    _task: asyncio.Task[Simulated | FederatedModel]
+    _task: asyncio.Task[Any]
     _organiser: Organiser = field(default_factory=Organiser, repr=False)
 
     @property
@@ -201,7 +197,8 @@ async def open_round(
         resolved = resolve(_DATA, changes, ENTRY_POINTS["open_round()"])
         check_keys(resolved, Use("learner", resolved.entry.pipeline or "labels", source="features"))
         used = without_left_out(features, resolved)
-        source = _ArraySource(used, classes, resolved, kept_in(used, resolved))
+        kind: OpeningKind = round_kinds.load(resolved.entry.pipeline or "labels", "open_round")
+        source = ArraySource(kind, used, classes, resolved, kept_in(used, resolved))
     if resumable and key is None:
         raise ConfigurationError("given without key; a round is kept in the key's state file", field="resumable")
     stopped = asyncio.Event()
@@ -213,8 +210,7 @@ async def open_round(
             host, port = place_of(listen)
             tls = options.tls_of(tls_certificate, tls_key, tls_authority)
             table, public = await _first_plan(source, key)
-            if isinstance(public, PublicRound):
-                await asyncio.to_thread(public.prepared)  # refuses wrong settings before a key is created
+            await kind.check(public)
             keys = Keys((secure() if key is None else Secret(secret_in(Path(key)))).identity())
             with key_state.override_lost_state_remedy():
                 kept = None if key is None else key_state.open_beside(Path(key), peer_id=keys.peer_id.hex())
@@ -234,24 +230,18 @@ async def open_round(
             )
             stored = learner_start.stored_round_of(setup)
             prepared = await asyncio.to_thread(_as_signed, source, public, stored, signed_manifest(setup))
-            if isinstance(prepared, PublicRun):
-                lead: _Lead = _lead_updates(prepared, setup, stopped, out=directory, classes=classes)
-            else:
-                array_warnings.warn(map(for_python, protection.noise_warnings(resolved, prepared.config)), UserWarning)
-                if stored is None:  # the settings of a round that has begun can no longer change
-                    due = await asyncio.to_thread(release_check.check, prepared)
-                    array_warnings.warn(map(for_python, due))
-                    if prepared.division_note:
-                        mixed_columns.log(for_python(prepared.division_note))
-                    assert isinstance(public, PublicRound)
-                    assert table is not None
-                    if mixing := await asyncio.to_thread(public_round.about_mixing, public, table.rows):
-                        mixed_columns.log(mixing)
-                if warning := deployed_learner.open_round_warning(prepared, keys):
-                    array_warnings.warn([warning], UserWarning)
-                setup = replace(setup, watcher=organiser)
-                prepared = replace(prepared, removed_columns=left_out_of(features, resolved))
-                lead = _lead_labels(prepared, setup, stopped, out=directory, classes=classes)
+            ready = ReadyLearner(
+                source=source,
+                features=features,
+                table=table,
+                first_plan=public,
+                is_new=stored is None,
+                setup=setup,
+                organiser=organiser,
+                stopped=stopped,
+                out=directory,
+            )
+            lead = await kind.begin(prepared, ready)
         async with running(lead, stopped, resumable=resumable) as task:
             either: list[asyncio.Future[Any]] = [address, task]
             await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
@@ -267,9 +257,10 @@ async def open_round(
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _ArraySource:
+class ArraySource:
     """The arguments of ``open_round`` that describe its round, as a ``learner_start.RoundSource``."""
 
+    kind: OpeningKind
     features: Any
     classes: Sequence[Any]
     resolved: Resolved
@@ -280,23 +271,48 @@ class _ArraySource:
 
     def plan(
         self, clusters: int | None = None, *, signed: Clustering | None = None, table: PublicTable | None = None
-    ) -> PublicRound | PublicRun:
+    ) -> Any:
         table = table or self.table()
         resolved = self.resolved if clusters is None else self.resolved.with_chosen("clusters.count", clusters)
-        if resolved.entry.pipeline == "updates":
-            public = PublicRows.of(table.reading, table.rows, (), "public rows")
-            return public_run.of_public_rows(resolved, public)
-        suggest = clusters is None and default_count.is_suggested(resolved, engine=None)
-        return public_round.of_features(resolved.config, table.rows, table.reading, suggest=suggest, signed=signed)
+        return self.kind.plan(resolved, table, has_count=clusters is not None, signed=signed)
 
-    def plan_with_warning(self, warning: str) -> PublicRound | PublicRun:
+    def plan_with_warning(self, warning: str) -> Any:
         array_warnings.warn([warning])
         return self.plan()
 
 
-async def _first_plan(
-    source: _ArraySource, key: str | Path | None
-) -> tuple[PublicTable | None, PublicRound | PublicRun]:
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
+class ReadyLearner:
+    """A learner whose state is open, and which is about to listen."""
+
+    source: ArraySource
+    features: Any  # as the caller gave them, with the columns that are left out
+    table: PublicTable | None  # None if only the stored round can read it
+    first_plan: Any  # before it was made to follow a stored round
+    is_new: bool  # whether the state file has no round to resume
+    setup: LearnerSetup
+    organiser: Organiser
+    stopped: asyncio.Event
+    out: RunDirectory | None
+
+
+class OpeningKind(Protocol):
+    """What ``open_round`` needs from a kind of round, in this order. Each kind has its own type of plan."""
+
+    def plan(self, resolved: Resolved, table: PublicTable, *, has_count: bool, signed: Clustering | None) -> Any:
+        """Returns the plan for a table. With ``has_count``, the number of clusters is decided already."""
+
+    async def check(self, plan: Any) -> None:
+        """Refuses wrong settings, before a key is created."""
+
+    def prepare(self, source: ArraySource, plan: Any, signed: Manifest | None) -> Any:
+        """Returns the round to run: a new one, or the one that is ``signed`` already."""
+
+    async def begin(self, prepared: Any, ready: ReadyLearner) -> Lead:
+        """Gives the warnings about that round, and returns the coroutine that runs it."""
+
+
+async def _first_plan(source: ArraySource, key: str | Path | None) -> tuple[PublicTable | None, Any]:
     """Returns the table and its plan under today's rules. If they refuse it, only a stored round can give a plan."""
     try:
         table = await asyncio.to_thread(source.table)
@@ -319,12 +335,10 @@ def _stored_round(key: str | Path | None) -> SignedRound | None:
     return None
 
 
-def _as_signed(
-    source: _ArraySource, planned: PublicRound | PublicRun, stored: SignedRound | None, signed: Manifest | None
-) -> PreparedRun | PublicRun:
+def _as_signed(source: ArraySource, planned: Any, stored: SignedRound | None, signed: Manifest | None) -> Any:
     """Takes both steps of ``learner_start``. They share a thread, because the first decides how tables are read."""
     with learner_start.with_signed_columns(source, planned, stored) as plan:
-        return plan if isinstance(plan, PublicRun) else learner_start.plan_or_resume(source, plan, signed, _log.warning)
+        return source.kind.prepare(source, plan, signed)
 
 
 async def _answer_missing(missing: asyncio.Queue[Farewell], port: int, stopped: asyncio.Event) -> None:
@@ -336,21 +350,53 @@ async def _answer_missing(missing: asyncio.Queue[Farewell], port: int, stopped: 
         _log.warning("the peers that have missed the end of the round cannot be told: %s", exc)
 
 
+class LabelOpening(OpeningKind):
+    """Opens a round of labels."""
+
+    def plan(
+        self, resolved: Resolved, table: PublicTable, *, has_count: bool, signed: Clustering | None
+    ) -> PublicRound:
+        suggest = not has_count and default_count.is_suggested(resolved, engine=None)
+        return public_round.of_features(resolved.config, table.rows, table.reading, suggest=suggest, signed=signed)
+
+    async def check(self, plan: PublicRound) -> None:
+        await asyncio.to_thread(plan.prepared)
+
+    def prepare(self, source: ArraySource, plan: PublicRound, signed: Manifest | None) -> PreparedRun:
+        return learner_start.plan_or_resume(source, plan, signed, _log.warning)
+
+    async def begin(self, prepared: PreparedRun, ready: ReadyLearner) -> Lead:
+        resolved = ready.source.resolved
+        array_warnings.warn(map(for_python, protection.noise_warnings(resolved, prepared.config)), UserWarning)
+        if ready.is_new:  # the settings of a round that has begun can no longer change
+            due = await asyncio.to_thread(release_check.check, prepared)
+            array_warnings.warn(map(for_python, due))
+            if prepared.division_note:
+                mixed_columns.log(for_python(prepared.division_note))
+            assert ready.table is not None
+            if mixing := await asyncio.to_thread(public_round.about_mixing, ready.first_plan, ready.table.rows):
+                mixed_columns.log(mixing)
+        if warning := deployed_learner.open_round_warning(prepared, ready.setup.keys):
+            array_warnings.warn([warning], UserWarning)
+        prepared = replace(prepared, removed_columns=left_out_of(ready.features, resolved))
+        return _lead_labels(prepared, ready)
+
+
 def _log_warning(line: str) -> None:
     _log.warning(for_python(line).removeprefix("warning: "))
 
 
-async def _lead_labels(
-    prepared: PreparedRun,
-    setup: LearnerSetup,
-    stopped: asyncio.Event,
-    *,
-    out: RunDirectory | None,
-    classes: Sequence[Any],
-) -> Simulated:
+async def _lead_labels(prepared: PreparedRun, ready: ReadyLearner) -> Simulated:
+    setup = replace(ready.setup, watcher=ready.organiser)
     how_to_end = "leave the block of open_round"
     done = await deployed_learner.lead(
-        prepared, setup, stopped, say=lambda _line: None, out=out, warn=_log_warning, how_to_end=how_to_end
+        prepared,
+        setup,
+        ready.stopped,
+        say=lambda _line: None,
+        out=ready.out,
+        warn=_log_warning,
+        how_to_end=how_to_end,
     )
     if setup.store is not None:
         setup.store.forget()
@@ -360,17 +406,7 @@ async def _lead_labels(
         noisy=done.noisy,
         model=done.model,
         label_space=prepared.split.label_space,
-        values=np.array(classes),
+        values=np.array(ready.source.classes),
         reading=done.reading,
         accountant=await asyncio.to_thread(account_of, done, prepared.kind, seeded=False),
     )
-
-
-async def _lead_updates(
-    run: PublicRun, setup: LearnerSetup, stopped: asyncio.Event, *, out: RunDirectory | None, classes: Sequence[Any]
-) -> FederatedModel:
-    ended = await update_learner.lead(run, setup, stopped, say=lambda _line: None, out=out)
-    if setup.store is not None:
-        setup.store.forget()
-    notes = [run.public.declaration]
-    return FederatedModel.of(ended.done, classes=classes, notes=notes, keys=setup.keys, manifest=ended.manifest)

@@ -7,7 +7,7 @@ import re
 import time
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from p2p_labeldp.api import array_warnings
 from p2p_labeldp.events import Adversary, Away, Ended, Event, Explained, Guaranteed, Outcome, Reason
@@ -20,9 +20,6 @@ from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.remedies import for_python, with_options
 from p2p_labeldp.user_io.wording import in_utc
-
-if TYPE_CHECKING:
-    from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation
 
 
 @fills_added_fields
@@ -139,11 +136,6 @@ class Course:
         return_by = ended_at + timedelta(seconds=self.away.seconds)
         over_by = None if self.away.over_by is None else in_utc(self.away.over_by)
         return replace(outcome, return_by=return_by, over_by=over_by, cause=_with_arguments(self.away.cause))
-
-    def of_updates(self, runs: list[OpenedFederation], *, spent: float) -> PeerOutcome:
-        """Returns the outcome of private updates. ``runs`` has the run, if the peer has accepted it."""
-        stated = {"epsilon": runs[0].mechanism.epsilon, "delta": 0.0, "local_epsilon": spent} if runs else {}
-        return self.outcome(spent=spent > 0, **stated)
 
 
 def _fields_of(held: PeerGuarantee, policy: Policy) -> dict[str, Any]:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.network import deployed_peers, options
@@ -14,11 +14,6 @@ from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.runtime.address import Address
-
-if TYPE_CHECKING:
-    from p2p_labeldp.optional.updates.peer import UpdatePeer
-    from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation
-    from p2p_labeldp.optional.updates.protocol.policy import UpdatePolicy
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,26 +52,11 @@ class PeerStart:
             label_budget=self.label_budget,
             once=self.once,
             leave=self.leave,
-            **self._of_every_peer(),
+            **self.common_arguments(),
         )
 
-    def limits_for_updates(self) -> UpdatePolicy:
-        """Returns the limits as they apply to private updates, and refuses the options that only labels have."""
-        from p2p_labeldp.optional.updates import peer  # needs SciPy, which a small peer lacks
-
-        peer.refuse_visits(self.once, leave=self.leave)
-        unused = {"listen": self.listen, "bind": self.bind, "contact": self.contacts, "label_budget": self.label_budget}
-        return peer.policy_of(self.policy, **unused, another_roster=self.another_roster)
-
-    def for_updates(
-        self, limits: UpdatePolicy, on_run: Callable[[OpenedFederation], None]
-    ) -> AbstractContextManager[UpdatePeer]:
-        """Sets up a peer for private updates. ``on_run`` gets the run when the peer has accepted it."""
-        from p2p_labeldp.optional.updates import peer
-
-        return peer.opened(policy=limits, on_run=on_run, **self._of_every_peer())
-
-    def _of_every_peer(self) -> dict[str, Any]:
+    def common_arguments(self) -> dict[str, Any]:
+        """Returns the arguments that a peer takes in every kind of round. This reads or creates its key."""
         row = {"example": self.example, "label_space": self.label_space, "given": self.given}
         files = {"key": self.key, "enrolment": self.enrolment, "state": self.state, "new_state": self.new_state}
         return {**row, **files, "learner": self.learner, "secret": self.secret()}

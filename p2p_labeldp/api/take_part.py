@@ -11,11 +11,11 @@ import logging
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 import numpy.typing as npt
 
-from p2p_labeldp.api import array_warnings
+from p2p_labeldp.api import array_warnings, round_kinds
 from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, numbers, place_of, running, secret_in
 from p2p_labeldp.api.peer_outcome import Course
 from p2p_labeldp.api.peer_outcome import PeerOutcome as PeerOutcome  # programs import it from here
@@ -35,10 +35,10 @@ from p2p_labeldp.runtime.sockets.tls import Tls
 from p2p_labeldp.user_io.plain_values import plain, plain_arguments
 from p2p_labeldp.user_io.remedies import for_python
 
-if TYPE_CHECKING:
-    from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation
-
 _log = logging.getLogger(__name__)
+
+RunPeer = Callable[[PeerSetup | PollingPeer], Awaitable[Course]]
+"""Runs a peer until it has an outcome, with the caller's arguments for the network."""
 
 
 class _Default(float):
@@ -207,7 +207,8 @@ async def take_part(
             leave=leave,
         )
         run = partial(_run, tls=tls, operator=operator_place, on_event=on_event, resumable=resumable)
-        return await (_send_updates if updates else _release_label)(start, run)
+        participant: ParticipantKind = round_kinds.load(round_kinds.from_flag(updates), "take_part")
+        return await participant.take_part(start, run)
 
 
 async def _run(
@@ -233,31 +234,31 @@ async def _run(
     return course
 
 
-async def _release_label(start: PeerStart, run: Callable[[PeerSetup], Awaitable[Course]]) -> PeerOutcome:
-    if start.policy.has_unused_trust:
-        array_warnings.warn(["trust_learner has no effect without max_epsilon or max_colluder_epsilon"], UserWarning)
-    with start.for_labels(place_of) as peer:
-        is_done = peer.spent and peer.last_outcome() and not start.another_roster and start.label_budget is None
-        if is_done and not start.leave and (not start.once or peer.has_changed_learner):
-            # Every round would refuse it, and this learner may never answer. One visit too many is harmless.
-            refused = Ended(peer=peer.name, outcome=Outcome.REFUSED, reason=Reason.LABEL_SPENT)
-            return Course(ended=refused).outcome(spent=True)
-        for warning in earlier_flips.describe_reuse([peer]):
-            _log.warning("%s", warning)  # the module `warnings` would show it only for the first call
-        course = await run(peer)
-        spent = peer.spent
-    return await course.of_labels(start.policy, spent=spent)
+class ParticipantKind(Protocol):
+    """What ``take_part`` needs from a kind of round."""
+
+    async def take_part(self, start: PeerStart, run: RunPeer) -> PeerOutcome:
+        """Opens the peer's state file, runs the peer, and returns how its round has ended."""
 
 
-async def _send_updates(start: PeerStart, run: Callable[[PollingPeer], Awaitable[Course]]) -> PeerOutcome:
-    from p2p_labeldp.optional.updates.peer import NO_TOTAL_LIMIT  # needs SciPy, which a small peer lacks
+class LabelParticipant(ParticipantKind):
+    """Releases a label, unless the state file shows that every round would refuse it."""
 
-    limits = start.limits_for_updates()
-    if limits.budget is None:
-        array_warnings.warn([NO_TOTAL_LIMIT.format("max_local_epsilon")], UserWarning)
-    runs: list[OpenedFederation] = []
-    with start.for_updates(limits, runs.append) as peer:
-        return (await run(peer)).of_updates(runs, spent=peer.spent)
+    async def take_part(self, start: PeerStart, run: RunPeer) -> PeerOutcome:
+        if start.policy.has_unused_trust:
+            warning = "trust_learner has no effect without max_epsilon or max_colluder_epsilon"
+            array_warnings.warn([warning], UserWarning)
+        with start.for_labels(place_of) as peer:
+            is_done = peer.spent and peer.last_outcome() and not start.another_roster and start.label_budget is None
+            if is_done and not start.leave and (not start.once or peer.has_changed_learner):
+                # Every round would refuse it, and this learner may never answer. One visit too many is harmless.
+                refused = Ended(peer=peer.name, outcome=Outcome.REFUSED, reason=Reason.LABEL_SPENT)
+                return Course(ended=refused).outcome(spent=True)
+            for warning in earlier_flips.describe_reuse([peer]):
+                _log.warning("%s", warning)  # the module `warnings` would show it only for the first call
+            course = await run(peer)
+            spent = peer.spent
+        return await course.of_labels(start.policy, spent=spent)
 
 
 def _index_of(label: object, classes: Sequence[Any]) -> int:

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import asdict
+from importlib import import_module
+from importlib.util import find_spec
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
 from p2p_labeldp.cli import account_central
 from p2p_labeldp.cli.help_layout import Group, Layout
-from p2p_labeldp.cli.optional import account_federated, account_reconstruction
 from p2p_labeldp.cli.options.accounted_round import Adversary, ToleratedLoss, completed
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.cli.output.answers import EVERYONE, Json, refusing, state
@@ -90,6 +91,7 @@ MAX_REPORTS = 10**8
 MAX_SIZE_OF_CLASSES = 20_000
 MAX_REPORTS_OF_CLASSES = 200_000
 _LOCAL = {"epsilon exact": EVERYONE}
+_HAS_OPTIONAL_PARTS = find_spec("p2p_labeldp.cli.optional") is not None  # the accounts of labels need none
 
 Dimension = Annotated[int, typer.Option("--dimension", metavar="D", help="Number of parameters in the update.")]
 Level = Annotated[float, typer.Option("--epsilon", metavar="E", help="Local epsilon, 1e-6 to 1e5.")]
@@ -102,13 +104,20 @@ MaxRadius = Annotated[float, typer.Option("--max-radius", metavar="R", help="Lar
 class _Mechanisms(Group):
     """The command ``account``, whose subcommand is ``resampling`` unless another one is named."""
 
-    layout = Layout(common="resampling masked-counts federated")
+    layout = Layout(common="resampling masked-counts federated" if _HAS_OPTIONAL_PARTS else "resampling masked-counts")
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         if not args:
             ctx.fail("Missing command; name a mechanism, or use `account --cluster-size S --flip F` for resampling")
         has_only_options = args[0].startswith("-") and args[0] not in ("-h", "--help", "--")
         return super().parse_args(ctx, ["resampling", *args] if has_only_options else args)
+
+
+def _add_optional(name: str) -> None:
+    """Adds a subcommand of private updates, unless the folder ``optional/`` is deleted."""
+    if _HAS_OPTIONAL_PARTS:
+        module = import_module(f"p2p_labeldp.cli.optional.account_{name}")
+        app.command(name, help=module.HELP, cls=module.LAYOUT.for_typer())(module.command)
 
 
 _RESAMPLING_LAYOUT = Layout(common="--adversary --tolerated-loss --classes --delta --json --verbose")
@@ -126,9 +135,7 @@ app.command("cluster-rr", help=account_central.CLUSTER_RR_HELP)(account_central.
 app.command("masked-counts", help=account_central.MASKED_COUNTS_HELP)(account_central.masked_counts)
 app.command("masked-feature-sums", help=account_central.FEATURE_SUMS_HELP)(account_central.masked_feature_sums)
 app.command("dp-sgd", help=account_central.DP_SGD_HELP)(account_central.dp_sgd)
-app.command("federated", help=account_federated.HELP, cls=account_federated.LAYOUT.for_typer())(
-    account_federated.command
-)
+_add_optional("federated")
 
 
 @app.command("resampling", help=RESAMPLING_HELP, cls=_RESAMPLING_LAYOUT.for_typer())
@@ -359,6 +366,4 @@ def scalar_rel(epsilon: Level, max_radius: MaxRadius = 1.0, radius: Radius = Non
         state(ScalarRelDP.calibrated(epsilon=epsilon, max_radius=max_radius).summary(radius), as_json, _LOCAL)
 
 
-app.command("reconstruction", help=account_reconstruction.HELP, cls=account_reconstruction.LAYOUT.for_typer())(
-    account_reconstruction.command
-)
+_add_optional("reconstruction")

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from p2p_labeldp.cli.deploy_planning import Planned, about_losses, held_out_file, note_files, plan_round
+from p2p_labeldp.cli.deploy_planning import Planned, note_files, plan_round
 from p2p_labeldp.cli.options.shard_count import Platform
 from p2p_labeldp.cli.output import deployment_steps, next_commands, planned_effort, planned_round, progress
 from p2p_labeldp.cli.output.table_notes import note
@@ -94,7 +94,7 @@ def _write_files(options: ComposeOptions, planned: Planned, used: Images) -> dic
     check = _add_check_and_guards(document, plan, commands)
     with progress.long_step("writing the files"):
         text = files.as_yaml([document], heading=f"{_containers(plan)}. Written by `p2p-labeldp deploy compose`.")
-        held_out = held_out_file(options, planned)
+        held_out = planned.kind.held_out_file(options, planned.config)
         public = {"compose.yaml": text, volume_check.FILE: check, **used.files}
         markers = {volume_check.MARKER.format(name): "" for name in document["services"]}
         secret = compose.secrets(plan) | markers | held_out
@@ -120,7 +120,7 @@ def _show_answer(
     if about_clusters := planned_effort.about_clusters(plan, cores=cores):
         note(about_clusters)
     about_machine = _about_machine(plan, this_one=options.memory is None)
-    warnings = [*about_losses(plan, planned.config), *plan.warnings, *about_machine]
+    warnings = [*planned.kind.about_losses(plan, planned.config), *plan.warnings, *about_machine]
     if warning := planned_effort.warning_for_compose(plan, cores=cores, memory_mib=memory_mib):
         warnings.append(warning)
     effort = planned_effort.summary(plan, cores=cores)

@@ -3,7 +3,7 @@
 import math
 from pathlib import Path
 
-from p2p_labeldp.cli.deploy_planning import Planned, about_losses, held_out_file, note_files, plan_round
+from p2p_labeldp.cli.deploy_planning import Planned, note_files, plan_round
 from p2p_labeldp.cli.options.shard_count import Platform
 from p2p_labeldp.cli.output import deployment_steps, planned_effort, planned_round, progress
 from p2p_labeldp.cli.output.table_notes import note
@@ -56,7 +56,7 @@ def _write_files(options: KubernetesOptions, planned: Planned) -> dict[str, str]
             kubernetes.KEYS_FILE: files.as_yaml(of_peers, heading=f"{_pods(plan)}. {kubernetes.ABOUT_KEYS_FILE}"),
             "learner.yaml": files.as_yaml(of_learner, heading="The learner. Contains its key."),
         }
-        held_out = held_out_file(options, planned)
+        held_out = planned.kind.held_out_file(options, planned.config)
         public = {"result.yaml": reader, **build_context.in_deployment(build_context.files())}
         secret |= held_out
         files.write(options.out, public=public | files.git_ignore(secret), secret=secret)
@@ -100,7 +100,7 @@ def _show_answer(options: KubernetesOptions, planned: Planned, table: str | None
             f"no registry has the image {IMAGE}, so load it into every node after the build, as `kind load docker-image"
             f" {IMAGE}` does, or write the files again with --image REGISTRY/{IMAGE}:1"
         )
-    warnings = [*about_losses(plan, planned.config), *plan.warnings]
+    warnings = [*planned.kind.about_losses(plan, planned.config), *plan.warnings]
     if warning := planned_effort.warning_for_kubernetes(plan):
         warnings.append(warning)
     effort = planned_effort.summary(plan, cores=machine_limits.read().cores)

@@ -1,12 +1,15 @@
 """The steps that ``deploy compose`` and ``deploy k8s`` share. ``usage/deploy.py`` has their options."""
 
+from __future__ import annotations
+
 import math
-from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from pathlib import Path
+from typing import Protocol
 
 from p2p_labeldp import experiment
-from p2p_labeldp.cli.optional import update_source
+from p2p_labeldp.api import round_kinds
 from p2p_labeldp.cli.options.data_source import Subject
 from p2p_labeldp.cli.options.shard_count import Platform, ShardCount
 from p2p_labeldp.cli.output import new_file, progress, table_notes
@@ -31,11 +34,25 @@ from p2p_labeldp.runtime.processes import machine_limits
 
 @dataclass(frozen=True, slots=True)
 class Planned:
-    """The plan of a round, its configuration, and the text of the learner's file."""
+    """The plan of a round, its configuration, the text of the learner's file, and the kind that has planned it."""
 
     plan: Plan
     config: Config
     settings: str
+    kind: DeploymentKind
+
+
+class DeploymentKind(Protocol):
+    """What ``deploy`` needs from a kind of round, before it writes the files."""
+
+    def plan(self, options: DeployOptions, source: Subject, shard_count: ShardCount, fields: dict[str, str]) -> Planned:
+        """Reads the data, and plans the round. ``fields`` has the options that an error names in place of keys."""
+
+    def held_out_file(self, options: DeployOptions, config: Config) -> dict[str, str]:
+        """Returns the file with the held-out rows by its name, or nothing if the round has none for ``predict``."""
+
+    def about_losses(self, plan: Plan, config: Config) -> Iterable[str]:
+        """Returns warnings if the round can do without fewer peers than it seems, or not without one of its shards."""
 
 
 def plan_round(options: DeployOptions, platform: Platform) -> Planned:
@@ -48,20 +65,33 @@ def plan_round(options: DeployOptions, platform: Platform) -> Planned:
     source = options.table.subject(
         options.configuration, seed=None, overrides=options.overrides, command="deploy", more=more
     )
-    if update_source.is_asked_for(source, options.table):
-        source.check_keys(Use("deploy", "updates"))
-        with renaming_field(fields):
-            return _plan_updates(options, replace(source, options={**source.options, **fields}), shard_count)
-    source.check_keys(Use("deploy"))
-    config_checks.check_run_by_peers(source.config)  # before a table is read and clustered
-    with renaming_field({**source.options, **fields}):
-        config = _choose_contacts_and_clusters(source, platform, brief=not options.verbose)
-        plan = _plan_labels(options, source, config, shard_count)
-    table_notes.say_columns(config, brief=not options.verbose)
-    if plan.mixing:
-        note(plan.mixing)
-    _note_shards(shard_count, plan)
-    return Planned(plan, config, plan.public_round or source.resolved.source.as_toml())
+    kind: DeploymentKind = round_kinds.load(source.resolved.entry.pipeline or "labels", "deploy")
+    return kind.plan(options, source, shard_count, fields)
+
+
+class LabelDeployment(DeploymentKind):
+    """Plans a round of labels."""
+
+    def plan(self, options: DeployOptions, source: Subject, shard_count: ShardCount, fields: dict[str, str]) -> Planned:
+        source.check_keys(Use("deploy"))
+        config_checks.check_run_by_peers(source.config)  # before a table is read and clustered
+        with renaming_field({**source.options, **fields}):
+            config = _choose_contacts_and_clusters(source, shard_count.platform, brief=not options.verbose)
+            plan = _plan_labels(options, source, config, shard_count)
+        table_notes.say_columns(config, brief=not options.verbose)
+        if plan.mixing:
+            note(plan.mixing)
+        note_shards(shard_count, plan)
+        return Planned(plan, config, plan.public_round or source.resolved.source.as_toml(), self)
+
+    def held_out_file(self, options: DeployOptions, config: Config) -> dict[str, str]:
+        if config.data.name in IMAGE_SETS or not config.data.test_share or options.examples is not None:
+            return {}
+        return {files.HELD_OUT: files.held_out_csv(config)}
+
+    def about_losses(self, plan: Plan, config: Config) -> Iterator[str]:
+        yield from config_checks.printed_majority_notes(preparation.with_deployed_adversary(config))
+        yield from _about_lost_shards(plan, config)
 
 
 def _choose_contacts_and_clusters(source: Subject, platform: Platform, *, brief: bool) -> Config:
@@ -90,7 +120,7 @@ def _plan_labels(options: DeployOptions, source: Subject, config: Config, shard_
             peers=peers,
             hosts=hosts,
             learner=shard_count.platform.learner,
-            examples=_read_examples(options.examples, peers),
+            examples=read_examples(options.examples, peers),
             settings=source.changes,
             cores=machine_limits.read().cores,
             has_fixed_count=source.fixed and config.clusters == source.config.clusters,
@@ -100,41 +130,17 @@ def _plan_labels(options: DeployOptions, source: Subject, config: Config, shard_
         )
 
 
-def _plan_updates(options: DeployOptions, source: Subject, shard_count: ShardCount) -> Planned:
-    from p2p_labeldp.optional.updates import update_plan
-
-    prepared = update_source.prepared(source, layout.say, brief=not options.verbose)
-    peers = len(prepared.study)
-    hosts = shard_count.hosts(peers=peers, updates=True)
-    with progress.long_step("making the keys"):
-        plan = update_plan.make(
-            prepared,
-            hosts=hosts,
-            learner=shard_count.platform.learner,
-            examples=_read_examples(options.examples, peers),
-            shards_return=shard_count.platform.shards_return,
-        )
-    _note_shards(shard_count, plan)
-    return Planned(plan, source.config, plan.public_round or "")
-
-
-def _note_shards(shard_count: ShardCount, plan: Plan) -> None:
+def note_shards(shard_count: ShardCount, plan: Plan) -> None:
+    """Prints the note on the number of shards, if there is one."""
     if text := shard_count.note(peers=plan.peers, shards=len(plan.shards)):
         note(text)
 
 
-def _read_examples(directory: str | None, peers: int) -> list[ShardContent] | None:
+def read_examples(directory: str | None, peers: int) -> list[ShardContent] | None:
+    """Returns the example of each peer from the directory of ``--examples``, if that is given."""
     if directory is None:
         return None
     return [read_content(str(Path(directory, f"{i}.json")), field="--examples") for i in range(peers)]
-
-
-def held_out_file(options: DeployOptions, planned: Planned) -> dict[str, str]:
-    """Returns the file with the held-out rows by its name, or nothing if the round has none for ``predict``."""
-    data = planned.config.data
-    if planned.plan.updates or data.name in IMAGE_SETS or not data.test_share or options.examples is not None:
-        return {}
-    return {files.HELD_OUT: files.held_out_csv(planned.config)}
 
 
 def note_files(out: str, planned: Planned, held_out: dict[str, str]) -> str | None:
@@ -157,11 +163,7 @@ def note_files(out: str, planned: Planned, held_out: dict[str, str]) -> str | No
     return file
 
 
-def about_losses(plan: Plan, config: Config) -> Iterator[str]:
-    """Yields warnings if the round can do without fewer peers than it seems, or not without one of its shards."""
-    if plan.updates:  # there, peers that leave cost only their own reports
-        return
-    yield from config_checks.printed_majority_notes(preparation.with_deployed_adversary(config))
+def _about_lost_shards(plan: Plan, config: Config) -> Iterator[str]:
     shards = len(plan.shards)
     shards_needed = plan.shards_needed
     if shards_needed is None or shards < shards_needed:

@@ -6,21 +6,19 @@ The learner opens no new round then. It listens for a while, so that peers which
 import base64
 import json
 import math
-import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import Any, Protocol
 
 import msgspec
 import typer
 
-from p2p_labeldp.cli.optional import update_learner
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options.round_source import CommandSource, Plan
 from p2p_labeldp.config import Config, canonical_json
-from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, ProtocolError
@@ -28,8 +26,7 @@ from p2p_labeldp.experiment import preparation, stronger_noise
 from p2p_labeldp.experiment.real_round import learner_start, public_round, tolerated_colluders
 from p2p_labeldp.experiment.real_round.signed_columns import SignedRound
 from p2p_labeldp.network.collector_host import Farewell, LearnerSetup
-from p2p_labeldp.optional.updates.protocol.manifest import open_federation
-from p2p_labeldp.optional.updates.public_run import PublicRun
+from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.learner.round_over import RoundOver
@@ -47,7 +44,7 @@ With relaying it listens for ``mail`` seconds if that is longer, because outboun
 
 
 class _Evidence(msgspec.Struct):
-    """The signed manifest in a saved run. Private updates write it in hex, and rounds of labels in base64."""
+    """The signed manifest in a saved run, as text."""
 
     manifest: str
 
@@ -59,8 +56,35 @@ class _Result(msgspec.Struct):
     turnout: Turnout | None = None
 
 
+class FinishedKind(Protocol):
+    """What this module needs from a kind of round. ``signed`` is the manifest of the saved result."""
+
+    def decode_manifest(self, text: str) -> bytes:
+        """Returns the signed manifest from its text in a saved run, or raises ``ValueError``."""
+
+    def asked_for(
+        self, source: CommandSource, plan: Any, signed: bytes, keys: Keys
+    ) -> tuple[Config, TableReading, list[str]]:
+        """Returns the configuration that the command would save, its column encoders, and conflicts with ``signed``."""
+
+    def end_if_saved(
+        self, out: str, *, learner: bytes, store: Store, say: Callable[[str], None], first: Callable[[], None]
+    ) -> None:
+        """Calls ``first`` and exits with the status of the result in ``out``, if that is this learner's last one."""
+
+    def round_over(self, out: Path, signed: bytes, keys: Keys) -> tuple[RoundOver, float, float]:
+        """Returns the state machine, the Unix time at which the round opened, and its ``mail`` timeout."""
+
+
 def end_if_over(
-    out: str, source: CommandSource, chosen: Plan, setup: LearnerSetup, stopping: Stopping, *, exit_status: bool
+    out: str,
+    kind: FinishedKind,
+    source: CommandSource,
+    chosen: Plan,
+    setup: LearnerSetup,
+    stopping: Stopping,
+    *,
+    exit_status: bool,
 ) -> None:
     """Ends the command if ``out`` holds the result of this learner's round, after it has told returning peers.
 
@@ -69,17 +93,14 @@ def end_if_over(
     Raises:
         ConfigurationError: The result has other settings, so it is not what this command asks for.
     """
-    finished = round_in(out, setup.keys, is_of_updates=isinstance(chosen, PublicRun))
+    finished = round_in(out, setup.keys, kind)
     manifest = None if finished is None else finished.envelope
     with learner_start.with_signed_columns(source, chosen, finished) as planned:
         if setup.store is None or manifest is None or (setup.proposal and setup.proposal.envelope != manifest):
             return
         try:
             saved = json.loads(Path(out, "config.json").read_bytes())
-            if not isinstance(planned, PublicRun):
-                signed = manifests.open_manifest(manifest, keys=setup.keys, learner=setup.keys.peer_id).manifest
-                planned = learner_start.with_signed_clusters(source, planned, signed)
-            asked, reading, differing = _asked_for(planned, source.resolved, manifest, setup.keys)
+            asked, reading, differing = kind.asked_for(source, planned, manifest, setup.keys)
         except (OSError, ValueError, ProtocolError):  # it is not this learner's result, so ``--out`` will be refused
             return
     if _label_in(out) not in (None, reading.label):
@@ -92,28 +113,11 @@ def end_if_over(
         )
     store, say = setup.store, source.say
     setup = replace(setup, columns=reading.columns)
-    tell = partial(_tell_returning_peers, Path(out), manifest, chosen, setup, stopping, say=say, supervised=exit_status)
-    end_if_saved = update_learner.end_if_saved if isinstance(chosen, PublicRun) else statuses.end_if_saved
+    tell = partial(_tell_returning_peers, Path(out), manifest, kind, setup, stopping, say=say, supervised=exit_status)
     try:
-        end_if_saved(out, learner=setup.keys.peer_id, store=store, say=say, first=tell)
+        kind.end_if_saved(out, learner=setup.keys.peer_id, store=store, say=say, first=tell)
     except typer.Exit as ending:
         raise ending if exit_status else typer.Exit() from None
-
-
-def _asked_for(chosen: Plan, resolved: Resolved, signed: bytes, keys: Keys) -> tuple[Config, TableReading, list[str]]:
-    """Returns the configuration that the command would save, its column encoders, and conflicts with a manifest."""
-    if isinstance(chosen, PublicRun):
-        run = open_federation(signed, keys=keys, learner=keys.peer_id).manifest
-        reading = chosen.public.reading
-        differing = ["classes"] if run.classes != reading.classes else []
-        return chosen.config, reading, differing
-    manifest = manifests.open_manifest(signed, keys=keys, learner=keys.peer_id).manifest
-    prepared = public_round.prepare_deployed(chosen, signed=learner_start.clustering_of(manifest))
-    prepared = stronger_noise.applied(prepared, resolved)
-    prepared = tolerated_colluders.adopt_signed_threshold(prepared, manifest)
-    parameters = prepared.deployed_parameters
-    differing = [name for name in ("classes", "clustering") if getattr(manifest, name) != getattr(parameters, name)]
-    return preparation.with_deployed_adversary(prepared.config), public_round.reading_of(prepared), differing
 
 
 def _differing_keys(saved: dict[str, dict[str, object]], asked: Config) -> list[str]:
@@ -124,9 +128,9 @@ def _differing_keys(saved: dict[str, dict[str, object]], asked: Config) -> list[
     return sorted(key for key in before | now if before.get(key) != now.get(key))
 
 
-def round_in(out: str, keys: Keys, *, is_of_updates: bool) -> SignedRound | None:
+def round_in(out: str, keys: Keys, kind: FinishedKind) -> SignedRound | None:
     """Returns the round whose result is in ``out``, with the columns of its model; None if there is no result."""
-    envelope = _manifest_in(out, is_hex=is_of_updates)
+    envelope = _manifest_in(out, kind)
     if envelope is None:
         return None
     with suppress(OSError, ValueError, LabelDPError):
@@ -143,11 +147,11 @@ def _label_in(out: str) -> str | None:
     return None
 
 
-def _manifest_in(out: str, *, is_hex: bool) -> bytes | None:
+def _manifest_in(out: str, kind: FinishedKind) -> bytes | None:
     """Returns the signed manifest of the result in ``out``, or None."""
     try:
         text = msgspec.json.decode((Path(out) / evidence_checks.NAME).read_bytes(), type=_Evidence).manifest
-        return bytes.fromhex(text) if is_hex else base64.b64decode(text, validate=True)
+        return kind.decode_manifest(text)
     except (OSError, ValueError):
         return None
 
@@ -155,15 +159,14 @@ def _manifest_in(out: str, *, is_hex: bool) -> bytes | None:
 def _tell_returning_peers(
     out: Path,
     manifest: bytes,
-    chosen: Plan,
+    kind: FinishedKind,
     setup: LearnerSetup,
     stopping: Stopping,
     *,
     say: Callable[[str], None],
     supervised: bool,
 ) -> None:
-    is_run = isinstance(chosen, PublicRun)
-    machine, opened_at, mail = _of_updates(manifest, setup.keys) if is_run else _of_labels(out, setup.keys)
+    machine, opened_at, mail = kind.round_over(out, manifest, setup.keys)
     longest = max(SUPERVISED_SECONDS, mail) if supervised else math.inf
     answer(Farewell(machine, setup, opened_at, longest), stopping, say)
 
@@ -180,31 +183,47 @@ def answer(farewell: Farewell, stopping: Stopping, say: Callable[[str], None]) -
     event_loop.run(stopping.around(farewell.answer))
 
 
-def _of_labels(out: Path, keys: Keys) -> tuple[RoundOver, float, float]:
-    """Returns the state machine, the Unix time at which the round opened, and its ``mail`` timeout."""
-    evidence = evidence_checks.read(out)
-    assert evidence is not None
-    manifest = manifests.open_manifest(evidence.manifest, keys=keys, learner=keys.peer_id).manifest
-    members = {member for _, signed in evidence.rosters for member in roster.reopen(signed, keys=keys).members}
-    receipts = {bytes.fromhex(str(name)): receipt for name, receipt in evidence.receipts}
-    result = msgspec.json.decode((out / "result.json").read_bytes(), type=_Result)
-    missing = members - receipts.keys()
-    if result.complete and result.turnout is not None and UNKNOWN not in result.turnout.outcomes:
-        missing &= {bytes.fromhex(str(name)) for name in result.turnout.silent}  # the others have abstained
-    machine = RoundOver(
-        evidence.manifest,
-        keys=keys,
-        until=manifest.limit if manifest.grace_period else 0.0,  # without a grace period, nobody waits for long
-        missing=None if manifest.mail and not (members or result.complete) else missing,  # only rosters name peers
-        members=members,
-        receipts=receipts,
-        join_deadline=manifest.deadlines.join,
-        is_sum=manifest.masking is not None,
-    )
-    return machine, manifest.opened, manifest.mail
+class FinishedLabels(FinishedKind):
+    """The saved result of a round of labels."""
 
+    def decode_manifest(self, text: str) -> bytes:
+        return base64.b64decode(text, validate=True)
 
-def _of_updates(signed: bytes, keys: Keys) -> tuple[RoundOver, float, float]:
-    """Like ``_of_labels``. A run has no overall deadline: each peer's timeout starts when it misses the learner."""
-    manifest = open_federation(signed, keys=keys, learner=keys.peer_id).manifest
-    return RoundOver(signed, keys=keys, until=time.time() - manifest.opened + manifest.patience), manifest.opened, 0.0
+    def asked_for(
+        self, source: CommandSource, plan: Config | public_round.PublicRound, signed: bytes, keys: Keys
+    ) -> tuple[Config, TableReading, list[str]]:
+        manifest = manifests.open_manifest(signed, keys=keys, learner=keys.peer_id).manifest
+        plan = learner_start.with_signed_clusters(source, plan, manifest)
+        prepared = public_round.prepare_deployed(plan, signed=learner_start.clustering_of(manifest))
+        prepared = stronger_noise.applied(prepared, source.resolved)
+        prepared = tolerated_colluders.adopt_signed_threshold(prepared, manifest)
+        parameters = prepared.deployed_parameters
+        differing = [name for name in ("classes", "clustering") if getattr(manifest, name) != getattr(parameters, name)]
+        return preparation.with_deployed_adversary(prepared.config), public_round.reading_of(prepared), differing
+
+    def end_if_saved(
+        self, out: str, *, learner: bytes, store: Store, say: Callable[[str], None], first: Callable[[], None]
+    ) -> None:
+        statuses.end_if_saved(out, learner=learner, store=store, say=say, first=first)
+
+    def round_over(self, out: Path, signed: bytes, keys: Keys) -> tuple[RoundOver, float, float]:
+        evidence = evidence_checks.read(out)
+        assert evidence is not None
+        manifest = manifests.open_manifest(evidence.manifest, keys=keys, learner=keys.peer_id).manifest
+        members = {member for _, envelope in evidence.rosters for member in roster.reopen(envelope, keys=keys).members}
+        receipts = {bytes.fromhex(str(name)): receipt for name, receipt in evidence.receipts}
+        result = msgspec.json.decode((out / "result.json").read_bytes(), type=_Result)
+        missing = members - receipts.keys()
+        if result.complete and result.turnout is not None and UNKNOWN not in result.turnout.outcomes:
+            missing &= {bytes.fromhex(str(name)) for name in result.turnout.silent}  # the others have abstained
+        machine = RoundOver(
+            evidence.manifest,
+            keys=keys,
+            until=manifest.limit if manifest.grace_period else 0.0,  # without a grace period, nobody waits for long
+            missing=None if manifest.mail and not (members or result.complete) else missing,  # only rosters name peers
+            members=members,
+            receipts=receipts,
+            join_deadline=manifest.deadlines.join,
+            is_sum=manifest.masking is not None,
+        )
+        return machine, manifest.opened, manifest.mail

@@ -9,22 +9,23 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar
 
 import typer
 
+from p2p_labeldp.api import round_kinds
 from p2p_labeldp.cli import compose_stop, finished_learner
+from p2p_labeldp.cli.finished_learner import FinishedKind, FinishedLabels
 from p2p_labeldp.cli.joining_console import JoiningConsole
-from p2p_labeldp.cli.optional import update_learner
 from p2p_labeldp.cli.options import dashboard as dashboards
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options import round_source
 from p2p_labeldp.cli.options.manifest_file import proposal_in
-from p2p_labeldp.cli.output import answers, last_screen, owner_instructions
+from p2p_labeldp.cli.output import last_screen, owner_instructions
 from p2p_labeldp.cli.typed_lines import typed_lines
 from p2p_labeldp.cli.usage.learner import LearnerOptions
 from p2p_labeldp.config import Config
@@ -39,7 +40,6 @@ from p2p_labeldp.network import key_state
 from p2p_labeldp.network.collector_host import Farewell, LearnerSetup, signed_manifest
 from p2p_labeldp.network.options import bind_of, keys_in
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.optional.updates.public_run import PublicRun
 from p2p_labeldp.randomness import secure
 from p2p_labeldp.reports import summary
 from p2p_labeldp.reports.terminal import result_table
@@ -53,11 +53,11 @@ if TYPE_CHECKING:
     from p2p_labeldp.reports.dashboard import Dashboard
 
 _LabelPlan = Config | PublicRound  # a configuration, or a table of public features with its clusters
-_Plan = TypeVar("_Plan", _LabelPlan, PublicRun)  # that, or the plan of private updates
+_Plan = TypeVar("_Plan", bound=round_source.Plan)  # that, or the plan of another kind of round
 
 
 @dataclass(frozen=True, slots=True)
-class _Learner(Generic[_Plan]):
+class OpenLearner(Generic[_Plan]):
     """A learner whose state is open."""
 
     plan: _Plan
@@ -68,60 +68,72 @@ class _Learner(Generic[_Plan]):
     close_files: Callable[[], None]  # closes the state file and unlocks the directory before the usual time
 
 
+class LearnerKind(Protocol):
+    """What ``learner`` needs from a kind of round."""
+
+    def lead(self, options: LearnerOptions) -> None:
+        """Leads the round to its end. It raises ``typer.Exit`` to give the command an exit status."""
+
+
 def main(options: LearnerOptions) -> None:
-    """Leads a study among organisations, a run of private updates, or the usual round of labels."""
-    if options.is_study:
-        _lead_study(options)
-        return
-    plan = _first_plan(options)  # reads the configuration or the table
-    with renaming_field({"address": "--listen"}):  # the error for a port that is taken names the option
-        if isinstance(plan, PublicRun):
-            _lead_private_updates(options, plan)
-        else:
-            _lead_labels(options, plan)
+    """Leads the usual round of labels, or the other kind of round that the options ask for."""
+    kind: LearnerKind = round_kinds.load(options.kind, "learner")
+    kind.lead(options)
 
 
-def _first_plan(options: LearnerOptions) -> round_source.Plan:
+class LabelLearner(LearnerKind):
+    """Leads a round of labels."""
+
+    def lead(self, options: LearnerOptions) -> None:
+        """Opens the state, prepares or resumes the round, leads it, and answers the peers that have missed its end."""
+        finished = FinishedLabels()
+        plan: _LabelPlan = first_plan(options, finished)
+        with naming_listen(), ExitStack() as until_exit:
+            with open_state(options, plan, finished, until_exit) as learner:
+                prepared, warnings = _prepare_or_resume(options, learner)
+                done, farewell = _lead_round(options, learner, prepared, warnings)
+                _answer_missing_peers(options, learner, farewell)
+            dashboards.stay_until_interrupted(learner.dashboard)  # only now, because Ctrl-C is no longer caught
+        if options.exit_status:
+            statuses.end_with(reports=len(done.noisy.labels), members=done.result.peers, say=options.serving.say)
+
+
+def naming_listen() -> AbstractContextManager[None]:
+    """Lets the error for a port that is taken name the option."""
+    return renaming_field({"address": "--listen"})
+
+
+def first_plan(options: LearnerOptions, finished: FinishedKind) -> Any:
+    """Reads the configuration or the table, and returns the plan of its kind of round."""
     try:
         return options.source.plan(notes=options.serving.say)
     except ConfigurationError:
-        if (plan := _plan_of_signed_round(options)) is None:
+        if (plan := _plan_of_signed_round(options, finished)) is None:
             raise
         return plan
 
 
-def _plan_of_signed_round(options: LearnerOptions) -> round_source.Plan | None:
+def _plan_of_signed_round(options: LearnerOptions, finished: FinishedKind) -> round_source.Plan | None:
     """Returns the plan of the round that this key has signed, if any. Its table need not satisfy today's rules."""
     if options.key is None:
         return None
     with suppress(ConfigurationError), ExitStack() as files:
         has_state = key_state.has_state(Path(options.key), options.state)
-        store = files.enter_context(closing(_open_store(options, options.key))) if has_state else None
+        store = files.enter_context(closing(open_store(options, options.key))) if has_state else None
         proposal = None if options.manifest is None else proposal_in(options.manifest)
         setup = LearnerSetup(keys=keys_in(options.key), host="", port=0, store=store, proposal=proposal)
         signed = learner_start.stored_round_of(setup)
         if signed is None and options.out is not None:
-            is_of_updates = options.source.resolved.entry.pipeline == "updates"
-            signed = finished_learner.round_in(options.out, setup.keys, is_of_updates=is_of_updates)
+            signed = finished_learner.round_in(options.out, setup.keys, finished)
         plan: round_source.Plan | None = learner_start.plan_despite_table(options.source, signed)
         return plan
     return None
 
 
-def _lead_labels(options: LearnerOptions, plan: _LabelPlan) -> None:
-    """Opens the state, prepares or resumes the round, leads it, and answers the peers that have missed its end."""
-    with ExitStack() as until_exit:
-        with _open_state(options, plan, until_exit) as learner:
-            prepared, warnings = _prepare_or_resume(options, learner)
-            done, farewell = _lead_round(options, learner, prepared, warnings)
-            _answer_missing_peers(options, learner, farewell)
-        dashboards.stay_until_interrupted(learner.dashboard)  # only now, because Ctrl-C is no longer caught
-    if options.exit_status:
-        statuses.end_with(reports=len(done.noisy.labels), members=done.result.peers, say=options.serving.say)
-
-
 @contextmanager
-def _open_state(options: LearnerOptions, plan: _Plan, until_exit: ExitStack) -> Iterator[_Learner[_Plan]]:
+def open_state(
+    options: LearnerOptions, plan: _Plan, finished: FinishedKind, until_exit: ExitStack
+) -> Iterator[OpenLearner[_Plan]]:
     """Step 1: opens the state file, the directory of the result and the dashboard, and catches signals in its block.
 
     If the directory already has this learner's result, the command only tells returning peers so, and ends here.
@@ -135,7 +147,7 @@ def _open_state(options: LearnerOptions, plan: _Plan, until_exit: ExitStack) -> 
     # With --exit-status, a state file that another process has locked gives the status that tells a service to retry.
     # When the block ends, ``files`` is closed while signals are still caught, so that none can interrupt that.
     with statuses.locks_are_faults(options.exit_status), Stopping() as stopping, ExitStack() as files:
-        store = None if options.key is None else files.enter_context(closing(_open_store(options, options.key)))
+        store = None if options.key is None else files.enter_context(closing(open_store(options, options.key)))
         files.enter_context(compose_stop.while_open(store, options.out))
         setup = LearnerSetup(
             keys=keys,
@@ -149,12 +161,14 @@ def _open_state(options: LearnerOptions, plan: _Plan, until_exit: ExitStack) -> 
             tls=serving.tls(),
         )
         if options.out is not None:
-            finished_learner.end_if_over(options.out, source, plan, setup, stopping, exit_status=options.exit_status)
+            finished_learner.end_if_over(
+                options.out, finished, source, plan, setup, stopping, exit_status=options.exit_status
+            )
         signed = learner_start.stored_round_of(setup)  # a round that is signed already keeps its columns
         plan = files.enter_context(learner_start.with_signed_columns(source, plan, signed))
         directory = files.enter_context(learner_start.claim_directory(options.out, store, source.resolved))
         dashboard = _open_dashboard(options, until_exit)
-        yield _Learner(plan, setup, directory, stopping, dashboard, close_files=files.close)
+        yield OpenLearner(plan, setup, directory, stopping, dashboard, close_files=files.close)
 
 
 def _keys_of(options: LearnerOptions) -> Keys:
@@ -170,7 +184,8 @@ def _keys_of(options: LearnerOptions) -> Keys:
     return Keys(secure().identity())
 
 
-def _open_store(options: LearnerOptions, key: str) -> Store:
+def open_store(options: LearnerOptions, key: str) -> Store:
+    """Opens the state file of this key."""
     return round_source.learner_store(key, state=options.state, used=options.used, new_state=options.new_state)
 
 
@@ -180,7 +195,7 @@ def _open_dashboard(options: LearnerOptions, stack: ExitStack) -> Dashboard | No
     return stack.enter_context(page)
 
 
-def _prepare_or_resume(options: LearnerOptions, learner: _Learner[_LabelPlan]) -> tuple[PreparedRun, list[str]]:
+def _prepare_or_resume(options: LearnerOptions, learner: OpenLearner[_LabelPlan]) -> tuple[PreparedRun, list[str]]:
     """Step 2: returns the round, and warnings about its settings. A round that is signed already stays as it is."""
     signed = signed_manifest(learner.setup)  # from the state file, or from --manifest
     prepared = learner_start.plan_or_resume(options.source, learner.plan, signed, options.serving.say)
@@ -199,7 +214,7 @@ def _prepare_or_resume(options: LearnerOptions, learner: _Learner[_LabelPlan]) -
 
 
 def _lead_round(
-    options: LearnerOptions, learner: _Learner[_LabelPlan], prepared: PreparedRun, warnings: list[str]
+    options: LearnerOptions, learner: OpenLearner[_LabelPlan], prepared: PreparedRun, warnings: list[str]
 ) -> tuple[Run, Farewell | None]:
     """Step 3: collects the reports, trains and saves the model, prints the result, and erases the stored round.
 
@@ -222,7 +237,7 @@ def _lead_round(
     return done, farewells[0] if farewells else None
 
 
-def _collect_and_train(options: LearnerOptions, learner: _Learner[_LabelPlan], prepared: PreparedRun) -> Run | None:
+def _collect_and_train(options: LearnerOptions, learner: OpenLearner[_LabelPlan], prepared: PreparedRun) -> Run | None:
     """Runs the round, beside a console that lists who has joined. Returns None if a signal has interrupted it."""
     shown: list[Run] = []  # gets at most one; a later signal only ends the wait for peers that lack their receipt
 
@@ -258,11 +273,15 @@ def _collect_and_train(options: LearnerOptions, learner: _Learner[_LabelPlan], p
 
 
 def _announce_round(
-    options: LearnerOptions, learner: _Learner[_LabelPlan], prepared: PreparedRun, warnings: list[str], address: Address
+    options: LearnerOptions,
+    learner: OpenLearner[_LabelPlan],
+    prepared: PreparedRun,
+    warnings: list[str],
+    address: Address,
 ) -> None:
     """Prints the warnings, what a signal does to the round, and how the owners of labels take part."""
     lines = [f"warning: {warning}" for warning in warnings]
-    lines.append(_signal_notice(options, "round"))
+    lines.append(signal_notice(options, "round"))
     if options.source.has_owners(learner.plan):
         has_tls = learner.setup.tls is not None
         lines += owner_instructions.for_labels(prepared, address, has_tls=has_tls, least_flip=learner.setup.least_flip)
@@ -272,7 +291,8 @@ def _announce_round(
         options.serving.say(line)
 
 
-def _signal_notice(options: LearnerOptions, what: str) -> str:
+def signal_notice(options: LearnerOptions, what: str) -> str:
+    """Returns the line that says what SIGTERM does. ``what`` is the word for the round."""
     has_key, to_end = options.key is not None, options.how_to_end
     return statuses.signal_notice(exit_status=options.exit_status, has_key=has_key, what=what, to_end=to_end)
 
@@ -287,7 +307,7 @@ def _show_result(options: LearnerOptions, found: result.Result) -> None:
         last_screen.show(result_table.sections(found), verbose_answer, options.out)
 
 
-def _answer_missing_peers(options: LearnerOptions, learner: _Learner[_LabelPlan], farewell: Farewell | None) -> None:
+def _answer_missing_peers(options: LearnerOptions, learner: OpenLearner[_LabelPlan], farewell: Farewell | None) -> None:
     """Step 4: keeps listening for a while, to tell peers that return late that the round is over."""
     learner.stopping.expect_another()  # a Ctrl-C that has ended the round does not end this step too
     if farewell is None or learner.stopping.asked:
@@ -295,24 +315,3 @@ def _answer_missing_peers(options: LearnerOptions, learner: _Learner[_LabelPlan]
     learner.close_files()  # others can now use the result
     sys.stdout.flush()
     finished_learner.answer(farewell, learner.stopping, options.serving.say)
-
-
-def _lead_private_updates(options: LearnerOptions, plan: PublicRun) -> None:
-    """Opens the state, and trains the model in rounds of private updates."""
-    unused = {"manifest": options.manifest, "dashboard": options.dashboard}
-    answers.refuse_given(unused, "given, but private updates do not use it; leave it out")
-    with ExitStack() as until_exit, _open_state(options, plan, until_exit) as learner:
-        setup = replace(learner.setup, announce=lambda _address: options.serving.say(_signal_notice(options, "run")))
-        update_learner.lead(learner.plan, setup, learner.stopping, learner.directory, options)
-
-
-def _lead_study(options: LearnerOptions) -> None:
-    """Waits for the sites of an invitation, leads their round, and exits with the status of the study."""
-    from p2p_labeldp.cli.optional import study_learner
-
-    listen = options.listen if "listen" in options.given else None  # by default that of the invitation
-    open_store = partial(_open_store, options)
-    start = partial(study_learner.start, options.configuration, options.key, open_store, listen, options.serving)
-    with statuses.locks_are_faults(options.exit_status):
-        status = start(out=options.out, as_json=options.as_json)
-    raise typer.Exit(status)

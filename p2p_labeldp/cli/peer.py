@@ -5,18 +5,19 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
+from typing import Protocol
 
 import typer
 
 from p2p_labeldp import events
+from p2p_labeldp.api import round_kinds
 from p2p_labeldp.api.peer_start import PeerStart
 from p2p_labeldp.cli.options.exit_status import locks_are_faults
 from p2p_labeldp.cli.options.own_example import example_and_row
-from p2p_labeldp.cli.options.policy import label_space_of, warn, warn_without_limit
+from p2p_labeldp.cli.options.policy import label_space_of, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
 from p2p_labeldp.cli.output import peer_ending
 from p2p_labeldp.cli.output.peer_events import Objections, Returns, say_event, tell_outcome
@@ -31,7 +32,14 @@ from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 
-_TakePart = Callable[..., None]  # ``take_part``, with the options for the network filled in
+TakePart = Callable[..., None]  # ``take_part``, with the options for the network filled in
+
+
+class PeerCommandKind(Protocol):
+    """What ``peer`` needs from a kind of round."""
+
+    def run_to_outcome(self, options: PeerOptions, start: PeerStart, run: TakePart) -> Exit:
+        """Opens the peer's state file, runs the peer, says how its round has ended, and returns the exit status."""
 
 
 def main(options: PeerOptions) -> int:
@@ -39,11 +47,12 @@ def main(options: PeerOptions) -> int:
     start, run = _read_files(options)
     wants_status = options.exit_status or options.once
     with locks_are_faults(wants_status), renaming_field({"address": "--listen"}):
-        status = _send_updates(options, start, run) if options.updates else _release_label(options, start, run)
+        kind: PeerCommandKind = round_kinds.load(round_kinds.from_flag(options.updates), "peer")
+        status = kind.run_to_outcome(options, start, run)
     return int(status) if wants_status else 0
 
 
-def _read_files(options: PeerOptions) -> tuple[PeerStart, _TakePart]:
+def _read_files(options: PeerOptions) -> tuple[PeerStart, TakePart]:
     """Checks the remaining options, and reads the example, the files for TLS and the key."""
     file, key, classes, address = options.required()
     serving = options.serving
@@ -78,46 +87,48 @@ def _read_files(options: PeerOptions) -> tuple[PeerStart, _TakePart]:
     return start, partial(take_part, operator=operator, tls=tls)
 
 
-def _release_label(options: PeerOptions, start: PeerStart, run: _TakePart) -> Exit:
-    """Runs a peer in a round of labels to its outcome."""
-    serving = options.serving
-    opened = start.for_labels(partial(parse_place, field="--listen"))
-    objections = Objections(_event_printer(serving))
-    returns = Returns(objections)
-    endings: list[events.Ended] = []
+class LabelPeerCommand(PeerCommandKind):
+    """Runs a peer in a round of labels."""
 
-    def outcome(ended: events.Ended) -> None:
-        endings.append(ended)
-        further = returns.fields(ended.peer, spent=bool(returns) and party.spent)
-        tell_outcome(ended, as_json=options.as_json, further=further)
+    def run_to_outcome(self, options: PeerOptions, start: PeerStart, run: TakePart) -> Exit:
+        serving = options.serving
+        opened = start.for_labels(partial(parse_place, field="--listen"))
+        objections = Objections(_event_printer(serving))
+        returns = Returns(objections)
+        endings: list[events.Ended] = []
 
-    with opened as party, Stopping() as stopping:
-        if serving.shows_progress:
-            where = f"@{start.listen}" if start.listen else ", without an open port"
-            typer.echo(f"this peer is {party.name}{where}", err=True)
-        if not start.leave:
-            warn_without_limit(start.policy, budget=start.label_budget, log_json=serving.log_json)
-        for warning in earlier_flips.describe_reuse([party]):
-            serving.say(f"warning: {warning}")
-        run([party], tell=returns, ended=outcome, stopping=stopping)
-        spent = party.spent
+        def outcome(ended: events.Ended) -> None:
+            endings.append(ended)
+            further = returns.fields(ended.peer, spent=bool(returns) and party.spent)
+            tell_outcome(ended, as_json=options.as_json, further=further)
 
-    has_left = start.leave and returns.explained is not None
-    status, line = peer_ending.of(
-        endings[0] if endings else None,
-        spent=spent,
-        stopped=stopping.asked and not has_left,
-        interrupted=stopping.interrupted and not has_left,
-        objection=objections.last,
-        explained=returns.explained,
-    )
-    if returns and not returns.has_fault:
-        status, line = returns.ending(spent=spent, stopped=stopping.asked)
-    if (status or returns.explained) and serving.shows_progress:
-        typer.echo(line, err=True)
-    elif status and (stopping.asked or returns or returns.has_fault):  # the outcome does not say whether to come back
-        serving.say(line)
-    return status
+        with opened as party, Stopping() as stopping:
+            if serving.shows_progress:
+                where = f"@{start.listen}" if start.listen else ", without an open port"
+                typer.echo(f"this peer is {party.name}{where}", err=True)
+            if not start.leave:
+                warn_without_limit(start.policy, budget=start.label_budget, log_json=serving.log_json)
+            for warning in earlier_flips.describe_reuse([party]):
+                serving.say(f"warning: {warning}")
+            run([party], tell=returns, ended=outcome, stopping=stopping)
+            spent = party.spent
+
+        has_left = start.leave and returns.explained is not None
+        status, line = peer_ending.of(
+            endings[0] if endings else None,
+            spent=spent,
+            stopped=stopping.asked and not has_left,
+            interrupted=stopping.interrupted and not has_left,
+            objection=objections.last,
+            explained=returns.explained,
+        )
+        if returns and not returns.has_fault:
+            status, line = returns.ending(spent=spent, stopped=stopping.asked)
+        if (status or returns.explained) and serving.shows_progress:
+            typer.echo(line, err=True)
+        elif status and (stopping.asked or returns or returns.has_fault):
+            serving.say(line)  # the outcome does not say whether to come back
+        return status
 
 
 def _event_printer(serving: Serving) -> Callable[[events.Event], None] | None:
@@ -127,36 +138,3 @@ def _event_printer(serving: Serving) -> Callable[[events.Event], None] | None:
     if serving.shows_progress:
         return Announcer(lambda line: typer.echo(f"{'':10}{line}", err=True), say_event)
     return None
-
-
-def _send_updates(options: PeerOptions, start: PeerStart, run: _TakePart) -> Exit:
-    """Runs a peer of private updates to its outcome."""
-    from p2p_labeldp.cli.optional import update_peer as output
-    from p2p_labeldp.optional.updates.peer import NO_TOTAL_LIMIT
-
-    serving = options.serving
-    policy = start.limits_for_updates()
-    log = serving.open_log()
-    objections = Objections(log.hear if log else say_event if serving.shows_progress else None)
-    returns = Returns(objections)
-    endings: list[events.Ended] = []
-    announce = output.announcer(serving.say, budget=policy.budget)
-    with start.for_updates(policy, announce) as party, Stopping() as stopping:
-        serving.say(f"this peer is {party.name}")
-        if policy.budget is None:
-            warn(NO_TOTAL_LIMIT.format("--max-local-epsilon"), serving.log_json)
-        run([party], tell=returns, ended=endings.append, stopping=stopping)
-        spent = party.spent if sys.stderr.isatty() else None  # anything else may be a log
-        status, line = output.ending(
-            endings[0],
-            spent=spent,
-            answered=party.has_answered,
-            budget=policy.budget,
-            stopped=stopping.asked,
-            objection=objections.last,
-            explained=returns.explained,
-        )
-    tell_outcome(endings[0], as_json=options.as_json)
-    if serving.shows_progress:
-        typer.echo(line, err=True)
-    return status

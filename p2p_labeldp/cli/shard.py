@@ -9,18 +9,19 @@ again until all peers have finished. Both callers decide by the exit status, so 
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import Any, Protocol
 
 import typer
 
+from p2p_labeldp.api import round_kinds
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options.garbage_collection import rare_collections
 from p2p_labeldp.cli.options.own_example import example_of
-from p2p_labeldp.cli.options.policy import warn, warn_without_limit
+from p2p_labeldp.cli.options.policy import warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
 from p2p_labeldp.cli.output.peer_events import Returns, tell_outcome
 from p2p_labeldp.cli.output.peer_guarantee import Announcer
@@ -29,7 +30,7 @@ from p2p_labeldp.cli.usage.shard import ShardOptions
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.deployment.shard import Member, Shard, ShardLimits
-from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
+from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Ended, Event, Outcome
 from p2p_labeldp.network import deployed_peers, earlier_flips, key_state
 from p2p_labeldp.network.options import address_of, bind_of, bytes_of, parse_learner_address
@@ -42,16 +43,30 @@ from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.user_io import durable_files
 from p2p_labeldp.user_io.wording import printable
 
-if TYPE_CHECKING:
-    from p2p_labeldp.optional.updates.peer import UpdatePeer
 
-_Peer: TypeAlias = "PeerSetup | UpdatePeer"  # a peer whose state file is open
+class ShardKind(Protocol):
+    """What ``shard`` needs from a kind of round.
+
+    Each kind has its own type of peer, with ``name``, ``spent``, ``has_changed_learner`` and ``last_outcome``.
+    """
+
+    def peers(self, options: ShardOptions) -> Sequence[AbstractContextManager[Any]]:
+        """Checks all members of FILE, and makes a peer of each. Entering its context opens its state file."""
+
+    def announce(self, options: ShardOptions, count: int) -> None:
+        """Says how many peers there are."""
+
+    def warnings(self, peers: list[Any]) -> Iterable[str]:
+        """Returns the warnings about the peers that are about to run."""
+
+    def after_signal(self, say: Callable[[str], None]) -> None:
+        """Says what the peers have lost by a signal that has ended the command, if anything."""
 
 
 class _Outcomes:
     """Prints the outcome of each peer as it comes, and keeps what the exit status depends on."""
 
-    def __init__(self, peers: list[_Peer], visits: Returns, *, as_json: bool) -> None:
+    def __init__(self, peers: list[Any], visits: Returns, *, as_json: bool) -> None:
         self.unfinished = {peer.name: peer for peer in peers}
         self.visits = visits  # hears all events, and knows which peers without a port must come back
         self.any_waits_after_spending = False  # whether one of those has already spent its label
@@ -70,13 +85,14 @@ def main(options: ShardOptions) -> None:
     raise_descriptor_limit()  # each peer needs a state file and sockets
     visits = Returns(_event_printer(options.serving))
     with statuses.locks_are_faults(options.wants_status), Stopping() as stopping, ExitStack() as state_files:
-        peers = _open_peers(options, state_files)
+        kind: ShardKind = round_kinds.load(round_kinds.from_flag(bool(options.shard.updates)), "shard")
+        peers = _open_peers(kind, options, state_files)
         outcomes = _Outcomes(peers, visits, as_json=options.as_json)
-        _announce_peers(options, len(outcomes.unfinished))
+        kind.announce(options, len(outcomes.unfinished))
         if options.exit_status:  # a service may have started this command before
             _skip_finished_peers(options, outcomes)
-        _run_unfinished_peers(options, outcomes, stopping)
-    _end_with_status(options, outcomes, stopping)
+        _run_unfinished_peers(kind, options, outcomes, stopping)
+    _end_with_status(kind, options, outcomes, stopping)
 
 
 def _event_printer(serving: Serving) -> Callable[[Event], None] | None:
@@ -100,20 +116,38 @@ def _event_printer(serving: Serving) -> Callable[[Event], None] | None:
     return None if serving.quiet else Announcer(say, say_objection)
 
 
-def _open_peers(options: ShardOptions, state_files: ExitStack) -> list[_Peer]:
+def _open_peers(kind: ShardKind, options: ShardOptions, state_files: ExitStack) -> list[Any]:
     """Checks all members of FILE, and only then opens their state files."""
-    checked: list[AbstractContextManager[_Peer]]
-    if options.shard.updates:
-        checked = _peers_of_updates(options)
-    else:
-        checked = [_peer_of_labels(options, member) for member in options.shard.peers]
+    checked = kind.peers(options)
     with key_state.override_lost_state_remedy():  # this command has no --new-state
         return [state_files.enter_context(peer) for peer in checked]
 
 
+class LabelShard(ShardKind):
+    """The peers of a round of labels."""
+
+    def peers(self, options: ShardOptions) -> list[AbstractContextManager[PeerSetup]]:
+        return [_peer_of_labels(options, member) for member in options.shard.peers]
+
+    def announce(self, options: ShardOptions, count: int) -> None:
+        """Also warns if they have no limit on epsilon."""
+        serving = options.serving
+        if not serving.log_json:
+            where = f"at {options.shard.host}" if options.any_peer_has_port else "without an open port"
+            serving.say(f"{count} peers {where}")
+        limit = "limits.max_epsilon in FILE (--max-epsilon of `peer`)"
+        warn_without_limit(options.policy, option=limit, log_json=serving.log_json)
+
+    def warnings(self, peers: list[PeerSetup]) -> Iterable[str]:
+        return earlier_flips.describe_reuse(peers)
+
+    def after_signal(self, say: Callable[[str], None]) -> None:
+        say("stopped by a signal: the peers that had accepted a roster have left their round for good")
+
+
 def _peer_of_labels(options: ShardOptions, member: Member) -> AbstractContextManager[PeerSetup]:
     """Makes a peer of a member of FILE. Its state file is opened only when the returned context is entered."""
-    common = _common_arguments(options.shard, member, Path(options.state))
+    common = common_arguments(options.shard, member, Path(options.state))
     place = parse_place(f"{options.shard.host}:{member.port}", field="FILE") if member.port else None
     contacts = [address_of(text, "FILE") for text in member.contacts]
     if contacts and not member.port:
@@ -125,27 +159,8 @@ def _peer_of_labels(options: ShardOptions, member: Member) -> AbstractContextMan
     )
 
 
-def _peers_of_updates(options: ShardOptions) -> list[AbstractContextManager[_Peer]]:
-    """Like ``_peer_of_labels``, for all members of a FILE that asks for private updates."""
-    from p2p_labeldp.cli.optional.update_peer import announcer
-    from p2p_labeldp.optional.updates import peer
-
-    shard, serving = options.shard, options.serving
-    peer.refuse_visits(options.once)
-    has_port_or_contacts = any(member.contacts or member.port for member in shard.peers)
-    with renaming_field({"--listen": "FILE: port or contacts"}):
-        limits = peer.policy_of(options.policy, bind=serving.bind, listen=has_port_or_contacts)
-    announce = announcer(serving.say, budget=limits.budget)
-    if limits.budget is None:
-        warn(peer.NO_TOTAL_LIMIT.format("limits.max_local_epsilon in FILE"), serving.log_json)
-    state = Path(options.state)
-    return [
-        peer.opened(**_common_arguments(shard, member, state), policy=limits, on_run=announce) for member in shard.peers
-    ]
-
-
-def _common_arguments(shard: Shard, member: Member, state: Path) -> dict[str, Any]:
-    """Checks a member, and returns the arguments that both kinds of peers take. Creates the directory ``state``."""
+def common_arguments(shard: Shard, member: Member, state: Path) -> dict[str, Any]:
+    """Checks a member, and returns the arguments that every kind of peer takes. Creates the directory ``state``."""
     label_space = LabelSpace(classes=tuple(shard.classes))
     example = example_of(member.example, label_space, label_id=member.label_id, whose="of a peer", field="FILE")
     secret = bytes_of(member.key)
@@ -169,17 +184,6 @@ def _common_arguments(shard: Shard, member: Member, state: Path) -> dict[str, An
     }
 
 
-def _announce_peers(options: ShardOptions, count: int) -> None:
-    """Says how many peers there are, and warns if they have no limit on epsilon."""
-    shard, serving = options.shard, options.serving
-    if not serving.log_json:
-        where = f"at {shard.host}" if options.any_peer_has_port or shard.updates else "without an open port"
-        serving.say(f"{count} peers {where}")
-    if not shard.updates:
-        limit = "limits.max_epsilon in FILE (--max-epsilon of `peer`)"
-        warn_without_limit(options.policy, option=limit, log_json=serving.log_json)
-
-
 def _skip_finished_peers(options: ShardOptions, outcomes: _Outcomes) -> None:
     """Repeats the stored outcome of each peer that has finished before a restart. Its learner may be gone by now."""
     for peer in list(outcomes.unfinished.values()):
@@ -191,16 +195,16 @@ def _skip_finished_peers(options: ShardOptions, outcomes: _Outcomes) -> None:
         options.serving.say(f"{finished} of {count} peers had already finished; their stored outcomes are repeated")
 
 
-def _run_unfinished_peers(options: ShardOptions, outcomes: _Outcomes, stopping: Stopping) -> None:
+def _run_unfinished_peers(kind: ShardKind, options: ShardOptions, outcomes: _Outcomes, stopping: Stopping) -> None:
     """Lets the peers take part in their round, until each has an outcome or a signal stops them."""
     if peers := list(outcomes.unfinished.values()):
-        for warning in earlier_flips.describe_reuse(peer for peer in peers if isinstance(peer, PeerSetup)):
+        for warning in kind.warnings(peers):
             options.serving.say(f"warning: {warning}")
         run = partial(take_part, operator=options.serving.operator_place(), tls=options.tls, stopping=stopping)
         run(peers, tell=outcomes.visits, ended=outcomes.add, resumable=options.exit_status)
 
 
-def _end_with_status(options: ShardOptions, outcomes: _Outcomes, stopping: Stopping) -> None:
+def _end_with_status(kind: ShardKind, options: ShardOptions, outcomes: _Outcomes, stopping: Stopping) -> None:
     """Says whether the command must run again: after a fault of this computer, for another visit, or after a signal."""
     say, visits = options.serving.say, outcomes.visits
     fault = visits.explained if visits.has_fault else None  # of this computer, such as a full disk
@@ -214,5 +218,5 @@ def _end_with_status(options: ShardOptions, outcomes: _Outcomes, stopping: Stopp
         statuses.end_stopped(say)
     if stopping.interrupted:
         say(statuses.INTERRUPTED)
-    elif stopping.asked and not options.shard.updates:
-        say("stopped by a signal: the peers that had accepted a roster have left their round for good")
+    elif stopping.asked:
+        kind.after_signal(say)

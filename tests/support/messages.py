@@ -1,7 +1,8 @@
 """Finds the messages that a command or a function can print, by following names through the package's source.
 
 A *definition* is a function, a class or a constant at the top of a module. It *reaches* the definitions that it names,
-and all that those reach. No condition is evaluated, so a command can reach a message that it never prints.
+and all that those reach. No condition is evaluated, so a command can reach a message that it never prints. A call of
+``round_kinds.load`` names the classes of its task, for every kind of round.
 """
 
 import ast
@@ -10,6 +11,7 @@ from functools import cache
 from pathlib import Path
 
 import p2p_labeldp
+from p2p_labeldp.api import round_kinds
 from p2p_labeldp.user_io.remedies import for_python, with_options
 
 PACKAGE = Path(p2p_labeldp.__file__).parent
@@ -50,7 +52,12 @@ class Source:
     def _named(self, name: str) -> set[str]:
         if name not in self._named_by:
             module = name.rpartition(".")[0]
-            resolved = {self._resolved(module, node) for node in _executed(self.definitions[name])}
+            resolved = set()
+            for node in _executed(self.definitions[name]):
+                resolved.add(self._resolved(module, node))
+                if isinstance(node, ast.Call) and self._resolved(module, node.func) == "api.round_kinds.load":
+                    task = ast.literal_eval(node.args[1])
+                    resolved |= {classes[task] for classes in round_kinds.CLASSES.values() if task in classes}
             self._named_by[name] = {other for other in resolved if other in self.definitions}
         return self._named_by[name]
 

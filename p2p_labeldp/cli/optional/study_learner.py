@@ -6,10 +6,16 @@ import hashlib
 import ssl
 from collections.abc import Callable
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 
+import typer
+
+from p2p_labeldp.cli import learner as learner_command
 from p2p_labeldp.cli.optional.study_options import Lines, listener
+from p2p_labeldp.cli.options.exit_status import locks_are_faults
 from p2p_labeldp.cli.options.serving import Serving, bind_of
+from p2p_labeldp.cli.usage.learner import LearnerOptions
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, warn_caller
 from p2p_labeldp.experiment import save_run
@@ -31,6 +37,26 @@ from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.user_io.wording import counted
 
 _Listener = tuple[str, int, ssl.SSLContext | None]
+
+
+class StudyLearner(learner_command.LearnerKind):
+    """Leads a study among organisations."""
+
+    def lead(self, options: LearnerOptions) -> None:
+        """Waits for the sites of an invitation, leads their round, and exits with the status of the study."""
+        listen = options.listen if "listen" in options.given else None  # by default that of the invitation
+        open_store = partial(learner_command.open_store, options)
+        with locks_are_faults(options.exit_status):
+            status = start(
+                options.configuration,
+                options.key,
+                open_store,
+                listen,
+                options.serving,
+                out=options.out,
+                as_json=options.as_json,
+            )
+        raise typer.Exit(status)
 
 
 def start(

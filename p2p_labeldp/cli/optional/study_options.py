@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
+from p2p_labeldp.api.round_kinds import INVITATION_SUFFIX
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.wording import printable
 
@@ -16,7 +17,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.optional.sites.endings import Ending
     from p2p_labeldp.optional.sites.study import Service
 
-SUFFIX = ".invite"
+SUFFIX = INVITATION_SUFFIX
 InvitationFile: TypeAlias = Annotated[str, typer.Argument(metavar="INVITATION", help="File that `invite` wrote.")]
 KeyFile: TypeAlias = Annotated[str, typer.Option("--key", metavar="FILE", help="Key file, made by keygen.")]
 

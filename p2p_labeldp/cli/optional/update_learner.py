@@ -1,27 +1,52 @@
-"""The part of `learner` that runs private updates, after the options are read and the state file is open."""
+"""``learner`` for private updates, also if it finds its result in ``--out`` at its start."""
 
 import hashlib
+import time
 from collections.abc import Callable
+from contextlib import ExitStack
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
 import typer
 
 from p2p_labeldp.cli import compose_stop
+from p2p_labeldp.cli.finished_learner import FinishedKind
+from p2p_labeldp.cli.learner import LearnerKind, first_plan, naming_listen, open_state, signal_notice
 from p2p_labeldp.cli.options import exit_status as statuses
-from p2p_labeldp.cli.output import after_round, last_screen, owner_instructions, owner_limits
+from p2p_labeldp.cli.options.round_source import CommandSource
+from p2p_labeldp.cli.output import after_round, answers, last_screen, owner_instructions, owner_limits
 from p2p_labeldp.cli.usage.learner import LearnerOptions
+from p2p_labeldp.config import Config
+from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data import datasets
+from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.network.collector_host import LearnerSetup
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.updates import deployed_learner, learner, saved_run, shared_result, statement, updates_table
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms
+from p2p_labeldp.optional.updates.protocol.manifest import open_federation
 from p2p_labeldp.optional.updates.public_run import PublicRun
+from p2p_labeldp.protocol.learner.round_over import RoundOver
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets import event_loop
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
+
+
+class UpdateLearner(LearnerKind):
+    """Leads a run of private updates."""
+
+    def lead(self, options: LearnerOptions) -> None:
+        """Opens the state, and trains the model in rounds of private updates."""
+        finished = FinishedUpdates()
+        plan: PublicRun = first_plan(options, finished)
+        unused = {"manifest": options.manifest, "dashboard": options.dashboard}
+        answers.refuse_given(unused, "given, but private updates do not use it; leave it out")
+        with naming_listen(), ExitStack() as until_exit, open_state(options, plan, finished, until_exit) as opened:
+            setup = replace(opened.setup, announce=lambda _address: options.serving.say(signal_notice(options, "run")))
+            lead(opened.plan, setup, opened.stopping, opened.directory, options)
 
 
 def lead(
@@ -66,15 +91,33 @@ def lead(
         raise typer.Exit(Exit.FREE.value)
 
 
-def end_if_saved(
-    out: str, *, learner: bytes, store: Store, say: Callable[[str], None], first: Callable[[], None] = lambda: None
-) -> None:
-    """Ends a learner that starts again after it has saved its result in ``out``. It calls ``first`` before it exits."""
-    if saved_run.is_signed_by(out, learner) and _holds_no_other_run(store, Path(out)):
-        store.forget()  # the learner can have been stopped before it erased the run
-        after_round.say_already_over("run", out, say)
-        first()
-        raise typer.Exit(Exit.REPORTED.value)
+class FinishedUpdates(FinishedKind):
+    """The saved result of a run of private updates."""
+
+    def decode_manifest(self, text: str) -> bytes:
+        return bytes.fromhex(text)
+
+    def asked_for(
+        self, source: CommandSource, plan: PublicRun, signed: bytes, keys: Keys
+    ) -> tuple[Config, TableReading, list[str]]:
+        run = open_federation(signed, keys=keys, learner=keys.peer_id).manifest
+        differing = ["classes"] if run.classes != plan.reading.classes else []
+        return plan.config, plan.reading, differing
+
+    def end_if_saved(
+        self, out: str, *, learner: bytes, store: Store, say: Callable[[str], None], first: Callable[[], None]
+    ) -> None:
+        if saved_run.is_signed_by(out, learner) and _holds_no_other_run(store, Path(out)):
+            store.forget()  # the learner can have been stopped before it erased the run
+            after_round.say_already_over("run", out, say)
+            first()
+            raise typer.Exit(Exit.REPORTED.value)
+
+    def round_over(self, out: Path, signed: bytes, keys: Keys) -> tuple[RoundOver, float, float]:
+        """A run has no overall deadline: each peer's timeout starts when it misses the learner."""
+        manifest = open_federation(signed, keys=keys, learner=keys.peer_id).manifest
+        until = time.time() - manifest.opened + manifest.patience
+        return RoundOver(signed, keys=keys, until=until), manifest.opened, 0.0
 
 
 def _holds_no_other_run(store: Store, out: Path) -> bool:

@@ -1,18 +1,61 @@
-"""What `peer --updates` and a shard of private updates tell their owner.
+"""`peer --updates`, and what it and a shard of private updates tell their owner.
 
 How often a peer was sampled must stay between it and the learner. So no log and no exit status depends on the epsilon
 that is spent. Only the last line of `peer` has it, and only if that line goes to a terminal.
 """
 
+import sys
 from collections.abc import Callable, Iterator
 
+import typer
+
+from p2p_labeldp.api.optional import update_start
+from p2p_labeldp.api.peer_start import PeerStart
+from p2p_labeldp.cli.options.policy import warn
 from p2p_labeldp.cli.output import peer_ending
+from p2p_labeldp.cli.output.peer_events import Objections, Returns, say_event, tell_outcome
+from p2p_labeldp.cli.peer import PeerCommandKind, TakePart
+from p2p_labeldp.cli.usage.peer import PeerOptions
 from p2p_labeldp.events import Ended, Explained, Outcome, Reason
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.peer_causes import explain_outcome
+from p2p_labeldp.optional.updates.peer import NO_TOTAL_LIMIT
 from p2p_labeldp.optional.updates.protocol.contributor import LEAST_PATIENCE_SECONDS
 from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation
+from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.user_io.wording import printable
+
+
+class UpdatePeerCommand(PeerCommandKind):
+    """Runs a peer of private updates."""
+
+    def run_to_outcome(self, options: PeerOptions, start: PeerStart, run: TakePart) -> Exit:
+        serving = options.serving
+        policy = update_start.limits_of(start)
+        log = serving.open_log()
+        objections = Objections(log.hear if log else say_event if serving.shows_progress else None)
+        returns = Returns(objections)
+        endings: list[Ended] = []
+        announce = announcer(serving.say, budget=policy.budget)
+        with update_start.opened(start, policy, announce) as party, Stopping() as stopping:
+            serving.say(f"this peer is {party.name}")
+            if policy.budget is None:
+                warn(NO_TOTAL_LIMIT.format("--max-local-epsilon"), serving.log_json)
+            run([party], tell=returns, ended=endings.append, stopping=stopping)
+            spent = party.spent if sys.stderr.isatty() else None  # anything else may be a log
+            status, line = ending(
+                endings[0],
+                spent=spent,
+                answered=party.has_answered,
+                budget=policy.budget,
+                stopped=stopping.asked,
+                objection=objections.last,
+                explained=returns.explained,
+            )
+        tell_outcome(endings[0], as_json=options.as_json)
+        if serving.shows_progress:
+            typer.echo(line, err=True)
+        return status
 
 
 def announcer(say: Callable[[str], None], *, budget: float | None) -> Callable[[OpenedFederation], None]:

@@ -1,4 +1,4 @@
-"""Finds out whether the arguments of `learner` or `deploy` ask for private updates, and reads the data for them."""
+"""Reads the data of private updates, for `learner` and `deploy`."""
 
 from __future__ import annotations
 
@@ -6,26 +6,45 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from p2p_labeldp.cli.options.data_source import Subject, TableOptions
+from p2p_labeldp.cli.options.round_source import RoundOptions, SourceKind, feature_order
+from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output.answers import refuse_given
 from p2p_labeldp.errors import renaming_field
 
 if TYPE_CHECKING:
-    from p2p_labeldp.data.user_tables import TableReading
+    from p2p_labeldp.data.clustering import Clustering
     from p2p_labeldp.optional.updates.preparation import Prepared
     from p2p_labeldp.optional.updates.public_run import PublicRun
 
 
-def feature_order(reading: TableReading) -> str:
-    return f"each peer's features, in order: {', '.join(reading.features)}"
+class UpdateSource(SourceKind):
+    """Plans a run of private updates."""
+
+    def adjusted(self, asked: Subject, options: RoundOptions, settings: Settings) -> Subject:
+        refuse_clusters(options)
+        return asked
+
+    def read(self, file: str) -> PublicRun:
+        from p2p_labeldp.optional.updates import public_run
+
+        return public_run.read(file)
+
+    def plan(
+        self,
+        asked: Subject,
+        say: Callable[[str], None],
+        *,
+        label: str | None,
+        clusters: int | None,
+        signed: Clustering | None,
+    ) -> PublicRun:
+        return of_learner(asked, say, label=label)
 
 
-def is_asked_for(source: Subject, options: TableOptions) -> bool:
-    """Returns whether a configuration or table comes with settings of private updates. They take no clusters."""
-    if source.resolved.entry.pipeline == "labels":
-        return False
+def refuse_clusters(options: TableOptions) -> None:
+    """Refuses the options that choose clusters."""
     of_clusters = {"clusters": options.clusters, "cluster_size": options.cluster_size}
     refuse_given(of_clusters, "given, but private updates have no clusters; leave it out")
-    return True
 
 
 def prepared(source: Subject, say: Callable[[str], None], *, brief: bool = False) -> Prepared:

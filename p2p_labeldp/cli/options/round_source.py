@@ -6,12 +6,12 @@ from collections.abc import Callable
 from dataclasses import asdict, dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, TypeAlias, cast
+from typing import TYPE_CHECKING, Annotated, Any, Protocol, TypeAlias, cast
 
 import msgspec
 import typer
 
-from p2p_labeldp.cli.optional import update_source
+from p2p_labeldp.api import round_kinds
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output.answers import refuse_given
@@ -23,20 +23,20 @@ from p2p_labeldp.config.origins import Origin, with_value
 from p2p_labeldp.config.pipelines import UPDATES_SUFFIX, not_for_labels
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
-from p2p_labeldp.config.uses import Use
+from p2p_labeldp.config.uses import Pipeline, Use
 from p2p_labeldp.data import class_lists, column_roles
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.network.options import keys_of
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.clustering import Clustering
+    from p2p_labeldp.data.user_tables import TableReading
     from p2p_labeldp.experiment.preparation import PreparedRun
     from p2p_labeldp.experiment.real_round.public_round import PublicRound
     from p2p_labeldp.network.store import Store
-    from p2p_labeldp.optional.updates.public_run import PublicRun
 
 _Say: TypeAlias = Callable[[str], None]
-Plan: TypeAlias = "Config | PublicRound | PublicRun"
+Plan: TypeAlias = "Config | PublicPlan"
 LearnerState: TypeAlias = Annotated[
     str | None,
     typer.Option(
@@ -97,6 +97,39 @@ class RoundSettings(Settings):
     loss: None
 
 
+class PublicPlan(Protocol):
+    """The plan for a table of public features, or that in a file of ``deploy``. Each kind of round has its own type."""
+
+    @property
+    def config(self) -> Config:
+        """Its settings."""
+
+    @property
+    def reading(self) -> TableReading:
+        """How its columns become features."""
+
+
+class SourceKind(Protocol):
+    """What ``CommandSource`` needs from a kind of round. Its module must import nothing slow; see ``check``."""
+
+    def adjusted(self, asked: data_source.Subject, options: RoundOptions, settings: Settings) -> data_source.Subject:
+        """Returns the configuration or table with what the options imply for this kind, or refuses them."""
+
+    def read(self, file: str) -> Any:
+        """Returns the ``PublicPlan`` in a file of ``deploy``."""
+
+    def plan(
+        self,
+        asked: data_source.Subject,
+        say: _Say,
+        *,
+        label: str | None,
+        clusters: int | None,
+        signed: Clustering | None,
+    ) -> Plan:
+        """Returns the plan of a configuration or table. ``label`` names the label of a table that has none."""
+
+
 @dataclass(frozen=True)
 class CommandSource:
     """The round that a command's first argument and its options describe, as a ``learner_start.RoundSource``."""
@@ -119,23 +152,24 @@ class CommandSource:
             )
         more = self.settings.changes()
         asked = self.options.subject(self.name, seed=None, overrides=self.overrides, command="learner", more=more)
-        if update_source.is_asked_for(asked, self.options) or self.settings.peers is None or not _hurries_people(asked):
-            return asked
-        waiting = asked.resolved.with_chosen(_JOIN, float(_SECONDS_BY_HAND))
-        return replace(asked, config=waiting.config, resolved=waiting)
+        kind = _load(asked.resolved.entry.pipeline or "labels")
+        return kind.adjusted(asked, self.options, self.settings)
+
+    @property
+    def kind(self) -> Pipeline:
+        """The kind of round that the settings ask for. The name of a file of ``deploy`` shows it."""
+        if self.subject is None:
+            return "labels" if self.name.endswith(_PUBLIC) else "updates"
+        return self.subject.resolved.entry.pipeline or "labels"
 
     @cached_property
-    def _deployed(self) -> tuple[PublicRound | PublicRun, Resolved]:
+    def _deployed(self) -> tuple[PublicPlan, Resolved]:
         """The round in a file of ``deploy``, with the command's changes, and its settings."""
-        from p2p_labeldp.experiment.real_round import public_round
-        from p2p_labeldp.optional.updates import public_run
-
-        is_of_labels = self.name.endswith(_PUBLIC)
-        public = public_round.read(self.name) if is_of_labels else public_run.read(self.name)
+        public = _load(self.kind).read(self.name)
         source = sources.of_values(msgspec.json.decode(canonical_json(public.config)), Origin.PLAN)
         changes = [*map(parsed, self.overrides or ()), *self.settings.changes(), *self.options.changes()]
         changes = self.options.with_earlier(changes)
-        entry = ENTRY_POINTS["learner"]._replace(pipeline="labels" if is_of_labels else "updates")
+        entry = ENTRY_POINTS["learner"]._replace(pipeline=self.kind)
         # The clusters are fitted already, so a size only gets a warning. It must not lower their minimum size.
         config = resolve(source, [one for one in changes if one.key != CLUSTER_SIZE.key], entry).config
         return msgspec.structs.replace(public, config=config), resolve(source, changes, entry)
@@ -161,7 +195,7 @@ class CommandSource:
         self, clusters: int | None = None, *, signed: Clustering | None = None, notes: _Say = lambda _note: None
     ) -> Plan:
         """Returns the round of labels, or a run of private updates if the settings ask for one."""
-        asked, pipeline = self.subject, self.resolved.entry.pipeline or "labels"
+        asked, pipeline = self.subject, self.kind
         if asked is None:
             data_source.warn_of_keys(self.resolved, Use("learner", pipeline, source="plan"), notes)
             return self._deployed[0]
@@ -171,9 +205,7 @@ class CommandSource:
             notes(f"warning: {warning}")
         if asked.own:
             self._check_earlier_labels(asked.config, notes)
-        if pipeline == "updates":
-            return update_source.of_learner(asked, notes, label=self.options.label)
-        return _of_labels(asked, notes, label=self.options.label, clusters=clusters, signed=signed)
+        return _load(pipeline).plan(asked, notes, label=self.options.label, clusters=clusters, signed=signed)
 
     def _check_earlier_labels(self, config: Config, say: _Say) -> None:
         """Refuses a public table that has any of several labels, because its peers would send that column."""
@@ -192,7 +224,7 @@ class CommandSource:
         self.say(f"warning: {warning}")
         plan = self.plan()
         if self.subject is not None and self.subject.own and not isinstance(plan, Config):
-            self.say(update_source.feature_order(plan.reading))
+            self.say(feature_order(plan.reading))
         return plan
 
     def has_owners(self, plan: Plan) -> bool:
@@ -229,29 +261,59 @@ class CommandSource:
         return warnings
 
 
+def _load(kind: Pipeline) -> SourceKind:
+    return cast("SourceKind", round_kinds.load(kind, "learner's plan"))
+
+
+def feature_order(reading: TableReading) -> str:
+    """Returns the line that tells owners in which order their features are expected."""
+    return f"each peer's features, in order: {', '.join(reading.features)}"
+
+
+class LabelSource(SourceKind):
+    """Plans a round of labels."""
+
+    def adjusted(self, asked: data_source.Subject, options: RoundOptions, settings: Settings) -> data_source.Subject:
+        """With ``--peers``, people get enough time to start their peers."""
+        if settings.peers is None or not _hurries_people(asked):
+            return asked
+        waiting = asked.resolved.with_chosen(_JOIN, float(_SECONDS_BY_HAND))
+        return replace(asked, config=waiting.config, resolved=waiting)
+
+    def read(self, file: str) -> PublicRound:
+        from p2p_labeldp.experiment.real_round import public_round
+
+        return public_round.read(file)
+
+    def plan(
+        self,
+        asked: data_source.Subject,
+        say: _Say,
+        *,
+        label: str | None,
+        clusters: int | None,
+        signed: Clustering | None,
+    ) -> Config | PublicRound:
+        from p2p_labeldp.experiment import config_checks, default_count
+        from p2p_labeldp.experiment.real_round import public_round
+
+        config_checks.check_run_by_peers(asked.config)  # before a table is read and clustered
+        if not asked.own:
+            return _of_configuration(asked, say)
+        config = asked.config if clusters is None else with_value(asked.config, CLUSTERS.key, clusters)
+        suggest = clusters is None and default_count.is_suggested(asked.resolved, engine=None)
+        with renaming_field({**asked.options, "data.csv": "TABLE"}):
+            public = public_round.of_table(config, suggest=suggest, say=say, label=label, signed=signed)
+        say(feature_order(public.reading))
+        return public
+
+
 def _hurries_people(asked: data_source.Subject) -> bool:
     """Whether joining would be too short to start peers by hand, although the user has not chosen its length."""
     exchange = asked.config.exchange
     if exchange.deadlines.join is None:  # a grace period then extends it
         return not exchange.patience_seconds(usual=_SECONDS_BY_HAND)
     return _JOIN not in asked.resolved.given and exchange.deadlines.join < _SECONDS_BY_HAND
-
-
-def _of_labels(
-    asked: data_source.Subject, say: _Say, *, label: str | None, clusters: int | None, signed: Clustering | None
-) -> Config | PublicRound:
-    from p2p_labeldp.experiment import config_checks, default_count
-    from p2p_labeldp.experiment.real_round import public_round
-
-    config_checks.check_run_by_peers(asked.config)  # before a table is read and clustered
-    if not asked.own:
-        return _of_configuration(asked, say)
-    config = asked.config if clusters is None else with_value(asked.config, CLUSTERS.key, clusters)
-    suggest = clusters is None and default_count.is_suggested(asked.resolved, engine=None)
-    with renaming_field({**asked.options, "data.csv": "TABLE"}):
-        public = public_round.of_table(config, suggest=suggest, say=say, label=label, signed=signed)
-    say(update_source.feature_order(public.reading))
-    return public
 
 
 def _of_configuration(asked: data_source.Subject, say: _Say) -> Config:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 Json = Annotated[bool, typer.Option("--json", help="Print one JSON object.")]
 Quiet = Annotated[bool, typer.Option("--quiet", help="Show no progress. Warnings are still shown.")]
-Verbose = Annotated[bool, typer.Option("--verbose", help="Also print the details that the short answer leaves out.")]
+Verbose = Annotated[bool, typer.Option("--verbose", help="Also print the details that the short output leaves out.")]
 Dask = Annotated[
     str | None, typer.Option("--dask", metavar="ADDRESS", help="Work on the workers of this Dask scheduler.")
 ]

@@ -1,10 +1,12 @@
 """The answer of ``deploy``: what it wrote, what the round will protect, and the commands that run it."""
 
 from collections.abc import Iterable, Sequence
+from typing import Protocol
 
 from p2p_labeldp import experiment
 from p2p_labeldp.accounting.planning import RosterPlan, holding_minimum, plan_rosters, roster_delta
 from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.api import round_kinds
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.cli.output.next_commands import NextCommand
 from p2p_labeldp.cli.output.progress import long_step
@@ -12,13 +14,21 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.deployment import peer_limits
 from p2p_labeldp.deployment.plan import Plan
 from p2p_labeldp.experiment import preparation
-from p2p_labeldp.optional.updates import updates_table
-from p2p_labeldp.optional.updates.update_plan import UpdatesPlan
 from p2p_labeldp.reports import privacy_answer
 from p2p_labeldp.reports.terminal import layout, privacy_section
 from p2p_labeldp.results import worst_cluster
 from p2p_labeldp.results.peer_guarantee import proof_of_sum
 from p2p_labeldp.results.rounding import places_up
+
+
+class OutputKind(Protocol):
+    """What the answer needs from a kind of round."""
+
+    def guarantee(self, plan: Plan, chosen: Config, *, verbose: bool) -> list[layout.Part]:
+        """Returns what the round will protect."""
+
+    def planning(self, plan: Plan, chosen: Config) -> list[NextCommand]:
+        """Returns the commands that plan for peers that leave."""
 
 
 def show(
@@ -46,40 +56,50 @@ def show(
         verbose: Whether to add the whole rule, and the commands for special cases.
         remedies: What to run if a step fails.
     """
+    kind: OutputKind = round_kinds.load(round_kinds.from_flag(plan.updates), "deploy's output")
     custody = (
         f"{secrets} all keys and true labels, so this suits only a trial or a single owner. Each further deployment"
         " adds to epsilon."
     )
-    privacy = layout.TextSection(privacy_section.TITLE, [*_guarantee(plan, chosen, verbose=verbose), custody])
+    privacy = layout.TextSection(privacy_section.TITLE, [*kind.guarantee(plan, chosen, verbose=verbose), custody])
     if plan.about_margin:
         written += f" {plan.about_margin}"
     layout.show([layout.TextSection("Written", [written]), privacy])
     print()
     for text in warnings:
         layout.say(f"warning: {text}")
-    special = next_commands.explained([ending, *_planning(plan, chosen)]) if verbose else []
+    special = next_commands.explained([ending, *kind.planning(plan, chosen)]) if verbose else []
     layout.show([next_commands.section(steps, *next_commands.explained(remedies), *special, in_order=True)])
 
 
-def _guarantee(plan: Plan, chosen: Config, *, verbose: bool) -> list[layout.Part]:
-    limits = plan.shards[0].limits
-    if isinstance(plan, UpdatesPlan):
-        return updates_table.of_plan(*plan.guarantees, plan.notes, peers=plan.peers)
-    assert plan.guarantee is not None
-    about_masks = proof_of_sum(peer_limits.colluders_of(limits), origin="the peers insist on")
-    own_table = experiment.own_table(chosen)
-    notes = () if own_table is None else own_table.notes
-    table, conditions = privacy_section.of_plan(
-        plan.guarantee, chosen.mechanism.kind, about_masks=about_masks, verbose=verbose, notes=notes
-    )
-    if not chosen.resamples:
-        return [*table, conditions]
-    about_delta = f"The peers accept clusters of {limits.minimum_size:,}, which sets delta."
-    parts: list[layout.Part] = [*table, f"{about_delta} {conditions}"]
-    if verbose:
-        with long_step("computing epsilon in the planned clusters"):
-            parts += [*_at_one_in_n(plan), _as_planned(plan, chosen)]
-    return parts
+class LabelOutput(OutputKind):
+    """The answer for a round of labels."""
+
+    def guarantee(self, plan: Plan, chosen: Config, *, verbose: bool) -> list[layout.Part]:
+        limits = plan.shards[0].limits
+        assert plan.guarantee is not None
+        about_masks = proof_of_sum(peer_limits.colluders_of(limits), origin="the peers insist on")
+        own_table = experiment.own_table(chosen)
+        notes = () if own_table is None else own_table.notes
+        table, conditions = privacy_section.of_plan(
+            plan.guarantee, chosen.mechanism.kind, about_masks=about_masks, verbose=verbose, notes=notes
+        )
+        if not chosen.resamples:
+            return [*table, conditions]
+        about_delta = f"The peers accept clusters of {limits.minimum_size:,}, which sets delta."
+        parts: list[layout.Part] = [*table, f"{about_delta} {conditions}"]
+        if verbose:
+            with long_step("computing epsilon in the planned clusters"):
+                parts += [*_at_one_in_n(plan), _as_planned(plan, chosen)]
+        return parts
+
+    def planning(self, plan: Plan, chosen: Config) -> list[NextCommand]:
+        epsilon = chosen.mechanism.target_epsilon or 1
+        words = ["plan", "--cluster-size", str(plan.smallest_cluster), "--epsilon", f"{epsilon:g}"]
+        adversary = preparation.with_deployed_adversary(chosen).exchange.adversary
+        if adversary is not None:  # against a malicious learner, a majority of the members must remain
+            words += ["--adversary", adversary]
+        return [NextCommand("find the tolerated loss if peers leave", [*words, "--leaving", "0.1"])]
 
 
 def _at_one_in_n(plan: Plan) -> list[str]:
@@ -124,15 +144,3 @@ def _rosters(plan: Plan, chosen: Config, sizes: Iterable[int]) -> list[RosterPla
         ).under(rule)
         for size in sizes
     ]
-
-
-def _planning(plan: Plan, chosen: Config) -> list[NextCommand]:
-    """Returns the command that plans for peers that leave. In private updates, they cost only their own reports."""
-    if plan.updates:
-        return []
-    epsilon = chosen.mechanism.target_epsilon or 1
-    words = ["plan", "--cluster-size", str(plan.smallest_cluster), "--epsilon", f"{epsilon:g}"]
-    adversary = preparation.with_deployed_adversary(chosen).exchange.adversary
-    if adversary is not None:  # against a malicious learner, a majority of the members must remain
-        words += ["--adversary", adversary]
-    return [NextCommand("find the tolerated loss if peers leave", [*words, "--leaving", "0.1"])]

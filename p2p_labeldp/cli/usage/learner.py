@@ -6,8 +6,8 @@ from typing import Annotated
 
 import typer
 
+from p2p_labeldp.api.round_kinds import INVITATION_SUFFIX, RoundKind
 from p2p_labeldp.cli.help_layout import Layout
-from p2p_labeldp.cli.optional import study_options
 from p2p_labeldp.cli.options import dashboard, data_source, round_source
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options.dashboard import DashboardPlace, Watchable
@@ -98,9 +98,9 @@ class LearnerOptions(Options):
     end_command: statuses.EndCommand = None
 
     @property
-    def is_study(self) -> bool:
-        """Whether the first argument is the invitation to a study among organisations."""
-        return self.configuration.endswith(study_options.SUFFIX)
+    def kind(self) -> RoundKind:
+        """A study among organisations if the first argument is an invitation; otherwise what the settings ask for."""
+        return "study" if self.configuration.endswith(INVITATION_SUFFIX) else self.source.kind
 
     @cached_property
     def source(self) -> round_source.CommandSource:
@@ -120,7 +120,7 @@ class LearnerOptions(Options):
         return statuses.how_to_end(self.end_command, interruptible=self.is_interruptible)
 
     def check(self) -> None:
-        if not self.is_study:
+        if self.kind != "study":
             self.source.check()
             return
         unused: dict[str, object] = {"manifest": self.manifest, "set": self.overrides or None}

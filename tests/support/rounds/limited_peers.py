@@ -2,7 +2,7 @@
 
 from unittest import mock
 
-from p2p_labeldp.api.peer_start import PeerStart
+from p2p_labeldp.api.optional import update_start
 from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.messages import GetRoster, RosterReply
 from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
@@ -45,7 +45,7 @@ def in_private_updates(limits):
     )
     start.leave = False
     manifest = hand_driven_updates.manifest_with(classes=CLASSES)
-    driver = Driver(hand_driven_updates.new_contributor(manifest=manifest, policy=PeerStart.limits_for_updates(start)))
+    driver = Driver(hand_driven_updates.new_contributor(manifest=manifest, policy=update_start.limits_of(start)))
     driver.start()
     return driver
 
