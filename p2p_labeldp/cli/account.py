@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import asdict
-from importlib import import_module
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -113,13 +112,6 @@ class _Mechanisms(Group):
         return super().parse_args(ctx, ["resampling", *args] if has_only_options else args)
 
 
-def _add_optional(name: str) -> None:
-    """Adds a subcommand of private updates, unless the folder ``optional/`` is deleted."""
-    if _HAS_OPTIONAL_PARTS:
-        module = import_module(f"p2p_labeldp.cli.optional.account_{name}")
-        app.command(name, help=module.HELP, cls=module.LAYOUT.for_typer())(module.command)
-
-
 _RESAMPLING_LAYOUT = Layout(common="--adversary --tolerated-loss --classes --delta --json --verbose")
 
 app = typer.Typer(
@@ -135,7 +127,12 @@ app.command("cluster-rr", help=account_central.CLUSTER_RR_HELP)(account_central.
 app.command("masked-counts", help=account_central.MASKED_COUNTS_HELP)(account_central.masked_counts)
 app.command("masked-feature-sums", help=account_central.FEATURE_SUMS_HELP)(account_central.masked_feature_sums)
 app.command("dp-sgd", help=account_central.DP_SGD_HELP)(account_central.dp_sgd)
-_add_optional("federated")
+if _HAS_OPTIONAL_PARTS:
+    from p2p_labeldp.cli.optional import account_federated
+
+    app.command("federated", help=account_federated.HELP, cls=account_federated.LAYOUT.for_typer())(
+        account_federated.command
+    )
 
 
 @app.command("resampling", help=RESAMPLING_HELP, cls=_RESAMPLING_LAYOUT.for_typer())
@@ -366,4 +363,9 @@ def scalar_rel(epsilon: Level, max_radius: MaxRadius = 1.0, radius: Radius = Non
         state(ScalarRelDP.calibrated(epsilon=epsilon, max_radius=max_radius).summary(radius), as_json, _LOCAL)
 
 
-_add_optional("reconstruction")
+if _HAS_OPTIONAL_PARTS:
+    from p2p_labeldp.cli.optional import account_reconstruction
+
+    app.command("reconstruction", help=account_reconstruction.HELP, cls=account_reconstruction.LAYOUT.for_typer())(
+        account_reconstruction.command
+    )

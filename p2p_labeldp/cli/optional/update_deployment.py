@@ -53,7 +53,7 @@ def _plan(options: DeployOptions, source: Subject, shard_count: ShardCount) -> P
 
 
 class UpdateOutput(OutputKind):
-    """The answer for a run of private updates."""
+    """The output for a run of private updates."""
 
     def guarantee(self, plan: Plan, chosen: Config, *, verbose: bool) -> list[layout.Part]:
         assert isinstance(plan, update_plan.UpdatesPlan)

@@ -22,7 +22,7 @@ from p2p_labeldp.results.rounding import places_up
 
 
 class OutputKind(Protocol):
-    """What the answer needs from a kind of round."""
+    """What the output needs from a kind of round."""
 
     def guarantee(self, plan: Plan, chosen: Config, *, verbose: bool) -> list[layout.Part]:
         """Returns what the round will protect."""
@@ -73,7 +73,7 @@ def show(
 
 
 class LabelOutput(OutputKind):
-    """The answer for a round of labels."""
+    """The output for a round of labels."""
 
     def guarantee(self, plan: Plan, chosen: Config, *, verbose: bool) -> list[layout.Part]:
         limits = plan.shards[0].limits

@@ -174,9 +174,8 @@ class EarlyPhases:
         except ProtocolError:
             return None  # the join phase refuses it
         if context.opened.clustering.count == 1 and len(roster.members) < self._manifest.quorum:
-            if (
-                self._manifest.grace_period
-            ):  # this peer's clock may have stood still, so it waits for its own join deadline
+            # This peer's clock may have stood still, so it waits for its own join deadline.
+            if self._manifest.grace_period:
                 return Refusal("not_yet", retry=True)
             about = "roster: signed early, and has fewer members than the quorum"
             self._peer.refuse(Reason.ROSTER_MISMATCH, about, now)

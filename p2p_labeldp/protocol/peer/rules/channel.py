@@ -17,7 +17,7 @@ another round, to another member or in the other direction therefore cannot be d
 
 In a round with relaying, the learner stores these ciphertexts. If they depended on a member's long-term key, someone
 who stole that key years later could read whom the member had selected, and would know whose label its report holds. So
-the key in the record is then an ephemeral ``EphemeralKey``, which the member erases with the round. That gives forward
+the key in the record is then an ``EphemeralKey``, which the member erases with the round. That gives forward
 secrecy.
 """
 

@@ -2,8 +2,8 @@
 
 ``protocol.letters`` explains relaying. A relayed message is handled by the same code as a call or a reply that came
 directly (``calls``). It has no signature, but it decrypts only if the member that the learner names has written it for
-this peer, this purpose and this roster. A call that fails authentication gets no answer. After such an answer, its
-sender does not count as reached until the peer starts again.
+this peer, this purpose and this roster. An invalid call gets no answer. The sender of an invalid answer does not count
+as reached, until the peer starts again.
 
 The learner sees every relayed message, and decides when each arrives. So nothing here may depend on the selection:
 which messages a poll carries depends only on which ones have arrived, and which of those were valid.
