@@ -135,8 +135,8 @@ class Exchange:
         If the selection followed from the peer's key, a member could tell a malicious learner whom it *would* select in
         a draft of the roster, and the learner could change the draft until that is the victim (a grinding attack). So
         it is drawn afresh if the roster names the peer's state file. A peer that has lost that file refuses such a
-        roster, and cannot select twice. It cannot recognise any other roster, so there its key decides, and it repeats
-        its selection.
+        roster, and cannot select twice. A roster that names no state files cannot be recognised in that way. There the
+        peer's key decides, so that the peer repeats its selection.
         """
         members = self.roster.members
         signed = self.roster.roster

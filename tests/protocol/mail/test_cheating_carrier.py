@@ -23,7 +23,8 @@ from p2p_labeldp.protocol import letters, pool, report, stored_events, wire
 from p2p_labeldp.protocol.messages import NONCE_BYTES, Call, GetPool, Mail, PoolReply, Post, Report
 from p2p_labeldp.protocol.peer import peer as peer_module
 from p2p_labeldp.protocol.peer.resampling import Exchange
-from p2p_labeldp.protocol.peer.rules.channel import Channel, EphemeralKey
+from p2p_labeldp.protocol.peer.rules.channel import Channel
+from p2p_labeldp.protocol.peer.rules.ephemeral_key import EphemeralKey
 from p2p_labeldp.protocol.peer.rules.relayed_rule import RelayedRule
 from p2p_labeldp.protocol.roster import reopen
 from p2p_labeldp.protocol.stored_events import JoinedAs, TookPool

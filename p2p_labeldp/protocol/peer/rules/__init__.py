@@ -12,7 +12,7 @@ The rule of the theorem, which a real round follows by default, is in these modu
 
 Two variants extend their classes, and each has a section of its own in the proof. The modules above import neither.
 
-    relayed_rule.py             the same rule if the learner relays calls, which ``correspondence`` carries
+    relayed_rule.py             the same rule if the learner relays calls, with ``correspondence`` and ``ephemeral_key``
     curious_learner_rule.py     a cheaper rule against an honest-but-curious learner, with ``curious_calls``
 
 ``rule`` is what the other parts of a peer can ask of any rule.

@@ -20,7 +20,7 @@ The result is the sealed label and the peer's reachable set, or *reach*: all mem
 that have not answered. ``protocol.pool`` explains how this set decides whether the peer reports.
 
 Two subclasses change who is called (``curious_calls``), and how a call travels (``correspondence``). Neither changes
-how a call is made, answered or checked, so the code that hides the real call exists only here.
+how a call is made, answered or checked, so all calls share the code that hides the real one.
 """
 
 import math

@@ -5,7 +5,7 @@ from the network, it could open the label and would know that it is C's. From A'
 request is real or a dummy. TLS does not solve this, because it is optional. So calls and replies have a second,
 end-to-end layer of encryption, which only the two members can remove:
 
-    A    call = channel_to_c.call(wanted=True)
+    A    call = channel_to_c.call(wanted=selection_byte)
     C    wanted = channel_to_a.open_call(call)
     C    reply = channel_to_a.reply(sealed_label)
     A    sealed_label = channel_to_c.open_reply(reply)
@@ -14,19 +14,13 @@ No handshake is needed. Each member's signed peer record has an X25519 key, so a
 only they know. Each message is encrypted with a key of its own. That key derives from the secret, the purpose (call or
 answer), the round, the roster, the ids of sender and recipient, and 16 random bytes. A message that is replayed in
 another round, to another member or in the other direction therefore cannot be decrypted.
-
-In a round with relaying, the learner stores these ciphertexts. If they depended on a member's long-term key, someone
-who stole that key years later could read whom the member had selected, and would know whose label its report holds. So
-the key in the record is then an ``EphemeralKey``, which the member erases with the round. That gives forward
-secrecy.
 """
 
 import os
 from typing import Protocol
 
 from p2p_labeldp.crypto import pair_masks
-from p2p_labeldp.crypto.identity import derive_seed
-from p2p_labeldp.crypto.sealing import SealingKey, box_info
+from p2p_labeldp.crypto.sealing import box_info
 from p2p_labeldp.protocol.messages import NONCE_BYTES, Call, CallReply
 from p2p_labeldp.protocol.roster import OpenedRoster
 
@@ -39,18 +33,6 @@ class ChannelKeys(Protocol):
     @property
     def sealing_public(self) -> bytes: ...
     def shared(self, public: bytes) -> bytes: ...
-
-
-class EphemeralKey:
-    """A member's ephemeral channel key for one round. It derives only from the 32 random bytes ``round_secret``."""
-
-    def __init__(self, peer_id: bytes, round_secret: bytes) -> None:
-        self._key = SealingKey(derive_seed(round_secret, "channel"))
-        self.peer_id = peer_id
-        self.sealing_public = self._key.public
-
-    def shared(self, public: bytes) -> bytes:
-        return self._key.shared(public)
 
 
 class PrivateChannel:

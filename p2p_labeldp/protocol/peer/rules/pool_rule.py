@@ -143,7 +143,10 @@ class PoolRule(RosterRule):
     # -- the selection and the calls -------------------------------------------------------------------------------
 
     def _spend_and_select(self, now: float) -> None:
-        """Stores the flipped label and the selection, unless that was done before. The label now counts as released."""
+        """Stores the flipped label and the selection, unless that was done before. The label now counts as released.
+
+        Only the peer's state file gets the selection, because ``public_events`` removes it from the published event.
+        """
         self._peer.spend(now)
         if self.exchange.selected is None:
             selected = self.exchange.draw()

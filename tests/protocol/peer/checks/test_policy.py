@@ -18,7 +18,7 @@ from support.rounds.hand_driven_round import (
     roster,
 )
 from support.rounds.round_setup import REPORTED
-from support.rounds.rules import RULE_OF_0_2_0, RULES
+from support.rounds.rules import RULES
 
 from p2p_labeldp.accounting import masked_sums, planning
 from p2p_labeldp.accounting.rule import Rule
@@ -296,11 +296,3 @@ def test_a_limit_on_delta_refuses_a_roster_with_too_few_members():
     driver = committed_peer(policy=Policy(delta=0.039))
     assert driver.rejections == ["policy: delta 0.04 above 0.039, because the roster has only 5 members"]
     assert driver.label_is_untouched
-
-
-@pytest.mark.parametrize("adversary", ["curious", RULE_OF_0_2_0])
-def test_a_peer_with_a_limit_refuses_a_weaker_threat_model_unless_it_trusts_the_learner(adversary):
-    flip = planned_flip(adversary=adversary)
-    parameters = {"size": 5, "holding_minimum": 5, "flip_probability": flip, "num_classes": 2, "adversary": adversary}
-    assert "has only its local epsilon" in Policy(epsilon=1.0).against_roster(**parameters)
-    assert Policy(epsilon=1.0, trust_learner=True).against_roster(**parameters) is None

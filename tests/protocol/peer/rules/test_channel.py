@@ -9,7 +9,8 @@ from support.rounds.hand_driven_round import OPENED, keys, open_roster, roster
 
 from p2p_labeldp.errors import AuthenticationFailed
 from p2p_labeldp.protocol.messages import Call, CallReply
-from p2p_labeldp.protocol.peer.rules.channel import Channel, EphemeralKey, PrivateChannel
+from p2p_labeldp.protocol.peer.rules.channel import Channel, PrivateChannel
+from p2p_labeldp.protocol.peer.rules.ephemeral_key import EphemeralKey
 
 ROSTER = open_roster()
 OTHER_ROSTER = open_roster(roster(flip_probability=0.5))

@@ -34,7 +34,8 @@ from p2p_labeldp.events import Flipped, Outcome, Reason
 from p2p_labeldp.protocol import report, stored_events, wire
 from p2p_labeldp.protocol.messages import Call, Done, GetPool, Message, Refusal, Report
 from p2p_labeldp.protocol.peer.phase import PeerState
-from p2p_labeldp.protocol.peer.rules.channel import Channel, EphemeralKey
+from p2p_labeldp.protocol.peer.rules.channel import Channel
+from p2p_labeldp.protocol.peer.rules.ephemeral_key import EphemeralKey
 from p2p_labeldp.protocol.stored_events import AskedFor, ReportedAs, TookPool
 from p2p_labeldp.runtime.effects import Persist, Send
 
