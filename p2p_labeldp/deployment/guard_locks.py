@@ -31,11 +31,13 @@ UNGUARDED = "unguarded"
 """Once this file exists, the parties run without the guards. It is never removed."""
 
 LOOK_SECONDS = 0.25  # between two looks at a lock
+_ONLY_IN_CONTAINERS = "the guards run only in Linux containers"
 
 
 def hold(folder: Path, name: str) -> int:
     """Takes a lock until this process ends, or until the returned descriptor is closed."""
-    assert sys.platform != "win32"  # it runs in a container
+    if sys.platform == "win32":
+        raise NotImplementedError(_ONLY_IN_CONTAINERS)
     import fcntl
 
     descriptor = os.open(folder / name, os.O_RDONLY | os.O_CREAT)
@@ -46,7 +48,8 @@ def hold(folder: Path, name: str) -> int:
 
 def is_held(folder: Path, name: str) -> bool:
     """Whether the container of this name runs."""
-    assert sys.platform != "win32"
+    if sys.platform == "win32":
+        raise NotImplementedError(_ONLY_IN_CONTAINERS)
     import fcntl
 
     try:

@@ -3,6 +3,7 @@
 ``BUGS`` are searched for under the rule of 0.2.0, and ``POOL_BUGS`` under the rule of the agreed pool.
 """
 
+import dataclasses
 import random
 from typing import NamedTuple
 
@@ -170,12 +171,15 @@ def receipt_not_checked(patch):
 
 @bug
 def restart_forgets_the_ask(patch):
-    resume = Exchange.resume
+    resume, resume_rule = Exchange.resume, PoolRule.resume
 
     def forgetful(self, *, mate, box=None, given=None):
         resume(self, mate=None, box=None, given=given)
 
-    patch.setattr(Exchange, "resume", forgetful)
+    patch.setattr(Exchange, "resume", forgetful)  # under the rule of 0.2.0
+    patch.setattr(
+        PoolRule, "resume", lambda self, past, now: resume_rule(self, dataclasses.replace(past, asked=None), now)
+    )
 
 
 @bug
