@@ -36,7 +36,7 @@ _ONLY_IN_CONTAINERS = "the guards run only in Linux containers"
 
 def hold(folder: Path, name: str) -> int:
     """Takes a lock until this process ends, or until the returned descriptor is closed."""
-    if sys.platform == "win32":
+    if sys.platform == "win32":  # never in a container; it tells mypy that fcntl exists below
         raise NotImplementedError(_ONLY_IN_CONTAINERS)
     import fcntl
 
@@ -48,7 +48,7 @@ def hold(folder: Path, name: str) -> int:
 
 def is_held(folder: Path, name: str) -> bool:
     """Whether the container of this name runs."""
-    if sys.platform == "win32":
+    if sys.platform == "win32":  # never in a container; it tells mypy that fcntl exists below
         raise NotImplementedError(_ONLY_IN_CONTAINERS)
     import fcntl
 

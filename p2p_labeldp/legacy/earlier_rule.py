@@ -58,7 +58,7 @@ class EarlierRule(Part):
 
     @property
     def takes_timetable(self) -> bool:
-        return self._peer.state is PeerState.EXCHANGING and part_of(self._peer).exchange.selected is None
+        return self._peer.state is PeerState.EXCHANGING and self.exchange.selected is None
 
     @property
     def needed_until(self) -> float:
@@ -155,7 +155,7 @@ class EarlierRule(Part):
 
     def _on_gossip(self, now: float) -> None:
         if self._peer.state is PeerState.CLOSING:
-            self.gossip.tick_closing(part_of(self._peer).roster.members, now)
+            self.gossip.tick_closing(self.roster.members, now)
 
     def _on_exchange_deadline(self, now: float) -> None:
         self.exchanging.on_deadline(now)

@@ -34,7 +34,7 @@ class Part:
         self.able = able
 
     def erase(self) -> None:
-        """Forgets the report."""
+        """Forgets the report. The peer calls this if a released program has set a plain ``Part`` as its ``part``."""
         self.report = None
 
 

@@ -75,9 +75,8 @@ class Calls:
         if exchange.selected is None:
             selected = exchange.draw()
             peer.persist(AskedFor(peer=peer.name, at=now, mate=peer.context.name_of(selected), mate_id=selected))
-        own = requests_of(exchange).answer(
-            me, requests_of(exchange).ask()
-        )  # every peer seals it, so that a peer that needs it is no slower
+        requests = requests_of(exchange)
+        own = requests.answer(me, requests.ask())  # every peer seals it, so that a peer that needs it is no slower
         if exchange.selected == me and isinstance(own, Answer):
             self._answer = own
         part_of(peer).silent = sorted(self.draw())
