@@ -80,14 +80,18 @@ class OpenRound:
 
     @property
     def joined(self) -> list[str]:
-        """The ids of the peers that have joined a round of labels, without those that have left or fallen silent."""
+        """The ids of the peers that have joined a round of labels.
+
+        A peer that is away counts until ``exchange.mail`` seconds have passed, and one that has left does not.
+        """
         return sorted(peer_id.hex() for peer_id in self._organiser.presence().present)
 
     def start(self) -> None:
         """Ends joining, and goes on with the peers that have ``joined``. The round needs relaying (``exchange.mail``).
 
-        It logs a warning about peers that have fallen silent, or whose cluster is too small. They keep their labels.
-        If joining is over already, nothing happens. Call it in the event loop of the block.
+        It leaves out the peers that have fallen silent, which includes closed ones with less than two minutes left to
+        return. It logs a warning about them, and about peers whose cluster is too small. They keep their labels. If
+        joining is over already, nothing happens. Call it in the event loop of the block.
 
         Raises:
             ConfigurationError: Too few peers have joined, or some would refuse an early roster. Joining goes on.

@@ -11,6 +11,7 @@ cases:
 """
 
 import asyncio
+import math
 import re
 from collections.abc import Awaitable
 
@@ -91,9 +92,10 @@ class Visit:
             if isinstance(peer, Peer):
                 manifest = peer.opened.manifest
                 at = host.now
-                unseen_seconds = 2 * waiting.QUIET_SECONDS  # there can have been news since its last poll
+                longest_pause = max(2 * waiting.QUIET_SECONDS, waiting.long_backoff(math.inf, mail=manifest.mail))
                 return_by = manifest.last_roster_at if peer.rule is None else manifest.limit
-                seconds = 0.0 if cause else max(min(manifest.mail - unseen_seconds, return_by - at), 0.0)
+                allowed_seconds = manifest.mail - longest_pause  # the learner counts from the peer's last poll
+                seconds = 0.0 if cause else max(min(allowed_seconds, return_by - at), 0.0)
             self(Away(peer=self._name, at=at, seconds=seconds, cause=cause, over_by=over_by))
         self(Ended(peer=self._name, outcome=Outcome.WAITING))
 

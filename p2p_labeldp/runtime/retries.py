@@ -102,6 +102,7 @@ class Retries:
             With 0, as in a round without a grace period, the retry interval never grows.
         tail_probe: Seconds after which an unanswered first attempt is repeated once, between the ticks. It is for a
             single request. Default: no such repeat.
+        mail: That of the manifest, with which the retry interval can grow further (``waiting.long_backoff``).
     """
 
     def __init__(
@@ -117,6 +118,7 @@ class Retries:
         max_backoff: float = 0.0,
         kinds: int = 0,
         tail_probe: float | None = None,
+        mail: float = 0.0,
     ) -> None:
         self._machine = machine
         self._alarm = alarm
@@ -128,6 +130,7 @@ class Retries:
         self._max_in_flight = at_once
         self._max_backoff = max_backoff
         self._request_kinds = kinds
+        self._mail = mail
         self._tail_probe_seconds = tail_probe
         self._tail_probe_alarm = f"{alarm}, early"
 
@@ -165,7 +168,9 @@ class Retries:
         self._machine.hasten_alarm(self._alarm, now + self._retry_interval)
 
     def _idle_backoff(self, now: float) -> float:
-        return waiting.idle_backoff(now - self._progress_at, kinds=self._request_kinds)
+        waited = now - self._progress_at
+        usual = waiting.idle_backoff(waited, kinds=self._request_kinds)
+        return max(usual, waiting.long_backoff(waited, mail=self._mail)) if self._mail else usual
 
     def _cancel_backoff(self, request: _Request, now: float) -> None:
         """Cancels a request's backoff. If the next tick is far away, it retries at once, but only once per tick.

@@ -12,6 +12,10 @@ Three timeouts decide how a party waits. Each counts from the last progress that
     SLOW_SECONDS      sends at most two requests a minute                  says for whom it waits
     GONE_SECONDS      -                                                    goes on without many, where it can
 
+In a round with relaying, a member may be away for ``mail`` seconds, which can be days. Two requests a minute would then
+be tens of thousands, and would save hardly any time. So after ``GONE_SECONDS`` the interval grows further, up to a
+fixed fraction of ``mail`` (``long_backoff``). Peers that are all online never wait that long between two steps.
+
 A long backoff would also delay the recovery, if the waiting side had to notice it. So a party that comes back sends
 first, and its recipients reset their backoff.
 
@@ -28,6 +32,10 @@ PAUSE_SECONDS = 4.0
 """Shortest and longest interval between two calls or polls, apart from the idle backoff."""
 MIN_POLLS_LEFT = 4
 """Polls that must fit into the time that is left, because a peer needs three replies after the pool is fixed."""
+POLLS_IN_AN_ABSENCE = 200
+"""Requests of a waiting peer in the time for which a member may be away. If that is two days, it asks every quarter of
+an hour, which leaves room for all steps of a round in one working day."""
+_LONG_BACKOFF_GROWTH = 0.25  # of the time waited; the learner takes a peer for closed if an interval more than doubles
 
 
 def idle_backoff(waited: float, *, kinds: int = 1) -> float:
@@ -37,6 +45,14 @@ def idle_backoff(waited: float, *, kinds: int = 1) -> float:
     """
     grown = (waited - QUIET_SECONDS) / (SLOW_SECONDS - QUIET_SECONDS)
     return kinds * QUIET_SECONDS * min(max(grown, 0.0), 1.0)
+
+
+def long_backoff(waited: float, *, mail: float, after: float = GONE_SECONDS) -> float:
+    """Returns the minimum interval between two requests, if a peer has ``waited`` for longer than ``after`` seconds.
+
+    It is 0 in a round without relaying.
+    """
+    return min(max(waited - after, 0.0) * _LONG_BACKOFF_GROWTH, mail / POLLS_IN_AN_ABSENCE)
 
 
 def quiet_timeout(waited: float) -> float:

@@ -15,9 +15,10 @@ from typing import TYPE_CHECKING
 
 from p2p_labeldp.events import SHORT_ID, Accepted, Event, Pooled, Signed
 from p2p_labeldp.experiment.real_round import low_turnout, shard_hint
-from p2p_labeldp.experiment.real_round.waiting_lines import Forecast, in_about
+from p2p_labeldp.experiment.real_round.waiting_lines import Forecast, describe_delay, in_about, is_new_delay
 from p2p_labeldp.network.round_metrics import RoundStatus, unix_time
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.discovery.postponement import RosterDelay
 from p2p_labeldp.protocol.learner.state import PhaseProgress
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.runtime import waiting
@@ -78,7 +79,9 @@ class LearnerStatus:
         self._pooled: set[int] = set()
         self._reports = 0
         self._said_last_roster = False
-        self._said_of_absence = ""
+        self._delay: RosterDelay | None = None
+        self._said_delay: RosterDelay | None = None
+        self._said_of_absence = False
         self._said_of_merging = False
         self._line = StatusLine()
         self._latest: RoundStatus | None = None
@@ -165,12 +168,16 @@ class LearnerStatus:
 
     def _next_deadline(self, now: float) -> float:
         """Returns the time at which the learner will go on or give up, if nothing changes before."""
+        if self._delay is not None:
+            return self._delay.until
         if not self._is_joining(now):
             return self._forecast.goes_on_at or self._deadlines.report + self._grace_period
         return min(self._joining_ends_at or math.inf, self._deadlines.join)
 
     def _describe_future(self, now: float) -> str:
         deadline = self._next_deadline(now)
+        if self._delay is not None:
+            return f"the rosters wait for {_number(self._delay.peers, 'peer')}, for up to {duration(deadline - now)}"
         if not self._is_joining(now):
             return self._forecast.summary(now) or f"the round ends within {duration(deadline - now)}"
         if deadline < self._deadlines.join:
@@ -212,16 +219,15 @@ class LearnerStatus:
             self._meanwhile(collector, now)
 
     def _report_absence(self, collector: Collector, now: float) -> None:
-        if collector.puts_off_rosters:
-            line = "some peers have stopped coming; the rosters wait until they return or count as absent"
-        elif collector.left_out:
+        """Says why the rosters wait whenever the cause or its end changes, and once whom they have left out."""
+        self._delay = collector.find_roster_delay(now)
+        if self._delay is not None and is_new_delay(self._delay, self._said_delay):
+            self._said_delay = self._delay
+            self._say(f"{now:4.0f} s  {describe_delay(self._delay, now)}")
+        if collector.left_out and not self._said_of_absence:
+            self._said_of_absence = True
             peers = _number(collector.left_out, "peer")
-            line = f"the rosters leave out {peers} that had stopped coming or found no room"
-        else:
-            return
-        if line != self._said_of_absence:
-            self._said_of_absence = line
-            self._say(f"{now:4.0f} s  {line}")
+            self._say(f"{now:4.0f} s  the rosters leave out {peers} that had stopped coming or found no room")
 
     @property
     def _pools(self) -> int:

@@ -69,7 +69,7 @@ class Organiser:
         if presence.silent:
             names = short_ids(presence.silent, among=presence)
             costs.append(f"the round goes on without {counted(len(presence.silent), 'peer')} that fell silent: {names}")
-        if stranded := len(presence.present) - sum(early_start.grouping(self._now).usable_sizes):
+        if stranded := presence.starting - sum(early_start.grouping(self._now).usable_sizes):
             costs.append(f"{counted(stranded, 'peer')} cannot report, because their clusters are too small")
         return costs
 
@@ -90,12 +90,14 @@ class Organiser:
 
 
 def describe(presence: Presence) -> str:
-    """Returns a text such as ``3 of 12 joined: 2cfa 81eb e906; fallen silent: 07d1``."""
+    """Returns a text such as ``3 of 12 joined: 2cfa 81eb e906; away: 81eb; fallen silent: 07d1``."""
     text = f"{counted(len(presence.present), 'peer', separators=True)} joined"
     if presence.expected:
         text = f"{len(presence.present):,} of {presence.expected:,} joined"
     if presence.present:
         text += f": {short_ids(presence.present, among=presence)}"
+    if presence.away:
+        text += f"; away: {short_ids(presence.away, among=presence)}"
     if presence.silent:
         text += f"; fallen silent: {short_ids(presence.silent, among=presence)}"
     return text
@@ -103,7 +105,7 @@ def describe(presence: Presence) -> str:
 
 def short_ids(peer_ids: Sequence[bytes], *, among: Presence) -> str:
     """Returns the beginnings of these ids in alphabetical order, long enough to tell all joined peers apart."""
-    length = _distinguishing_length([*among.present, *among.silent])
+    length = _distinguishing_length({*among.present, *among.silent})
     names = sorted(peer_id.hex()[:length] for peer_id in peer_ids)
     if len(names) > _MAX_LISTED:
         names[_MAX_LISTED:] = [f"and {len(names) - _MAX_LISTED:,} more"]

@@ -1,4 +1,4 @@
-"""Tells the operator what the waiting clusters will do if their missing members stay away.
+"""Tells the operator why the rosters wait, and what waiting clusters will do if their missing members stay away.
 
 Ending a round loses the reports that have not arrived, although their labels are spent. So the lines name the command
 that ends it only if no cluster can report any more without missing members.
@@ -12,10 +12,16 @@ from dataclasses import dataclass, field
 
 from p2p_labeldp.protocol.learner.agreement.outlook import Outlook, Prospect
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.discovery.postponement import DelayCause, RosterDelay
 from p2p_labeldp.user_io.wording import clock_time, counted, duration
 
 _MAX_NAMED = 10  # clusters in a line; more are only counted
 _NOTABLE_SECONDS = 60.0  # by which an announced time must move to be announced again
+_WHY_ROSTERS_WAIT = {
+    DelayCause.OUTAGE: "they may have been unable to reach the learner",
+    DelayCause.SILENCE: "a roster with them would lose reports if they stay away",
+    DelayCause.QUORUM: "the quorum is not there without them",
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -115,6 +121,19 @@ class Forecast:
             return "let the round run, because other clusters may still report"
         result = "with the reports so far" if self.has_reports else "without any report, although labels may be spent"
         return f"to end the round {result}, {how_to_end}"
+
+
+def describe_delay(delay: RosterDelay, now: float) -> str:
+    """Says for whom the rosters wait, why, and until when."""
+    peers = counted(delay.peers, "missing peer", separators=True)
+    return (
+        f"the rosters wait for {peers} until {clock_time(delay.until - now)}, because {_WHY_ROSTERS_WAIT[delay.cause]}"
+    )
+
+
+def is_new_delay(delay: RosterDelay, earlier: RosterDelay | None) -> bool:
+    """Whether the operator who has read about ``earlier`` should read about this delay too."""
+    return earlier is None or delay.cause is not earlier.cause or delay.until > earlier.until + _NOTABLE_SECONDS
 
 
 def in_about(seconds: float) -> str:

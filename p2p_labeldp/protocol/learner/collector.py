@@ -27,6 +27,7 @@ from p2p_labeldp.protocol.learner.agreement.cluster_pool import ClusterPool
 from p2p_labeldp.protocol.learner.agreement.outlook import Outlook
 from p2p_labeldp.protocol.learner.agreement.pools import Pools
 from p2p_labeldp.protocol.learner.discovery.joining import Joining
+from p2p_labeldp.protocol.learner.discovery.postponement import RosterDelay
 from p2p_labeldp.protocol.learner.leavers import Leavers
 from p2p_labeldp.protocol.learner.report_intake import ReportIntake
 from p2p_labeldp.protocol.learner.rosters.cluster_roster import ClusterRoster
@@ -198,11 +199,6 @@ class Collector(StateMachine):
     @property
     def records(self) -> int:
         return len(self._joining.records)
-
-    @property
-    def puts_off_rosters(self) -> bool:
-        """Whether it waits to see if silent peers have gone, or were only cut off (``attendance``)."""
-        return self._joining.is_put_off and self.state is CollectorState.GATHERING
 
     @property
     def left_out(self) -> int:
@@ -452,6 +448,10 @@ class Collector(StateMachine):
     def foresee(self, cluster: int, now: float) -> Outlook:
         """Returns what a cluster of ``find_blocking_members`` will do if those members stay away."""
         return self._pools.foresee(cluster, now, without_roster=self._delivery.without_roster)
+
+    def find_roster_delay(self, now: float) -> RosterDelay | None:
+        """Returns why the rosters wait for outbound-only peers that have joined, or None if they do not."""
+        return self._joining.find_delay(now)
 
     def foresee_end_of_joining(self) -> float | None:
         """Returns when the learner will go on without the expected peers that have not joined, if it knows that."""

@@ -7,14 +7,17 @@ nobody else has got through since that request was due. It also does so if the g
 away.
 
 A false positive only makes the learner wait longer. An outage that it misses is shorter than the peers' pace, and costs
-each of them at most one connection.
+each of them at most one connection. But if all peers are closed in the evening, each night looks like an outage, and
+the learner would wait for ever. So outages excuse a peer only until it has missed the ends of several.
 """
 
 import math
+from collections import deque
 
 from p2p_labeldp.runtime import waiting
 
 SAME_VISIT_SECONDS = 20.0  # requests that are closer than this show no pace
+MISSED_ENDS = 3  # of outages, after which they no longer excuse a peer
 JITTER = 0.25  # fraction of its pace by which a peer is usually early or late
 
 
@@ -26,6 +29,12 @@ class Outages:
         self._heard_at = -math.inf  # the last request of any peer
         self._last_request: dict[bytes, float] = {}
         self._pace: dict[bytes, float] = {}
+        self._ends = deque([-math.inf] * MISSED_ENDS, maxlen=MISSED_ENDS)  # of the last outages, the oldest first
+
+    @property
+    def last_ended_at(self) -> float:
+        """When the latest outage ended; -inf if there was none."""
+        return self._ends[-1]
 
     def detect_recovery(self, peer_id: bytes, now: float) -> bool:
         """Notes a request, and returns whether it is the first after an outage."""
@@ -38,4 +47,17 @@ class Outages:
         self._last_request[peer_id] = now
         if now - last_request >= SAME_VISIT_SECONDS:
             self._pace[peer_id] = now - last_request
-        return gap > self._longest_gap or (missed_a_turn and gap > waiting.SLOW_SECONDS)
+        ends_outage = gap > self._longest_gap or (missed_a_turn and gap > waiting.SLOW_SECONDS)
+        if ends_outage:
+            self._ends.append(now)
+        return ends_outage
+
+    def excuse(self, gone_before: float) -> float:
+        """Allows for outages in the rule that a peer has gone if it was last heard before ``gone_before``.
+
+        Returns the time that applies instead. If an outage has ended since, the peer must also have stayed away after
+        each of the last ``MISSED_ENDS`` outages. Until there have been so many, that time is -inf.
+        """
+        if self.last_ended_at < gone_before:
+            return gone_before
+        return min(gone_before, self._ends[0])

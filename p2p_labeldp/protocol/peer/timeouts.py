@@ -35,6 +35,7 @@ class Timeouts:
     timetable: bytes  # the learner's signed earlier deadlines; empty if those of the manifest apply
     period: float  # seconds between gossip exchanges
     has_grace_period = False  # whether the round can outlast its deadlines (``runtime.waiting``)
+    mail = 0  # seconds for which a member may be away in a round with relaying
 
     @property
     def repeat_seconds(self) -> float:
@@ -70,7 +71,14 @@ class Timeouts:
         retry_interval = self.repeat_seconds / 2
         kinds = 1 if self.has_grace_period else 0
         return Retries(
-            out, alarm, beat=retry_interval, patience=retry_timeout, until=until, kinds=kinds, tail_probe=tail_probe
+            out,
+            alarm,
+            beat=retry_interval,
+            patience=retry_timeout,
+            until=until,
+            kinds=kinds,
+            tail_probe=tail_probe,
+            mail=self.mail,
         )
 
 
@@ -82,6 +90,7 @@ class PeerSchedule(Timeouts):
         self.timetable = b""
         self.period = manifest.gossip_period
         self.has_grace_period = manifest.grace_period > 0
+        self.mail = manifest.mail
 
     def follow(self, timetable: bytes, deadlines: Deadlines) -> None:
         """Replaces the manifest's deadlines by those of a verified timetable."""

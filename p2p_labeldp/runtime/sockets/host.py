@@ -39,6 +39,7 @@ from p2p_labeldp.runtime.sockets.shared_clock import NEVER_SECONDS, SharedClock
 from p2p_labeldp.runtime.sockets.tls import Tls
 
 TIMER_SECONDS = 0.001  # time by which a timer can fire early: uvloop rounds to the nearest millisecond
+SLEEP_CHECK_SECONDS = 5.0  # longest timer; timers stand still while a laptop sleeps, so a longer one would be too late
 
 Sink = Callable[[Event], None]
 
@@ -402,7 +403,10 @@ class Host:
             self._timer = None
         self._due = due
         if due is not None:  # must not fire early: nothing would be due yet, and the host would wake it in a loop
-            self._timer = self._timers.call_at(self._opening_time + due + TIMER_SECONDS, self._wake)
+            at = self._opening_time + due + TIMER_SECONDS
+            if self._clock is None:
+                at = min(at, self._timers.time() + SLEEP_CHECK_SECONDS)
+            self._timer = self._timers.call_at(at, self._wake)
 
     def _carry_out(self, machine: StateMachine) -> None:
         members = () if self._has_resolved_members else getattr(machine, "members", ())  # a user's machine can lack it

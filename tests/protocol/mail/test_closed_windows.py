@@ -7,6 +7,7 @@ import pytest
 from support.rounds.mail_round import HOUR, MailRound
 
 from p2p_labeldp.events import Outcome
+from p2p_labeldp.protocol.learner.discovery import attendance
 
 pytestmark = pytest.mark.slow
 
@@ -21,23 +22,35 @@ def test_a_window_is_noticed_however_soon_it_is_closed(seconds):
     assert played.learner.early_start.presence(played.network.now).silent == (played.ids[0],)
 
 
-def test_closed_windows_count_for_the_quorum_only_when_they_are_back():
+@pytest.mark.parametrize("mail", [150, 600, 24 * HOUR])
+def test_a_window_with_time_to_return_shows_within_seconds_and_still_counts(mail):
+    played = MailRound(3, mail=mail, patience=10 * mail).play(10, peers=[0, 1])
+    played.kill(0)
+    played.wait(13)
+    presence = played.learner.early_start.presence(played.network.now)
+    assert (presence.away, presence.silent, len(presence.present)) == ((played.ids[0],), (), 2)
+
+
+@pytest.mark.parametrize("has_defence", [True, False])
+def test_a_quorum_signs_no_roster_that_needs_windows_whose_time_is_nearly_up(has_defence, monkeypatch):
+    if not has_defence:
+        monkeypatch.setattr(attendance, "SOON_LATE_SECONDS", 0.0)
     played = MailRound(6)
     played.play(10, peers=range(5))
     played.kill(0, 1)
     played.wait(15)
-    played.play(20, peers=[5])
-    assert not played.roster_members
-    played.play(30, peers=[0, 1])
+    played.play(300, peers=[5])
+    assert played.spent_peers == ([] if has_defence else [2, 3, 4, 5])
+    played.play(100, peers=[0, 1])
     assert len(played.reports) == 6
 
 
-def test_a_quorum_of_others_goes_on_without_them():
+def test_a_quorum_of_others_goes_on_without_a_window_once_it_is_absent():
     played = MailRound(6, quorum=5)
     played.play(10, peers=range(4))
     played.kill(0)
     played.wait(15)
-    played.play(30, peers=[4, 5])
+    played.play(300, peers=[4, 5])
     assert sorted(played.reports) == [1, 2, 3, 4, 5]
     played.play(10, peers=[0])
     assert played.outcome(0) is Outcome.LATE

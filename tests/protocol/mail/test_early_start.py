@@ -50,13 +50,24 @@ def test_a_peer_whose_window_was_closed_is_silent_and_delays_nobody():
     played = MailRound(6).play(10, peers=range(5))
     played.kill(0)
     played.wait(15)
-    assert presence(played) == Presence(present=[1, 2, 3, 4], silent=[0])
+    assert presence(played) == Presence(present=[0, 1, 2, 3, 4], silent=[0])
     start_early(played)
     played.wait(30)
     assert sorted(played.reports) == [1, 2, 3, 4]
     played.play(10, peers=[0])
     assert played.outcome(0) is Outcome.LATE
     assert not played.has_spent_label(0)
+
+
+def test_a_closed_peer_with_time_to_return_stays_in_the_roster():
+    played = MailRound(6, mail=HOUR).play(10, peers=range(5))
+    played.kill(0, 1)
+    played.wait(15)
+    assert presence(played) == Presence(present=[0, 1, 2, 3, 4], silent=[])
+    start_early(played)
+    played.wait(HOUR / 2)
+    played.play(300, peers=[0, 1])
+    assert sorted(played.reports) == [0, 1, 2, 3, 4]
 
 
 def test_a_peer_that_polls_ever_more_slowly_is_never_silent():

@@ -60,9 +60,15 @@ def test_hours_in_which_nobody_gets_through_lose_no_report(has_defence, restarts
     assert all(all_report_despite_outage(start, end) for start, end in outages) == has_defence
 
 
-@WITH_AND_WITHOUT_DEFENCE
-def test_those_who_are_first_after_an_outage_do_not_go_on_without_the_last(has_defence, monkeypatch):
-    if not has_defence:
+@pytest.mark.parametrize("notices_outages", [True, False])
+@pytest.mark.parametrize("notices_late_returns", [True, False])
+def test_those_who_are_first_after_an_outage_do_not_go_on_without_the_last(
+    notices_outages, notices_late_returns, monkeypatch
+):
+    has_defence = notices_outages or notices_late_returns
+    if not notices_outages:
+        monkeypatch.setattr(Outages, "detect_recovery", lambda *_: False)
+    if not notices_late_returns:
         monkeypatch.setattr(mail_pool, "MAX_LATE_RETURNS", 0)
     played = hourly_round()
     played.visit(*ALL)
@@ -129,8 +135,9 @@ def test_the_learner_says_once_why_the_rosters_wait_and_how_many_they_leave_out(
     for hour in range(4, 9):
         visit_on_the_hour(played, hours=[hour], peers=range(2, 8))
         status.report_waits(played.learner, played.network.now)
-    first, second = [line for line in lines if "stopped coming" in line]
-    assert "the rosters wait" in first
+    first, second = [line for line in lines if "the rosters" in line]
+    assert "wait for 2 missing peers until" in first
+    assert "because they may have been unable to reach the learner" in first
     assert "leave out 2 peers" in second
 
 

@@ -12,11 +12,12 @@ agreement of ``certified_pool``, with four changes:
   its label although it cannot report, so it gets the roster only if its vote is needed.
 
 A cluster is just as silent if the learner's network is down. So the silence shows that a member has gone only if others
-got through meanwhile, and three rules make sure of that:
+got through meanwhile, and four rules make sure of that:
 
 * The learner goes on only when a member polls that has nothing to add, and never because some time has passed.
-* A member that returns late restarts the wait, because whatever kept it away may have kept the others away
-  too. So does one whose poll ends an outage (``outages``).
+* A member that returns late restarts the wait, because whatever kept it away may have kept the others away too.
+* It also waits anew after an outage, but only after the first two since the last progress, because a night in which all
+  members are closed looks the same (``outages``).
 * A pool with few reports also needs a majority of the members to have polled during the silence.
 
 The wait for the last reports is the exception, because the members that have reported do not come again to show that
@@ -141,7 +142,7 @@ class MailPool(CertifiedPool):
         reached_before = self._ever_reached.get(place)
         had_endorsed = member in self._endorsements
         last_poll = self._polled_at.get(place)
-        ends_outage = self._outages.detect_recovery(member, now)
+        self._outages.detect_recovery(member, now)
         reply = super().reply(replace(poll, reach=reach), member, now, pause=pause)
         if not isinstance(reply, PoolReply):
             return reply
@@ -158,7 +159,7 @@ class MailPool(CertifiedPool):
             self._recall_poll(event)
         elif last_poll is not None and not self.agreed:
             seconds_away = now - max(last_poll, self._recalled_at)
-            if ends_outage or seconds_away > waiting.late_timeout(self._visit_interval) + pause:
+            if seconds_away > waiting.late_timeout(self._visit_interval) + pause:
                 self._note_late_return(place, now)
             self._note_poll_without_news(now, last_poll=last_poll, pause=self.longest_pause(pause))
             reply = replace(reply, pool=self._pool)
@@ -177,10 +178,15 @@ class MailPool(CertifiedPool):
         """Goes on without the missing members, if this poll shows that they could have come."""
         quiet_seconds = self._silence.measure(now, news_at=self.news_at, started=self._running_since) - pause
         has_seen_all_news = last_poll >= self.news_at  # otherwise the reply can bring it new messages
-        if quiet_seconds >= self._visit_interval and has_seen_all_news:
+        if quiet_seconds >= self._visit_interval and has_seen_all_news and not self._is_excused(now):
             if self._pool:
                 self._endorsements_are_overdue = True
             self._tick_patiently(now, news_at=now - quiet_seconds, pause=0.0)
+
+    def _is_excused(self, now: float) -> bool:
+        """Whether a recent outage can explain why the missing members have not come since the last progress."""
+        gone_before = now - self._visit_interval
+        return self._outages.excuse(gone_before) < min(self.news_at, gone_before)
 
     def _can_agree(self, since: float) -> bool:
         return super()._can_agree(max(since - self._visit_interval, self.news_at + waiting.QUIET_SECONDS))
@@ -213,7 +219,9 @@ class MailPool(CertifiedPool):
         return since if since >= started else -math.inf
 
     def _silent_since(self, now: float, started: float) -> float:
-        return now - self._silence.length_at(now, news_at=self.news_at, started=started)
+        silent_since = now - self._silence.length_at(now, news_at=self.news_at, started=started)
+        is_excused = not self.agreed and self._is_excused(now)
+        return max(silent_since, self._outages.last_ended_at) if is_excused else silent_since
 
     def _shortest_wait(self) -> float:
         return self._last_reports_timeout if self.agreed else self._visit_interval

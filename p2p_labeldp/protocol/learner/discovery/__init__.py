@@ -8,4 +8,5 @@ peer_records.py     keeps their signed records
 confirmations.py    tells each peer again that its record has arrived, if messages are lost
 gossip_survey.py    finds out when gossip has finished
 attendance.py       detects the outbound-only peers that drop out, in a round with relaying
+postponement.py     lets the rosters wait until it is clear whether such peers have dropped out
 """

@@ -4,25 +4,27 @@ Joining can last for days, and some people run the command once and never again.
 them for its pool, so the other members would spend their labels in vain. Leaving a peer out spends nothing, and no
 member can object, because an outbound-only peer is in nobody's gossip.
 
-Each peer is told to return within ``mail`` seconds. The learner draws two conclusions from its last request:
+There is one rule for all of them: **a peer may be away for ``mail`` seconds**, whether it has ended a visit, or stayed
+online and was closed. The learner draws two conclusions from its last request:
 
 * After that time the peer is *late*. Until it returns, it does not count towards the expected number of peers, the
   manifest's ``quorum``.
 * After half as long again it is *absent*, and a roster would leave it out.
 
-But peers are also silent if the learner's network is down (``outages``). So a peer becomes absent only if others have
-got through for all that time, or between several outages. Until that is clear, the learner postpones the rosters.
+But peers also stay away if the learner's network is down (``outages``). So a peer becomes absent only if others have
+got through for all that time, or between several outages. Until that is clear, the rosters wait (``postponement``).
 
-A peer that stays online and then exits, for example because its terminal is closed, can be detected much sooner. Its
-polls for the roster serve as heartbeats, so it has *stopped* once it has missed two of them. Late and stopped peers are
-*silent*, and do not count for the quorum.
+A closed window can be noticed much sooner. The polls of a peer that stays online serve as heartbeats, so it has
+*stopped* once it has missed two of them. That alone changes nothing, because laptops are closed every evening, but the
+operator sees it. A peer is *silent* if it is late, or if it has stopped and will be late within two minutes, as in a
+seminar. The operator can go on without the silent peers, and a cluster that needs them waits those minutes.
 
 All this happens before any peer has flipped its label or selected a member, so it can depend on neither.
 """
 
 import heapq
 import math
-from collections import OrderedDict, deque
+from collections import OrderedDict
 from collections.abc import Iterable
 
 from p2p_labeldp.protocol.learner.outages import Outages
@@ -31,12 +33,11 @@ from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.outbox import Outbox
 
 ABSENT_AFTER_INTERVALS = 1.5  # with an interval of 90 minutes, a peer that connects hourly can miss one connection
-# If all peers come too rarely, each gap looks like an outage. A peer that has missed the ends of so many is absent.
-MISSED_RETURNS = 3
 MAX_STORED_VISITS = 4  # of one peer in one interval
 # With a shorter interval, the polls of peers that stay online would fill the disk. The learner then stores no visits,
 # and treats its own restart as an outage, which delays the rosters by less than 45 minutes.
 MIN_STORED_INTERVAL = 1800.0
+SOON_LATE_SECONDS = waiting.SLOW_SECONDS  # a wait that people at a terminal accept, if it saves their labels
 FIRST_POLL_JITTER = 1.0  # seconds by which the network may shift the first poll of a peer that stays online
 
 
@@ -57,7 +58,6 @@ class Attendance:
 
         self._stored_at: dict[bytes, float] = {}
         self._outages = Outages(self._interval)
-        self._outages_ended = deque([-math.inf] * MISSED_RETURNS, maxlen=MISSED_RETURNS)  # oldest first
 
         # Peers that stay online
         self._recorded_at: dict[bytes, float] = {}  # for the peers that have not polled since their record
@@ -68,15 +68,8 @@ class Attendance:
 
     def note_request(self, peer_id: bytes, now: float) -> None:
         """Notes that some peer has got through, which can show that others are absent."""
-        if self._outages.detect_recovery(peer_id, now):
-            self._outages_ended.append(now)
-        absent_before = now - ABSENT_AFTER_INTERVALS * self._interval
-        latest_outage_end = self._outages_ended[-1]
-        if latest_outage_end >= absent_before:
-            # A recent outage can explain the silence. A peer is then absent only if it has also stayed away after each
-            # of the last MISSED_RETURNS outages. Until there have been so many, the oldest end is -inf, and nobody is.
-            oldest_outage_end = self._outages_ended[0]
-            absent_before = min(absent_before, oldest_outage_end)
+        self._outages.detect_recovery(peer_id, now)
+        absent_before = self._outages.excuse(now - ABSENT_AFTER_INTERVALS * self._interval)
         while _earliest(self.update_late(now)) < absent_before:
             self.leave_out(next(iter(self._late)))
 
@@ -127,8 +120,14 @@ class Attendance:
         return self._stopped
 
     def find_silent_peers(self, now: float) -> set[bytes]:
-        """Returns the peers that are late, or that stayed online and have stopped asking. Absent ones are not named."""
-        return {*self.update_late(now), *self.update_stopped(now)}
+        """Returns the peers that are late, or that have stopped and will soon be late. Absent ones are not named."""
+        soon_late_before = now + SOON_LATE_SECONDS - self._interval
+        soon_late = (peer_id for peer_id in self.update_stopped(now) if self.last_heard(peer_id) < soon_late_before)
+        return {*self.update_late(now), *soon_late}
+
+    def last_heard(self, peer_id: bytes) -> float:
+        """Returns the time of the last request of a peer that is not absent."""
+        return self._late[peer_id] if peer_id in self._late else self._in_time[peer_id]
 
     def leave_out(self, peer_id: bytes) -> None:
         """Marks a peer as absent at once."""
@@ -167,9 +166,13 @@ class Attendance:
             self._late[peer_id] = requested_at
         return self._late
 
-    def is_in_doubt(self, now: float) -> bool:
+    def is_in_doubt(self, peer_id: bytes, now: float) -> bool:
         """Whether a peer has been away long enough to be absent, but an outage may be the reason."""
-        return _earliest(self.update_late(now)) < now - ABSENT_AFTER_INTERVALS * self._interval
+        return self.last_heard(peer_id) < now - ABSENT_AFTER_INTERVALS * self._interval
+
+    def foresee_absence(self, peer_id: bytes) -> float:
+        """Returns when a peer that stays away will be absent, if others get through all the time."""
+        return max(self.last_heard(peer_id), self._outages.last_ended_at) + ABSENT_AFTER_INTERVALS * self._interval
 
 
 def _earliest(times: OrderedDict[bytes, float]) -> float:

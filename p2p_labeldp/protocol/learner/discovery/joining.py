@@ -14,10 +14,8 @@ that it expects 100 peers within ten minutes, and all have joined after one. It 
 after that is told that joining is over. In a round with relaying, the learner's operator can also end joining without
 the quorum (``early_start``).
 
-In a round with relaying, the rosters leave out the outbound-only peers that have stopped coming (``attendance``). While
-the learner cannot tell them from the victims of an outage, it signs nothing, also after the join deadline. Peers that
-have only just stopped asking are left out if the quorum is there without them. Otherwise they may be needed to fill a
-roster, so they stay. But if a cluster could not report without them, it waits until they are back or absent.
+In a round with relaying, the rosters leave out the outbound-only peers that have stopped coming (``attendance``). Until
+it is clear who they are, the learner signs nothing, also after the join deadline (``postponement``).
 
 After a restart the learner still has the addresses of the peers, and in a round with a grace period their records. It
 requests what it lacks. If the join deadline has passed meanwhile, it signs the rosters a few gossip periods later.
@@ -25,10 +23,10 @@ requests what it lacks. If the join deadline has passed meanwhile, it signs the 
 
 from __future__ import annotations
 
+import math
 import random
 from collections.abc import Callable
 
-from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.events import Adversary
@@ -37,6 +35,7 @@ from p2p_labeldp.protocol.learner.discovery.confirmations import Confirmations
 from p2p_labeldp.protocol.learner.discovery.gossip_survey import GossipSurvey
 from p2p_labeldp.protocol.learner.discovery.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.learner.discovery.peer_records import PeerRecords
+from p2p_labeldp.protocol.learner.discovery.postponement import DelayCause, Postponement, RosterDelay
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import Digest, GetManifest, ManifestReply, Message, Push
 from p2p_labeldp.protocol.stored_events import Heard, Recorded, Visited
@@ -82,7 +81,8 @@ class Joining:
         self._period = manifest.gossip_period
         self.fan_out = fan_out
         self._join_due = self._deadlines.join
-        self.is_put_off = False  # whether joining would be over, if it were clear who is absent
+        self._last_signing = manifest.last_roster_at - manifest.mail  # so that every member still connects in time
+        self._is_overdue = False  # whether the join deadline has passed while the rosters are put off
 
         self.records = PeerRecords(mail=bool(manifest.mail))
         self.attendance = Attendance(out, mail=manifest.mail, absent=self.records.left_out)
@@ -105,9 +105,10 @@ class Joining:
             rule=Rule.of(adversary),
             ends_joining=ends_joining,
             awaits_gossip=bool(fan_out),
-            late=lambda now: len(self.attendance.find_silent_peers(now)),
+            late=lambda now: len(self.attendance.update_late(now)),
             stored=self._confirmations.add if fan_out else lambda _entries, _now: None,
         )
+        self._postponement = Postponement(self.attendance, self.records, manifest, has_quorum=self.discovery.has_quorum)
 
         out.on_alarm("pull", self.discovery.on_pull)
         out.on_alarm("final pull", self._on_final_pull)
@@ -196,27 +197,29 @@ class Joining:
             self.attendance.note_visit(peer_id, now)
         else:
             self.attendance.note_request(peer_id, now)
-        if not self.is_put_off:
-            self.discovery.end_early(now)
-        elif not self._must_put_off(now):
-            self._out.clear_alarm("join")
-            self._on_deadline(now)
+        if self._is_overdue:
+            if not self._postponement.holds_rosters(now):
+                self._out.clear_alarm("join")
+                self._on_deadline(now)
+        elif self.discovery.can_end_early(now):
+            self.end_early(now)
+        elif now < self._deadlines.join:
+            self._postponement.cancel()
 
-    def _must_put_off(self, now: float) -> bool:
-        return self.attendance.is_in_doubt(now) or self._needs_stopped_peers(now)
-
-    def _needs_stopped_peers(self, now: float) -> bool:
-        """Whether more members of some cluster have stopped asking than its roster could lose."""
-        stopped = self.attendance.update_stopped(now)
-        if not stopped:
-            return False
-        tolerated_loss = self._opened.manifest.tolerated_loss
-        for entries in self.records.by_cluster().values():
-            size = len(entries)
-            remaining = sum(entry.signer not in stopped for entry in entries)
-            if remaining < size and remaining < holding_minimum(size, tolerated_loss):
-                return True
-        return False
+    def find_delay(self, now: float) -> RosterDelay | None:
+        """Returns why there are no rosters yet, if the reason is that peers are missing which have joined."""
+        if not self.admits_newcomers():
+            return None
+        delay = self._postponement.find_delay(now)
+        if delay is not None:
+            latest = max(self._last_signing, self._deadlines.join)
+            is_anybody_coming = now < delay.until + self._opened.manifest.mail
+            return delay._replace(until=min(delay.until, latest) if is_anybody_coming else latest)
+        lacking = self.discovery.count_lacking_returns(now)
+        if not lacking:
+            return None
+        goes_on_at = min(self.discovery.foresee_early_end() or math.inf, self._deadlines.join)
+        return RosterDelay(DelayCause.QUORUM, lacking, until=goes_on_at)
 
     def _on_final_pull(self, now: float) -> None:
         self.discovery.on_final_pull(now)
@@ -225,12 +228,7 @@ class Joining:
 
     def end_early(self, now: float) -> None:
         """Ends the join phase before its deadline, because all expected peers have joined, or lets gossip finish."""
-        if not self.is_gathering() or self.survey.began is not None or self.attendance.is_in_doubt(now):
-            return
-        if self.discovery.has_quorum(now):
-            for peer_id in list(self.attendance.update_stopped(now)):
-                self.attendance.leave_out(peer_id)
-        elif self._needs_stopped_peers(now):
+        if not self.admits_newcomers() or self._postponement.holds_rosters(now):
             return
         if self.fan_out and list(self.records):  # there is no gossip if all peers are outbound-only
             self.survey.begin(now)
@@ -250,15 +248,13 @@ class Joining:
 
     def _on_join_alarm(self, now: float) -> None:
         """Ends joining. A learner that was suspended first catches up with the members, as it does after a restart."""
-        manifest = self._opened.manifest
-        last_signing = manifest.last_roster_at - manifest.mail  # so that every member still connects in time
         was_frozen = now > self._join_due + waiting.PAUSE_SECONDS
-        if manifest.grace_period and was_frozen:
-            self.is_put_off = False
+        if self._opened.manifest.grace_period and was_frozen:
+            self._is_overdue = False
             self._set_alarms(now, restarted=True)
-        elif self._deadlines.join <= now < last_signing and self._must_put_off(now):
-            self.is_put_off = True
-            self._join_due = last_signing
-            self._out.set_alarm("join", last_signing)
+        elif self._deadlines.join <= now < self._last_signing and self._postponement.holds_rosters(now):
+            self._is_overdue = True
+            self._join_due = self._last_signing
+            self._out.set_alarm("join", self._last_signing)
         else:
             self._on_deadline(now)

@@ -327,46 +327,72 @@ class PeerDiscovery:
                 self._absorb((new_entry.envelope,), None, now)
 
     def end_early(self, now: float) -> None:
-        """Ends the join phase if the learner has the records of ``quorum`` peers, and waits for no other record.
+        """Ends the join phase if that is possible."""
+        if self.can_end_early(now):
+            self._on_all_there(now)
+
+    def can_end_early(self, now: float) -> bool:
+        """Whether the learner has the records of ``quorum`` peers, and waits for no other record.
 
         Without gossip, the records of every cluster must also fit into one message.
         """
         if self._expected:
-            return
+            return False
         if not self.has_quorum(now) and not self._rest_is_gone(now):
-            return
-        if self._awaits_gossip or self._records_fit_into_messages():
-            self._on_all_there(now)
+            return False
+        return self._awaits_gossip or self._records_fit_into_messages()
 
     def has_quorum(self, now: float) -> bool:
         """Whether the round has a quorum, and so many peers have joined and are not overdue."""
         surplus = self._records.present - self._manifest.quorum
         return self._manifest.quorum > 0 and surplus >= 0 and self._count_late(now) <= surplus
 
+    @property
+    def _have_all_come(self) -> bool:
+        """Whether as many peers as expected have joined, even if some of them are overdue now."""
+        return 0 < self._manifest.quorum <= len(self._records) - len(self._records.gone)
+
+    def count_lacking_returns(self, now: float) -> int:
+        """Returns how many overdue peers must return for the quorum; 0 if that needs peers that have never joined."""
+        if not self._have_all_come:
+            return 0
+        in_time = self._records.present - self._count_late(now)
+        return max(self._manifest.quorum - in_time, 0)
+
     def _records_fit_into_messages(self) -> bool:
         return all(len(self._records.members(cluster)) <= MAX_EARLY_MEMBERS for cluster in self._records)
 
+    @property
+    def _end_of_lull(self) -> float:
+        """The time from which the peers that have not joined count as gone, unless another one joins."""
+        return self._news_at + max(waiting.GONE_SECONDS, self._manifest.mail)
+
     def _rest_is_gone(self, now: float) -> bool:
-        gone_at = self._news_at + max(waiting.GONE_SECONDS, self._manifest.mail)
-        return now >= gone_at and self._can_do_without_the_rest()
+        return now >= self._end_of_lull and self._can_do_without_the_rest()
 
     def _can_do_without_the_rest(self) -> bool:
-        """Whether it may go on without the quorum. The members of a single cluster would refuse such a roster.
+        """Whether it may go on without the quorum.
+
+        A single cluster may only if all expected peers have come, and none has a port. Members with a port would refuse
+        such a roster, and the operator of a seminar is better placed to give up those who have not come.
 
         Merged rosters do not count here. A small part of the quorum can fill them, and a lull would shut out the rest.
         """
-        if not self._ends_joining or self._opened.clustering.count == 1:
+        if not self._ends_joining:
+            return False
+        has_ports = bool(list(self._records))
+        if self._opened.clustering.count == 1 and (has_ports or not self._have_all_come):
             return False
         return any(len(entries) >= self._manifest.minimum_size for entries in self._records.by_cluster().values())
 
     def foresee_early_end(self) -> float | None:
         """Returns when ``end_early`` will go on if nobody else joins; None if it will not, or if that is not known.
 
-        With relaying, it also depends on who keeps coming (``attendance``).
+        With relaying, this assumes that the peers which have joined keep coming (``attendance``).
         """
-        if self._expected or self._manifest.mail or not self._awaits_gossip or not self._can_do_without_the_rest():
+        if self._expected or not self._awaits_gossip or not self._can_do_without_the_rest():
             return None
-        return self._news_at + waiting.GONE_SECONDS
+        return self._end_of_lull
 
     def _absorb(self, envelopes: tuple[bytes, ...], pulled_cluster: int | None, now: float) -> list[str]:
         """Adds received records. Returns the reasons for refused ones."""

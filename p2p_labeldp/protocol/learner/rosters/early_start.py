@@ -8,8 +8,8 @@ joining cannot be opened again:
 * A peer that accepts connections takes an early roster only in a round with a quorum, and in a single cluster only if
   that quorum is there (``peer.joining.early_phases``). The other members would wait for it until the join deadline.
 
-Peers that have fallen silent are left out, and keep their labels. A roster that listed them would wait for them, and
-would fail if they were too many.
+Peers that have fallen silent (``attendance``) are left out, and keep their labels. A roster that listed them would wait
+for them, and would fail if they were too many. Peers that are away, but still have time to return, stay in it.
 """
 
 from collections.abc import Callable
@@ -29,14 +29,22 @@ class Presence:
     """Who has joined a round.
 
     Args:
-        present: Ids of the peers that wait for their roster.
-        silent: Ids of the peers that have joined, but have stopped asking for it.
+        present: Ids of the peers that count as joined, because they are online or may still be away.
+        silent: Ids of the peers without which an early start would go on. A closed window that is not late yet is also
+            in ``present``.
+        away: Ids of the other peers of ``present`` that stayed online and have been closed.
         expected: The number of expected peers; 0 if the manifest names none.
     """
 
     present: tuple[bytes, ...] = ()
     silent: tuple[bytes, ...] = ()
+    away: tuple[bytes, ...] = ()
     expected: int = 0
+
+    @property
+    def starting(self) -> int:
+        """Number of peers with which an early start would go on."""
+        return len(set(self.present).difference(self.silent))
 
 
 class EarlyStart:
@@ -64,11 +72,17 @@ class EarlyStart:
         self.is_joining = is_joining
 
     def presence(self, now: float) -> Presence:
-        """Returns who has joined. Once joining is over, nobody counts as silent."""
-        present = [entry.signer for entries in self._present_records(now).values() for entry in entries]
+        """Returns who has joined. Once joining is over, nobody counts as silent or away."""
+        listed = (entry.signer for entries in self._records.by_cluster().values() for entry in entries)
+        present = [peer_id for peer_id in listed if peer_id not in self._records.gone]
+        if not self.is_joining():
+            return Presence(present=tuple(present), expected=self._manifest.quorum)
+        late = self._attendance.update_late(now)
+        silent = self._silent_peers(now)
         return Presence(
-            present=tuple(peer_id for peer_id in present if peer_id not in self._records.gone),
-            silent=tuple(sorted(self._silent_peers(now))),
+            present=tuple(peer_id for peer_id in present if peer_id not in late),
+            silent=tuple(sorted(silent)),
+            away=tuple(sorted(self._attendance.update_stopped(now) - silent)),
             expected=self._manifest.quorum,
         )
 
@@ -81,7 +95,7 @@ class EarlyStart:
         if not self._manifest.mail:
             raise ConfigurationError("only a round with exchange.mail can start before its quorum or its deadline")
 
-        peer_count = len(self.presence(now).present)
+        peer_count = self.presence(now).starting
         grouping = self.grouping(now)
         if not grouping.usable_sizes:
             why = self._why_no_roster(grouping, peer_count)

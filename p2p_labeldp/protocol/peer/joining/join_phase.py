@@ -88,7 +88,8 @@ class JoinPhase:
             self._hurry_gossip(now, until=self._schedule.deadlines.closing)
         if self._gossip.is_searching_root(now):  # in a large round, an idle minute is only a few periods
             return
-        idle_pause = waiting.idle_backoff(now - self._news_at, kinds=2)
+        waited = now - self._news_at
+        idle_pause = max(waiting.idle_backoff(waited, kinds=2), waiting.long_backoff(waited, mail=self._schedule.mail))
         if self._schedule.has_grace_period and idle_pause > self._schedule.period:
             self._peer.set_alarm(Alarm.GOSSIP, now + idle_pause)  # it asks for its roster too
 

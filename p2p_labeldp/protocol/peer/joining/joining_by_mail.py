@@ -3,16 +3,21 @@
 Nobody can call such a peer, so it takes no part in gossip. It sends its record to the learner, and then asks for its
 roster until there is one. The roster comes with the records of all members, and ``join_phase`` checks it as usual.
 
+In a round that lasts days, it asks only rarely (``waiting.long_backoff``). That begins after two hours, so that people
+who join in one sitting lose no time, and it begins anew at the join deadline, when the roster is due.
+
 One check is lost: without gossip, the peer cannot notice that the learner has left somebody out. No guarantee depends
 on that check, because the peer computes its epsilon for the roster that it gets.
 """
 
+import math
 from collections.abc import Callable
 
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol.messages import AnyMessage, Done, GetRoster, Message, Push, Refusal, RosterReply, Topic
 from p2p_labeldp.protocol.peer.joining.join_phase import JoinPhase, Newcomer
 from p2p_labeldp.protocol.peer.phase import PeerState
+from p2p_labeldp.protocol.round_parameters import MAX_JOIN_SECONDS
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.retries import WAIT_SECONDS, is_final
 
@@ -36,6 +41,7 @@ class JoiningByMail:
         self._end_visit = end_visit
         self._is_recorded = False  # whether the learner has confirmed the record since this start
         self._started_at = 0.0
+        self._unanswered_since = math.inf  # when the first request after the last reply was sent
 
     def begin(self, now: float) -> None:
         """Starts to ask, when the peer joins and after each restart."""
@@ -51,16 +57,36 @@ class JoiningByMail:
             request = GetRoster(round_id, self._context.cluster)
         else:
             request = Push(round_id, Topic.DIRECTORY, (self._record,))
-        # There is no backoff while a person is waiting at the terminal.
-        grown_pause = 0.0 if self._context.is_attended else waiting.idle_backoff(now - self._started_at)
-        self._peer.set_alarm(ALARM, now + max(waiting.PAUSE_SECONDS, grown_pause), self._ask)
+        self._unanswered_since = min(self._unanswered_since, now)
+        long_pause = waiting.long_backoff(now - self._unanswered_since, mail=self._context.opened.manifest.mail)
+        self._peer.set_alarm(ALARM, now + max(self._usual_pause(now), long_pause), self._ask)
         learner = self._context.learner
         outgoing = self._peer.send(learner, request, self._on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
         self._peer.hold_alarm(ALARM, outgoing)
 
+    def _usual_pause(self, now: float) -> float:
+        """Returns the interval of the first hours. It does not grow while a person is waiting at the terminal."""
+        grown_pause = 0.0 if self._context.is_attended else waiting.idle_backoff(now - self._started_at)
+        return max(waiting.PAUSE_SECONDS, grown_pause)
+
+    def _ask_rarely(self, now: float) -> None:
+        """Puts the next request off if the peer has waited long, but not far beyond the join deadline."""
+        manifest = self._context.opened.manifest
+        deadline = manifest.deadlines.join
+        waits_since = self._started_at if now < deadline else max(self._started_at, deadline)
+        pause = waiting.long_backoff(now - waits_since, mail=manifest.mail, after=MAX_JOIN_SECONDS)
+        usual_pause = self._usual_pause(now)
+        if pause <= usual_pause:
+            return
+        if now < deadline < now + pause:
+            pause = deadline - now + usual_pause * self._peer.rng.random()  # not all peers at the same moment
+        self._peer.set_alarm(ALARM, now + max(pause, usual_pause))
+
     def _on_reply(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if self._peer.phase.state is not PeerState.JOINING:
             return
+        if reply is not None:
+            self._unanswered_since = math.inf
         if isinstance(reply, Done):
             is_first_confirmation = not self._is_recorded
             self._is_recorded = True
@@ -69,6 +95,8 @@ class JoiningByMail:
         elif reply == Refusal("not_yet", retry=True) and self._is_recorded and self._end_visit is not None:
             self._peer.clear_alarm(ALARM)
             self._end_visit(now)
+        elif reply == Refusal("not_yet", retry=True):
+            self._ask_rarely(now)
         elif isinstance(reply, RosterReply) or reply == Refusal("no_roster"):
             self._take_roster(reply, now)
         elif reply == Refusal("too_late"):

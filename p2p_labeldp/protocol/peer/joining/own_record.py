@@ -105,16 +105,19 @@ class OwnRecord:
         pause_if_silent = MAX_SECONDS_A_SEND
         self._on_registered = then
 
+        def long_pause(now: float) -> float:
+            return waiting.long_backoff(now - began, mail=self._peer.schedule.mail)
+
         def on_reply(reply: AnyMessage | None, reason: str, now: float) -> None:
             if is_final(reply):
                 self.confirm(now, in_time=reply != Refusal("too_late"))
             elif reason != "timeout":
-                pause = max(_RETRY_SECONDS, waiting.idle_backoff(now - began))
+                pause = max(_RETRY_SECONDS, waiting.idle_backoff(now - began), long_pause(now))
                 self._peer.hasten_alarm(_REGISTER_ALARM, now + pause)
 
         def send(now: float) -> None:
             nonlocal pause_if_silent
-            self._peer.set_alarm(_REGISTER_ALARM, now + pause_if_silent, send)
+            self._peer.set_alarm(_REGISTER_ALARM, now + max(pause_if_silent, long_pause(now)), send)
             pause_if_silent = min(2 * pause_if_silent, waiting.SLOW_SECONDS)
             learner = self._context.learner
             outgoing = self._peer.send(learner, self._push, on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
@@ -152,6 +155,7 @@ class OwnRecord:
             patience=waiting.PAUSE_SECONDS,
             max_backoff=waiting.PAUSE_SECONDS,
             kinds=request_kinds,
+            mail=self._peer.schedule.mail,
         )
 
     def _make_announcement_attempt(self, to: Address) -> Try | None:

@@ -9,6 +9,7 @@ three cases:
 * A member calls it, which shows that there is a roster.
 * It has heard nothing for a while. This also covers a suspended peer, whose alarm is overdue when it continues. That
   while is a minute, or longer among thousands of peers, whose requests would keep the learner from admitting the rest.
+  It is also longer in a round that lasts days (``waiting.long_backoff``).
 
 The learner's reply has the members' latest records. So the peer also asks while it lacks the record of a member, and
 once after a restart with a roster, because members may have moved while it was down.
@@ -51,10 +52,12 @@ class RosterWatch:
         self._end = end
         self._lacks_records = lacks_records
         self._request = GetRoster(context.opened.round_id, context.cluster)
+        self._began_at = 0.0
         self._signed_at = math.inf  # when this peer first learned that there is a roster
 
     def begin(self, now: float, *, restarted: bool = False) -> None:
         """Starts to watch. A round without faults has its rosters before the first request."""
+        self._began_at = now
         if self._context.opened.manifest.grace_period and self._context.opened.manifest.quorum:
             self._out.set_alarm(ALARM, now if restarted else now + waiting.QUIET_SECONDS, self._ask)
 
@@ -85,8 +88,9 @@ class RosterWatch:
         pause = max(waiting.PAUSE_SECONDS, waiting.idle_backoff(waited, kinds=2))  # it gossips too
         if now >= self._signed_at:
             return pause
-        pause_in_crowd = self._context.opened.manifest.quorum / _REQUESTS_PER_SECOND
-        return max(pause, min(pause_in_crowd, _MAX_PAUSE_SECONDS))
+        manifest = self._context.opened.manifest
+        pause_in_crowd = min(manifest.quorum / _REQUESTS_PER_SECOND, _MAX_PAUSE_SECONDS)
+        return max(pause, pause_in_crowd, waiting.long_backoff(now - self._began_at, mail=manifest.mail))
 
     @property
     def _is_needed(self) -> bool:

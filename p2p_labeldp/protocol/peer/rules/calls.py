@@ -148,6 +148,7 @@ class Calls:
             at_once=max(MIN_IN_FLIGHT, math.ceil(IN_FLIGHT_FRACTION * len(self._roster.members))),
             max_backoff=self._longest_backoff(),
             kinds=2 if schedule.has_grace_period else 0,  # calls and polls share one rate of retries
+            mail=schedule.mail,
         )
 
     def _longest_backoff(self) -> float:

@@ -7,7 +7,9 @@ A poll without a reply is lost, or waits in the learner's queue. Retrying it in 
 longer for everyone, until no report gets through. So both the poll interval and the retry timeout grow with the
 learner's last round-trip time.
 
-In a round with a grace period, the interval grows further while nothing happens (``runtime.waiting``).
+In a round with a grace period, the interval grows further while nothing happens (``runtime.waiting``). With
+relaying it can reach many minutes. A poll without a reply is then retried sooner, because the network of a computer
+that has just woken up often needs a moment.
 """
 
 import math
@@ -35,7 +37,7 @@ class Polls:
 
     In a round with a grace period, ``kinds`` returns the number of kinds of requests that the peer retries.
     ``on_return`` is called with ``now`` when the learner replies after a long gap, in which the peer may have been
-    suspended or cut off.
+    suspended or cut off. ``mail`` is that of the manifest.
     """
 
     def __init__(
@@ -50,6 +52,7 @@ class Polls:
         kinds: Callable[[], int] = lambda: 0,
         on_return: Callable[[float], None] = lambda _now: None,
         first_pause: float = FIRST_PAUSE_SECONDS,
+        mail: float = 0.0,
     ) -> None:
         self._out = out
         self._learner = learner
@@ -64,6 +67,7 @@ class Polls:
         self._max_pause = max(first_pause, min(waiting.PAUSE_SECONDS, pause_that_fits))
         self._first_pause = first_pause
         self._pause = first_pause
+        self._mail = mail
         self._asked_pause = 0.0  # by the learner
         self._retry_timeout = 0.0  # until the last poll is retried, if it has no reply
 
@@ -71,36 +75,44 @@ class Polls:
         self._latest_poll: GetPool | None = None
         self.confirmed: GetPool | None = None
         self._stopped = False
-        self._progress_at = 0.0
+        self._progress_at = 0.0  # also moved by a reply that ends a gap
+        self._news_at = 0.0  # not moved by that, or every lost poll would end the long backoff
+        self._unanswered_since = math.inf  # when the first poll after the last reply was sent
         self._reply_due = math.inf  # when the next reply would come if the learner answered at once
 
     def begin(self, now: float) -> None:
         """Sends the first poll after a pause."""
-        self._progress_at = now
+        self._reset_backoff(now)
         self._reply_due = now
         self._out.set_alarm(ALARM, now + max(self._pause, self._reply_seconds()), self._send)
 
     def poll_now(self, now: float) -> None:
         """Polls now, and resets the backoff."""
         self._pause = self._first_pause
-        self._progress_at = now
+        self._reset_backoff(now)
         self._reply_due = min(self._reply_due, now)
         self._send(now)
 
     def poll_soon(self, now: float) -> None:
         """Polls after the shortest interval, because other members wait for this peer's relayed answers."""
         self._pause = self._first_pause
-        self._progress_at = now
+        self._reset_backoff(now)
         self._out.hasten_alarm(ALARM, now + max(self._first_pause, self._asked_pause))
 
     def note_progress(self, now: float) -> None:
         """Resets the idle backoff, because the peer has an update that can wait for the next usual poll."""
-        if self._idle_pause(now):
+        if self._idle_pause(now, since=self._news_at):
             self._out.hasten_alarm(ALARM, now + max(self._max_pause, self._asked_pause))
-        self._progress_at = now
+        self._reset_backoff(now)
 
-    def _idle_pause(self, now: float) -> float:
-        return waiting.idle_backoff(now - self._progress_at, kinds=self._count_request_kinds())
+    def _reset_backoff(self, now: float) -> None:
+        self._progress_at = now
+        self._news_at = now
+
+    def _idle_pause(self, now: float, *, since: float) -> float:
+        """Returns the interval of a peer for which nothing happens. The long backoff counts from ``since``."""
+        usual = waiting.idle_backoff(now - self._progress_at, kinds=self._count_request_kinds())
+        return max(usual, waiting.long_backoff(now - since, mail=self._mail))
 
     def stop(self) -> None:
         """Stops polling. Later replies are ignored."""
@@ -111,7 +123,9 @@ class Polls:
         grown_timeout = min(BACKOFF_FACTOR * self._retry_timeout, max(waiting.PAUSE_SECONDS, self._asked_pause))
         overdue_after = min(OVERDUE_FACTOR * self._reply_seconds(), WAIT_SECONDS)
         self._retry_timeout = max(MIN_RETRY_TIMEOUT_SECONDS, grown_timeout, overdue_after)
-        self._out.set_alarm(ALARM, now + max(self._retry_timeout, self._idle_pause(now)), self._send)
+        self._unanswered_since = min(self._unanswered_since, now)
+        idle_pause = self._idle_pause(now, since=self._unanswered_since)
+        self._out.set_alarm(ALARM, now + max(self._retry_timeout, idle_pause), self._send)
         poll = self._request()
         self._latest_poll = poll
         self.confirmed = None
@@ -123,6 +137,7 @@ class Polls:
         if self._stopped:
             return
         if isinstance(reply, PoolReply):
+            self._unanswered_since = math.inf
             self._notice_return(now)
             self._schedule_next_poll(poll, reply, now)
             self._on_reply(reply, now)
@@ -144,6 +159,7 @@ class Polls:
         self._asked_pause = reply.pause
         self._retry_timeout = 0.0
         self.confirmed = poll
-        self._reply_due = now + max(self._pause, reply.pause, self._reply_seconds(), self._idle_pause(now))
+        idle_pause = self._idle_pause(now, since=self._news_at)
+        self._reply_due = now + max(self._pause, reply.pause, self._reply_seconds(), idle_pause)
         self._out.set_alarm(ALARM, self._reply_due)
         self._pause = min(2 * self._pause, self._max_pause)

@@ -98,6 +98,7 @@ class PoolRule(RosterRule):
             kinds=self._count_request_kinds,
             on_return=self._on_return,
             first_pause=self._choose_first_pause(),
+            mail=context.opened.manifest.mail,
         )
 
         # The progress of the agreement
@@ -177,7 +178,7 @@ class PoolRule(RosterRule):
     def _count_request_kinds(self) -> int:
         """Returns how many kinds of requests a waiting peer retries: its polls, and perhaps its calls.
 
-        With 0, there is no idle backoff.
+        With 0, the polls back off only in a wait of more than a quarter of an hour (``waiting.long_backoff``).
         """
         if self._context.is_attended or not self._schedule.has_grace_period:
             return 0

@@ -1,0 +1,96 @@
+"""Decides whether the rosters must wait although joining could end, in a round with relaying.
+
+Members spend their labels when they accept a roster, so it should list no peers that have gone for good. The learner
+therefore puts the rosters off in three cases, until the peers in question have returned or are absent (``attendance``):
+
+* Some peer has been away long enough to be absent, but an outage of the learner's network may be the reason.
+* So many members of a cluster are silent that it could not report without them.
+* The quorum has joined, but a silent peer will be absent within three minutes. Each missing member costs the others
+  about one report, so this short wait is worth it, for example for a closed window in a seminar.
+
+Among people who come and go, somebody is always missing, so the learner could find a new reason for ever. It therefore
+waits only for the peers that it has not heard since the wait began. As long as others get through, each of those soon
+returns or is absent, however long the grace period is.
+"""
+
+from collections.abc import Callable
+from enum import Enum, auto
+from typing import NamedTuple
+
+from p2p_labeldp.accounting.planning import holding_minimum
+from p2p_labeldp.protocol.learner.discovery.attendance import ABSENT_AFTER_INTERVALS, SOON_LATE_SECONDS, Attendance
+from p2p_labeldp.protocol.learner.discovery.peer_records import PeerRecords
+from p2p_labeldp.protocol.manifest import Manifest
+
+_SHORT_WAIT_SECONDS = ABSENT_AFTER_INTERVALS * SOON_LATE_SECONDS
+
+
+class DelayCause(Enum):
+    """Why the rosters wait."""
+
+    OUTAGE = auto()  # peers are overdue, but the learner may have been unreachable
+    SILENCE = auto()  # a roster that listed the silent peers would lose reports
+    QUORUM = auto()  # all expected peers have joined, but some of them are late, so joining goes on
+
+
+class RosterDelay(NamedTuple):
+    """For how many ``peers`` the rosters wait, and ``until`` when if others keep coming. It is for the operator."""
+
+    cause: DelayCause
+    peers: int
+    until: float
+
+
+class Postponement:
+    """Knows since when the rosters have waited, and finds the peers for which they still do."""
+
+    def __init__(
+        self, attendance: Attendance, records: PeerRecords, manifest: Manifest, *, has_quorum: Callable[[float], bool]
+    ) -> None:
+        self._has_quorum = has_quorum
+        self._attendance = attendance
+        self._records = records
+        self._tolerated_loss = manifest.tolerated_loss
+        self._began_at: float | None = None
+
+    def holds_rosters(self, now: float) -> bool:
+        """Whether the rosters must wait. Call it whenever joining could end; the first call begins the wait."""
+        if self._began_at is None:
+            self._began_at = now
+        return self.find_delay(now) is not None
+
+    def cancel(self) -> None:
+        """Forgets the wait, because joining cannot end now anyway."""
+        self._began_at = None
+
+    def find_delay(self, now: float) -> RosterDelay | None:
+        """Returns why the rosters wait, or None if they do not."""
+        if self._began_at is None:
+            return None
+        attendance = self._attendance
+        silent = attendance.find_silent_peers(now)
+        unheard = {peer_id for peer_id in silent if attendance.last_heard(peer_id) < self._began_at}
+
+        cause = DelayCause.OUTAGE
+        awaited = {peer_id for peer_id in unheard if attendance.is_in_doubt(peer_id, now)}
+        if not awaited:
+            cause = DelayCause.SILENCE
+            awaited = self._find_needed_peers(unheard)
+        if not awaited and self._has_quorum(now):
+            soon = self._began_at + _SHORT_WAIT_SECONDS
+            awaited = {peer_id for peer_id in unheard if attendance.foresee_absence(peer_id) <= soon}
+        if not awaited:
+            return None
+        return RosterDelay(cause, len(awaited), until=max(map(attendance.foresee_absence, awaited)))
+
+    def _find_needed_peers(self, missing: set[bytes]) -> set[bytes]:
+        """Returns those of the missing peers whose cluster lacks more members than its roster could lose."""
+        needed: set[bytes] = set()
+        if not missing:
+            return needed
+        for entries in self._records.by_cluster().values():
+            size = len(entries)
+            missing_members = missing.intersection(entry.signer for entry in entries)
+            if missing_members and size - len(missing_members) < holding_minimum(size, self._tolerated_loss):
+                needed |= missing_members
+        return needed
