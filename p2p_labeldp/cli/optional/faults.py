@@ -41,7 +41,7 @@ this, prints the command that repeats them, and ends with exit status 1.
   members     the learner adds members of its own to a round with enrolments, often with the faults of mixed
   open        that learner in a round without enrolments; it reads flipped labels, so the search fails
   pauses      parties of a patient round freeze, sleep, restart, move, leave or are cut off, at times with those of any
-  letters     the same with mail, which the learner may change; or hourly visits with outages, nights and lost peers
+  letters     the same with mail, which the learner may change; or peers that come and go, with outages and nights
   turnout     pauses in a round with mail to which too few come: the learner merges clusters, or is started early
 
 With split, the learner sets clocks, blocks and replays messages, restarts peers, and sends different rosters, pools and

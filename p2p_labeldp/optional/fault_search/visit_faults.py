@@ -1,9 +1,9 @@
 """Scenarios of the guide's round whose peers connect hourly, with its real timeouts and realistic churn.
 
 All peers are outbound-only, and nobody is Byzantine. Each peer connects briefly once an hour (a *visit*), mostly from a
-scheduler and so in the same minute. Some join late, are away for a night, or never come back. The learner's process
-keeps running while its network is down, which to the learner looks as if everybody had left. ``visit_run`` simulates
-these scenarios.
+scheduler and so in the same minute. Others stay online for a part of each hour instead, and are then closed. Some join
+late, are away for a night, or never come back. The learner's process keeps running while its network is down, which to
+the learner looks as if everybody had left. ``visit_run`` simulates these scenarios.
 """
 
 import random
@@ -15,7 +15,7 @@ from p2p_labeldp.config import Conditions
 from p2p_labeldp.config.sections import Exchange
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.runtime import waiting
-from p2p_labeldp.runtime.virtual.faults import LEARNER, Absence, AnyFault, Partition, Restart, Staggering
+from p2p_labeldp.runtime.virtual.faults import LEARNER, Absence, AnyFault, Closing, Partition, Restart, Staggering
 
 HOUR = 3600
 MAIL_SECONDS = 5400, 9000  # with the second, one visit may fail
@@ -26,6 +26,8 @@ _STAGGERED_SHARE = 0.3
 _NIGHT_SHARE = 0.3
 _VANISHING_SHARE = 0.3
 _RESTART_SHARE = 0.3
+_SHARES_THAT_STAY_ONLINE = 0.0, 0.0, 0.5, 1.0
+_ONLINE_SECONDS = 20, 100, 1200
 _OUTAGES = (0, 1, 1, 2)
 _OUTAGE_HOURS = (1, 1, 1, 2, 5)
 _NIGHT_HOURS = 8, 23
@@ -69,4 +71,8 @@ def draw(local: LocalRound, rng: random.Random) -> tuple[LocalRound, tuple[AnyFa
     if rng.random() < _RESTART_SHARE:
         start = any_hour() + rng.randrange(HOUR)
         faults.append(Restart(party=LEARNER, start=start, away=rng.choice((1, HOUR)), moved=False))
+    staying_share = rng.choice(_SHARES_THAT_STAY_ONLINE)
+    faults += [
+        Closing(party=peer, seconds=rng.choice(_ONLINE_SECONDS)) for peer in peers if rng.random() < staying_share
+    ]
     return replace(local, terms=terms, conditions=Conditions(without_port=1.0)), tuple(faults)

@@ -9,21 +9,26 @@ from p2p_labeldp.optional.fault_search.checks.visit_invariants import Visit
 from p2p_labeldp.optional.fault_search.letter_run import LetterScenarioRun
 from p2p_labeldp.optional.fault_search.scenario import Scenario
 from p2p_labeldp.optional.fault_search.visit_faults import HOUR
+from p2p_labeldp.protocol.messages import AnyMessage, Refusal
 from p2p_labeldp.runtime import waiting
-from p2p_labeldp.runtime.virtual.faults import LEARNER, Absence, Partition, Restart, Staggering
+from p2p_labeldp.runtime.virtual.faults import LEARNER, Absence, Closing, Partition, Restart, Staggering
 
 _JITTER_SECONDS = 60.0  # a scheduler starts the visits of one hour in any order
 _LONGEST_VISIT_SECONDS = 30.0
 
 
 class VisitScenarioRun(LetterScenarioRun):
-    """Starts each peer once an hour. A connection (*visit*) that fails is not retried before the next hour."""
+    """Starts each peer once an hour. A connection (*visit*) that fails is not retried before the next hour.
+
+    A peer with the fault ``Closing`` stays online instead, until it is closed.
+    """
 
     def __init__(self, scenario: Scenario) -> None:
         super().__init__(scenario)
         peers = range(len(self.study))
         spread = max((fault.seconds for fault in scenario.faults if isinstance(fault, Staggering)), default=0.0)
-        self._visits = dict.fromkeys(peers, HOUR)
+        self._online_seconds = {fault.party: fault.seconds for fault in scenario.faults if isinstance(fault, Closing)}
+        self._visits = {peer: HOUR for peer in peers if peer not in self._online_seconds}
         self._offsets = [self._rng.uniform(0.0, spread) for _ in peers]
         self._absences = [fault for fault in scenario.faults if isinstance(fault, Absence)]
         self._made: defaultdict[Name, list[Visit]] = defaultdict(list)
@@ -45,7 +50,8 @@ class VisitScenarioRun(LetterScenarioRun):
             self.network.close(self._ids[LEARNER])
         self._made[peer].append(Visit(self.network.now, return_by=None))
         super()._start(peer)
-        self.network.at(self.network.now + _LONGEST_VISIT_SECONDS, self._end_visit, peer, self._starts[peer])
+        seconds = self._online_seconds.get(peer, _LONGEST_VISIT_SECONDS)
+        self.network.at(self.network.now + seconds, self._end_visit, peer, self._starts[peer])
 
     def _ask_again(self, peer: int) -> None:
         """Leaves that to the next visit."""
@@ -54,6 +60,15 @@ class VisitScenarioRun(LetterScenarioRun):
         if self._starts[peer] == start and self.network.alive(self._ids[peer]):
             self._next_start[peer] = None, False
             self.network.kill(self._ids[peer])
+
+    def replied(self, party: bytes, to: bytes, message: AnyMessage, reply: AnyMessage, now: float) -> None:
+        """Counts each request of a peer that stays online as a visit, because it may be closed right afterwards."""
+        super().replied(party, to, message, reply, now)
+        peer = self._parties[to]
+        is_waiting = not isinstance(reply, Refusal) or reply.retry
+        if peer in self._online_seconds and is_waiting:
+            return_by = self.network.now + self.study.terms.mail
+            self._made[peer].append(Visit(self.network.now, return_by=return_by))
 
     def happened(self, party: bytes, fact: Event) -> None:
         super().happened(party, fact)
@@ -72,7 +87,10 @@ class VisitScenarioRun(LetterScenarioRun):
 
     def _check_invariants(self) -> tuple[int, list[str], list[tuple[int, int]]]:
         reports, broken, shifts = super()._check_invariants()
-        wasted = visit_invariants.violations(self._collect_observations(), self._made, mail=self.study.terms.mail)
+        terms = self.study.terms
+        wasted = visit_invariants.violations(
+            self._collect_observations(), self._made, mail=terms.mail, quorum=terms.quorum
+        )
         return reports, [*broken, *wasted], shifts
 
 

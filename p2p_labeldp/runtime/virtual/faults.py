@@ -167,6 +167,13 @@ class Staggering(Fault, frozen=True, tag="staggering"):
     seconds: float
 
 
+class Closing(Fault, frozen=True, tag="closing"):
+    """A peer that is started on a schedule stays online each time, and is closed after ``seconds`` without notice."""
+
+    party: int
+    seconds: float
+
+
 class Tampering(Fault, frozen=True, tag="tampering"):
     """The learner drops, modifies, redirects or replaces each message that it relays with this probability."""
 
@@ -217,6 +224,7 @@ AnyFault: TypeAlias = (
     | Visits
     | Absence
     | Staggering
+    | Closing
     | Tampering
     | EarlyStart
 )

@@ -14,7 +14,12 @@ pytestmark = pytest.mark.slow
 USUAL_SEEDS = {True: (0, 1, 12, 14, 15), False: (1, 2, 18)}
 """The scenarios with and without early endings that reach rare branches or show the first planted bug."""
 
-LIKELY_SEED = {wasted_visits.count_all_silence: 71, wasted_visits.list_everybody: 1, wasted_visits.reserve_no_time: 67}
+LIKELY_SEED = {
+    wasted_visits.count_all_silence: 17,
+    wasted_visits.list_everybody: 1,
+    wasted_visits.reserve_no_time: 67,
+    wasted_visits.wait_for_closed_peers: 9,
+}
 """The first scenario that shows a bug. After a change to the scenarios, the search takes longer."""
 
 
@@ -44,6 +49,7 @@ def test_the_search_finds_a_peer_that_stores_its_reach_without_the_sealed_labels
         (wasted_visits.count_all_silence, "although all members returned in time"),
         (wasted_visits.list_everybody, "which had stopped coming"),
         (wasted_visits.reserve_no_time, "refused an honest roster"),
+        (wasted_visits.wait_for_closed_peers, "the rosters were put off"),
     ],
 )
 def test_the_search_finds_a_learner_that_wastes_the_labels_of_visitors(plant, finding):

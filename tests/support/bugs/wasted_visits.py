@@ -1,8 +1,11 @@
-"""Turns off the rules by which a round of visits wastes no label. Each function plants one behaviour of 0.5.0."""
+"""Turns off the rules by which a round of visits wastes no label. Each function plants one old behaviour."""
+
+import math
 
 from p2p_labeldp.config.sections import Exchange
 from p2p_labeldp.protocol.learner.agreement.certified_pool import CertifiedPool
 from p2p_labeldp.protocol.learner.agreement.mail_pool import MailPool
+from p2p_labeldp.protocol.learner.discovery import attendance
 from p2p_labeldp.protocol.learner.discovery.attendance import Attendance
 
 
@@ -23,6 +26,11 @@ def count_all_silence(monkeypatch):
 def list_everybody(monkeypatch):
     """Quorum and roster count a peer however long it has been silent."""
     monkeypatch.setattr(Attendance, "update_late", lambda *_: {})
+
+
+def wait_for_closed_peers(monkeypatch):
+    """A closed peer is silent at once, however long it may be away, and so holds up the rosters."""
+    monkeypatch.setattr(attendance, "SOON_LATE_SECONDS", math.inf)
 
 
 def reserve_no_time(monkeypatch):
