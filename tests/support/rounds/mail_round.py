@@ -42,6 +42,7 @@ from support.rounds.recorded_round import (
 from support.rounds.round_setup import CLASSES, LEARNER, LEARNER_ADDRESS, clusters_on_a_line, sign_manifest
 
 HOUR = 3600
+DAY = 24 * HOUR
 ENROLMENT_KEYS = Keys(b"o" * 32)
 
 

@@ -177,7 +177,8 @@ class PeerDiscovery:
 
         idle_pause = waiting.idle_backoff(now - self._news_at, kinds=bool(self._manifest.grace_period))
         self._pull_from_contacts(now)
-        self._pull_from_members(now, idle_pause=idle_pause)
+        long_pause = waiting.long_backoff(now - self._news_at, mail=self._manifest.mail)
+        self._pull_from_members(now, idle_pause=max(idle_pause, long_pause))
         self._plan_ahead()
         self._machine.set_alarm("pull", now + max(period, idle_pause))
         if self._ends_joining:
