@@ -21,7 +21,7 @@ from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.result import Result
 
-_SAME_RESULTS = ("0.10.0", "0.11.0", "0.12.0", "0.13.0", __version__)
+_SAME_RESULTS = ("0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0", __version__)
 """The versions that compute the same from a table, apart from the division of equal rows."""
 
 

@@ -7,7 +7,7 @@ from p2p_labeldp.legacy.class_statements import has_earlier_bound
 from p2p_labeldp.legacy.statements import earlier_rule, leaves_late_members_out, with_looser_epsilon
 from p2p_labeldp.results.result import ClusterResult
 
-VERSIONS = [f"0.{minor}.0" for minor in (*range(1, 15), 30)]
+VERSIONS = [f"0.{minor}.0" for minor in (*range(1, 16), 30)]
 CLUSTER = ClusterResult(
     id=0, size=20, flip_probability=0.05, epsilon=1.0, delta=0.0025, local_epsilon=3.0, adversary="malicious"
 )

@@ -8,10 +8,10 @@ records ``p2p-labeldp command --option``, ``configuration key = default`` and ``
 
 Up to version 0.2.0, every name without an underscore was public, so the files of those releases list all modules.
 ``released-0.1.0.txt`` was written with commit 5440487, and the file of a later version has only the lines that this
-version added. Three releases before 0.2.0 still called themselves 0.1.0. Here they are 0.1.0.post1 to 0.1.0.post3, the
-commits dfdbeed, 1d20dad and a86ebb7. ``released-constants.txt`` has the constants and type aliases of the releases up
-to 0.2.0, which their own files lack. Never regenerate the file of a release, because it records what programs can rely
-on.
+version added, so it can be empty. Three releases before 0.2.0 still called themselves 0.1.0. Here they are 0.1.0.post1
+to 0.1.0.post3, the commits dfdbeed, 1d20dad and a86ebb7. ``released-constants.txt`` has the constants and type aliases
+of the releases up to 0.2.0, which their own files lack. Never regenerate the file of a release, because it records what
+programs can rely on.
 """
 
 from __future__ import annotations
