@@ -12,23 +12,23 @@
 """
 
 import json
-import signal
 import time
-from contextlib import closing
 from pathlib import Path
 
 import pandas as pd
 import pytest
-from support.network.free_ports import free_ports
-from support.rounds.stored_rounds import json_output, verified_statuses, work_in_copy_of
+from support.rounds.stored_rounds import (
+    INTERRUPTED,
+    json_output,
+    run_interrupted_learner,
+    signed_round,
+    verified_statuses,
+    work_in_copy_of,
+)
 
 from p2p_labeldp import __version__
 from p2p_labeldp.cli import main
-from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.experiment import configured_data
-from p2p_labeldp.network.store import Store
-from p2p_labeldp.protocol.manifest import open_manifest
-from p2p_labeldp.runtime.sockets.host import Host
 
 ANSWERS = 3
 MEASURE = "measure survey.csv --label late --sizes 16,64 --trials 2000 --seed 1 --jobs 1 --out measure"
@@ -38,7 +38,6 @@ LEARNERS = {
     "labelled": "round.toml",
     "deployed": "round.public.json --peers 160",
 }
-INTERRUPTED = 143
 NOT_DIVIDED = "because its version did not divide equal rows"
 
 
@@ -93,44 +92,22 @@ def test_a_repeat_on_the_same_answers_with_other_labels_is_refused_the_saved_see
     assert not Path("again/noisy.csv").exists()
 
 
-def signed_round(name):
-    """Returns the manifest in the state file of a learner."""
-    learner = json.loads(Path(f"{name}.key.used").read_bytes())["peer"]
-    with closing(Store(Path(f"{name}.key.state"), peer_id=learner)) as store:
-        envelope = store.facts()[0].manifest
-    return open_manifest(envelope, keys=Keys(bytes(32)), learner=bytes.fromhex(learner))
-
-
-@pytest.fixture
-def learner(monkeypatch):
-    """Runs the command, interrupts it as soon as its round is open, and returns its status."""
-    start = Host.start
-    monkeypatch.setattr(Host, "start", lambda *a, **k: (start(*a, **k), signal.raise_signal(signal.SIGTERM)))
-
-    def run(arguments, *, key):
-        Path(key).chmod(0o600)
-        listen = f"127.0.0.1:{free_ports(1)[0]}"
-        return main(["learner", *arguments.split(), "--key", key, "--listen", listen, "--exit-status"])
-
-    return run
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("name", LEARNERS)
-def test_an_interrupted_learner_resumes_with_its_undivided_clusters(learner, name, monkeypatch, capsys):
+def test_an_interrupted_learner_resumes_with_its_undivided_clusters(name, monkeypatch, capsys):
     signed = signed_round(name)
     assert signed.clustering.count == ANSWERS
     monkeypatch.setattr(time, "time", lambda: signed.manifest.opened + 5)
-    assert learner(LEARNERS[name], key=f"{name}.key") == INTERRUPTED
+    assert run_interrupted_learner(LEARNERS[name], key=f"{name}.key") == INTERRUPTED
     assert f"the round keeps the {ANSWERS} clusters" in messages(capsys)
     assert signed_round(name).manifest == signed.manifest
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["answers", "labelled"])
-def test_a_new_round_of_the_same_table_is_divided(learner, name):
+def test_a_new_round_of_the_same_table_is_divided(name):
     assert main(["keygen", "new.key"]) == 0
-    assert learner(LEARNERS[name], key="new.key") == INTERRUPTED
+    assert run_interrupted_learner(LEARNERS[name], key="new.key") == INTERRUPTED
     assert signed_round("new").clustering.count > ANSWERS
 
 

@@ -2,8 +2,8 @@
 
 ``pickles.zip`` was written from invented rows and bundled data sets: in ``stored-0.4.0/`` by commit e5d9c479, in
 ``stored-0.7.0/`` by 36fca79b, in ``stored-0.8.0/`` by 6f36965f, in ``stored-0.9.0/`` by 18a044dd, in
-``stored-0.10.0/`` by 45e922a0, in ``stored-0.11.0/`` by c332e496, in ``stored-0.12.0/`` by cc590bff, and in
-``stored-0.13.0/`` by 4cc65644. Never regenerate them.
+``stored-0.10.0/`` by 45e922a0, in ``stored-0.11.0/`` by c332e496, in ``stored-0.12.0/`` by cc590bff, in
+``stored-0.13.0/`` by 4cc65644, and in ``stored-0.14.0/`` by 5b8171f4. Never regenerate them.
 
     NAME.pickle         what the function or method NAME returned; a suffix says how it was called
     predictions.json    for each model, some rows and what it predicted for them
@@ -34,7 +34,7 @@ from p2p_labeldp.events import Ended, Left
 
 ARCHIVES = {
     version: zipfile.Path(io.BytesIO((Path(__file__).parent / f"stored-{version}/pickles.zip").read_bytes()))
-    for version in ("0.4.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0")
+    for version in ("0.4.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0")
 }
 PREDICTIONS = {version: json.loads((files / "predictions.json").read_bytes()) for version, files in ARCHIVES.items()}
 RESULTS = [

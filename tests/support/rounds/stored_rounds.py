@@ -2,6 +2,7 @@
 
 import json
 import shutil
+import signal
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -10,11 +11,16 @@ import pandas as pd
 import pytest
 
 from p2p_labeldp.cli import main
+from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Ended, Outcome
 from p2p_labeldp.network import store
+from p2p_labeldp.protocol.manifest import OpenedManifest, open_manifest
+from p2p_labeldp.runtime.sockets.host import Host
+from support.network.free_ports import free_ports
 from support.rounds.deployed_rounds import DeployedRound
 from support.rounds.round_setup import LEARNER
 
+INTERRUPTED = 143  # the status after SIGTERM
 SCORE_UNITS = 10_000  # scores are written with four decimals
 
 
@@ -69,3 +75,21 @@ def resume_round(folder: str, *, since: float, end: str = Outcome.REPORTED) -> D
     endings = [event.reason or event.outcome for event in resumed.network.facts if isinstance(event, Ended)]
     assert endings == [end] * 3
     return resumed
+
+
+def signed_round(name: str) -> OpenedManifest:
+    """Returns the manifest in the state file of the learner whose key is ``NAME.key``."""
+    learner = json.loads(Path(f"{name}.key.used").read_bytes())["peer"]
+    with closing(store.Store(Path(f"{name}.key.state"), peer_id=learner)) as learner_store:
+        envelope = learner_store.facts()[0].manifest
+    return open_manifest(envelope, keys=Keys(bytes(32)), learner=bytes.fromhex(learner))
+
+
+def run_interrupted_learner(arguments: str, *, key: str) -> int:
+    """Runs the command ``learner``, interrupts it as soon as its round is open, and returns its status."""
+    Path(key).chmod(0o600)
+    listen = f"127.0.0.1:{free_ports(1)[0]}"
+    start = Host.start
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Host, "start", lambda *a, **k: (start(*a, **k), signal.raise_signal(signal.SIGTERM)))
+        return main(["learner", *arguments.split(), "--key", key, "--listen", listen, "--exit-status"])
