@@ -35,6 +35,7 @@ The round and its result:
 
 - ``run_round``: runs it on one of the engines; ``central_release`` releases all labels at once, without peers
 - ``guarantees``: those of the result, for any mechanism; ``conditions``: counts what a bad network did
+- ``loss_remedy``: the settings that would probably save the reports which such a network has cost
 - ``training``: chooses how the model is trained
 - ``single_cluster``: explains why one cluster gives no useful model
 - ``shares``: the share of each class, also by the ``unmixed_columns``; ``planned_margin``: its margin, in advance

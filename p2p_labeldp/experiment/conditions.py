@@ -15,6 +15,7 @@ from p2p_labeldp.engines import table
 from p2p_labeldp.engines.interface import EngineResult
 from p2p_labeldp.engines.population_pools import PooledRound
 from p2p_labeldp.events import Ended, Left, Listed, Name
+from p2p_labeldp.experiment import loss_remedy
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.results import turnout
@@ -36,7 +37,7 @@ def effects(prepared: PreparedRun, played: EngineResult) -> ConditionsResult | N
         return dict(reasons.most_common())
 
     lost = _lost_clusters(prepared, [report.cluster for report in reports])
-    return ConditionsResult(
+    found = ConditionsResult(
         **msgspec.structs.asdict(conditions),
         left=len(left),
         reports=len(reports),
@@ -46,7 +47,10 @@ def effects(prepared: PreparedRun, played: EngineResult) -> ConditionsResult | N
         tolerated_loss_needed=_tolerated_loss_needed(prepared, played, lost, left) if lost else None,
         outside_proof=conditions.affect_messages
         and any(roster.adversary == "curious" for roster in played.collected.rosters),
+        end_seconds=max((event.at for event in played.events if isinstance(event, Ended)), default=None),
+        tolerated_loss=prepared.parameters.tolerated_loss,
     )
+    return msgspec.structs.replace(found, remedy=loss_remedy.settings_for(prepared, found, left))
 
 
 def effects_on_arrays(prepared: PreparedRun, pooled: PooledRound) -> ConditionsResult | None:
@@ -68,6 +72,7 @@ def effects_on_arrays(prepared: PreparedRun, pooled: PooledRound) -> ConditionsR
         spent_without_report=pooled.count_abstentions(only_spent=True),
         lost_clusters=lost,
         tolerated_loss_needed=needed,
+        tolerated_loss=prepared.parameters.tolerated_loss,
     )
 
 

@@ -18,7 +18,7 @@
 - ``feature_effects``: of which columns the model understates the effect
 - ``run_differences``: the settings and costs that tell several runs apart
 - ``privacy_answer``: "How private are the labels?" in words
-- ``losses``: members, clusters and labels that a round lost, and what would have saved them
+- ``losses``: members, clusters and labels that a round lost; ``loss_advice``: what would save them in a simulation
 - ``explanations``, ``result_warnings``: guarantees in plain language, and the warnings that belong to a result
 - ``chances``: how often a guess or a test of one label can be right, for every text that says so
 - ``measurements``: a measured epsilon in words; ``failed_checks``: what each failed check of an audit has found

@@ -6,12 +6,15 @@ The terminal, the report page, the dashboard and Python results show these lines
 from collections.abc import Sequence
 
 from p2p_labeldp.config import Conditions
-from p2p_labeldp.config.tolerated_loss import MAJORITY_IN_REAL_ROUNDS, MOST_IF_MALICIOUS
+from p2p_labeldp.config.tolerated_loss import MOST_IF_MALICIOUS
 from p2p_labeldp.events import SHORT_ID, Outcome, Reason
+from p2p_labeldp.experiment.loss_remedy import TOLERATED_LOSS
+from p2p_labeldp.reports import loss_advice
 from p2p_labeldp.results.missing_reports import Missing
 from p2p_labeldp.results.result import ConditionsResult, Result
 from p2p_labeldp.results.turnout import Cause, LostCluster, Turnout, count_stranded, tolerated_loss_for_all
 from p2p_labeldp.user_io.remedies import Reader, Wording, joined, with_options
+from p2p_labeldp.user_io.wording import given_time
 
 _MOST_LISTED = 15  # clusters in a line
 _NAMED_MEMBERS = 3
@@ -100,7 +103,8 @@ def in_brief(result: Result) -> list[str]:
     if (conditions := _bad_network(result)) is not None:
         if spent := sum(conditions.spent_without_report.values()):
             sentences.append(f"Labels spent without a report: {spent:,}.")
-        sentences.append(f"Conditions: {_describe_conditions(conditions.settings)}.")
+        if not (conditions.remedy and conditions.reports):  # a screen has no room for them, the advice and a model
+            sentences.append(f"Conditions: {_describe_conditions(conditions.settings)}.")
     elif result.turnout is not None and others:
         sentences.append(f"Labels that may be spent: {result.turnout.labels_at_risk:,}{_exception(result.turnout)}.")
     return sentences
@@ -112,7 +116,7 @@ def of_refusals(result: Result, reader: Reader = str) -> list[str]:
 
 
 def of_lost_clusters(result: Result, reader: Reader = str) -> list[str]:
-    """Says which clusters sent no report, and what would have saved them."""
+    """Says which clusters sent no report, and what would have saved them or other reports."""
     if result.turnout is not None:
         return list(map(reader, _really_lost_lines(result.turnout)))
     conditions = _bad_network(result)
@@ -201,64 +205,36 @@ def _simulated_loss_lines(result: Result) -> list[str]:
 
 
 def _simulated_lost_lines(result: Result, conditions: ConditionsResult) -> list[str]:
-    if not conditions.lost_clusters:
-        return []
-    lost = f"lost clusters: {len(conditions.lost_clusters):,} ({as_ids(conditions.lost_clusters)}); "
-    return [lost + remedy_for_lost_clusters(result, conditions) + limit_in_real_rounds(result, conditions)]
-
-
-def remedy_for_lost_clusters(result: Result, conditions: ConditionsResult) -> str:
-    """Says what would have saved the clusters that a simulated round has lost under these ``conditions``."""
-    would = "would probably" if conditions.settings.affect_messages else "would"  # other messages would be lost
-    remedy: str = _tolerated_loss_setting(conditions.tolerated_loss_needed) + f" {would} have saved them"
-    needs_majority = any(cluster.adversary == "malicious" for cluster in result.clusters)
-    if conditions.tolerated_loss_needed is None:
-        limit = _UP_TO_A_HALF if needs_majority and conditions.settings.affect_messages else ""
-        remedy = f"no tolerated loss{limit} would have saved them all; " + _other_remedy(conditions, needs_majority)
-    elif conditions.leaving and result.seed is None:
-        more = f"up to {MOST_IF_MALICIOUS}" if needs_majority else "more"
-        if _trusts_learner(result) and conditions.tolerated_loss_needed < MOST_IF_MALICIOUS:
-            more += f" (in a real round up to {MOST_IF_MALICIOUS})"
-        remedy += f"; choose {more}, because more peers can leave in the next run"
-    return remedy
-
-
-def limit_in_real_rounds(result: Result, conditions: ConditionsResult) -> str:
-    """Returns a clause to follow that remedy if it may fail in a real round, whose learner is by default malicious."""
-    if not _trusts_learner(result):
-        return ""
-    if max(conditions.tolerated_loss_needed or 0, conditions.leaving) >= MOST_IF_MALICIOUS:
-        return f"; but {MAJORITY_IN_REAL_ROUNDS}"
-    if conditions.settings.affect_messages:  # there each member must reach all others of the pool
-        return "; but against the malicious learner of a real round, this network can cost more clusters"
-    return ""
-
-
-def _trusts_learner(result: Result) -> bool:
-    return any(cluster.adversary == "curious" for cluster in result.clusters)
-
-
-def _other_remedy(conditions: ConditionsResult, needs_majority: bool) -> str:
-    if needs_majority and conditions.leaving >= MOST_IF_MALICIOUS:  # larger clusters would only be lost more surely
-        return "against a malicious learner, more than half of each cluster must stay"
-    if conditions.settings.affect_messages:
-        return "try " + Wording("a larger exchange.patience", plain="a longer wait")
-    return "try larger clusters"
-
-
-def _tolerated_loss_setting(loss: float | None) -> Wording:
-    return Wording(f"mechanism.tolerated_loss={loss}", plain=f"a tolerated loss of {loss}")
+    """Returns a line with the lost clusters, the remedy and the tolerated loss of a real round, if any applies."""
+    clauses = []
+    if conditions.lost_clusters:
+        clauses.append(f"lost clusters: {len(conditions.lost_clusters):,} ({as_ids(conditions.lost_clusters)})")
+    if remedy := loss_advice.remedy(result, conditions):
+        clauses.append(remedy + loss_advice.limit_in_real_rounds(result, conditions))
+    if of_real_rounds := loss_advice.about_real_rounds(result, conditions):
+        clauses.append(of_real_rounds)
+    return [joined("; ", clauses)] if clauses else []
 
 
 def _describe_conditions(settings: Conditions) -> str:
-    text = f"message loss {settings.message_loss:g}, delay {settings.delay:g} s, leaving {settings.leaving:g}"
+    """Names the conditions that are set."""
+    named = []
+    if settings.message_loss:
+        named.append(f"message loss {settings.message_loss:g}")
+    if settings.delay:
+        named.append(f"delay {settings.delay:g} s")
+    if settings.leaving:
+        named.append(f"leaving {settings.leaving:g}")
     if settings.outage_share or settings.outage_seconds != Conditions().outage_seconds:
-        text += f", offline for {settings.outage_share:g} of the time in outages of {settings.outage_seconds:g} s"
-    if settings.without_port:
-        text += f", {settings.without_port:g} of the peers without a port"
+        outages = f"outages of {given_time(settings.outage_seconds)}"
+        named.append(f"offline for {100 * settings.outage_share:g} % of the time in {outages}")
+    if settings.without_port == 1:
+        named.append("no peer with a port")
+    elif settings.without_port:
+        named.append(f"{100 * settings.without_port:g} % of the peers without a port")
     if settings.regions > 1:
-        text += f", {settings.regions:,} regions with {settings.region_delay:g} s between them"
-    return text
+        named.append(f"{settings.regions:,} regions with {settings.region_delay:g} s between them")
+    return ", ".join(named) or "no faults"
 
 
 def _real_loss_lines(turnout: Turnout) -> list[str]:
@@ -297,7 +273,7 @@ def _lost_clusters_line(clusters: list[LostCluster]) -> str:
     happened, advice = _CAUSES[cause]
     remedy = ""
     if needed is not None:
-        remedy = _tolerated_loss_setting(needed) + f" would have saved {'them' if clusters[1:] else 'it'}"
+        remedy = loss_advice.setting(TOLERATED_LOSS, needed) + f" would have saved {'them' if clusters[1:] else 'it'}"
     elif cause in (Cause.TOO_FEW_PRESENT, Cause.NOT_REACHED):
         limit = _UP_TO_A_HALF if cause is Cause.NOT_REACHED else ""
         remedy = f"no tolerated loss{limit} would have been enough"

@@ -23,7 +23,7 @@ def rows(runs: Sequence[SavedRun]) -> list[tuple[str, ...]]:
     return [
         *differing,
         ("Reported", *(f"{losses.outcomes(run.result).get('reported', 0):,}" for run in runs)),
-        ("Duration", *(summary.duration(run.result, unit="s") or "-" for run in runs)),
+        ("Duration", *(summary.duration(run.result, short=True) or "-" for run in runs)),
         ("Messages", *(summary.messages_per_peer(run.result, unit="per peer") or "-" for run in runs)),
         *([unproved] if any(outside_proof) else []),
     ]

@@ -10,6 +10,7 @@ from p2p_labeldp.results.result import Result, has_one_resampled_roster, infer_e
 from p2p_labeldp.results.turnout import count_stranded
 from p2p_labeldp.results.verdict import Usefulness, Verdict
 from p2p_labeldp.user_io.remedies import Reader, Wording
+from p2p_labeldp.user_io.wording import measured_time
 
 
 def is_simulated(result: Result) -> bool:
@@ -22,12 +23,19 @@ def has_simulated_clock(result: Result) -> bool:
     return infer_engine(result) != "processes" or result.clock == "simulated"
 
 
-def duration(result: Result, *, unit: str = "seconds") -> str:
+def duration(result: Result, *, short: bool = False) -> str:
     """States the time until the last report, and whether it is simulated; empty if the result has no such time."""
     if result.round_seconds is None:
         return ""
-    clock = " simulated" if has_simulated_clock(result) else ""
-    return f"{result.round_seconds:,.1f}{clock} {unit}"
+    return measured_time(result.round_seconds, is_simulated=has_simulated_clock(result), short=short)
+
+
+def duration_in_vain(result: Result) -> str:
+    """States how long a simulated round without any report lasted; empty for any other round."""
+    conditions = result.conditions
+    if conditions is None or conditions.reports or conditions.end_seconds is None:
+        return ""
+    return measured_time(conditions.end_seconds, is_simulated=has_simulated_clock(result))
 
 
 def messages_per_peer(result: Result, *, unit: str = "messages per peer") -> str:
@@ -116,4 +124,13 @@ def flagged(verdict: Verdict, case: str) -> tuple[str, str]:
 
 def gossip(result: Result) -> list[str]:
     """States how many peers knew their cluster when the rosters were signed; empty for a round without gossip."""
-    return [] if result.gossip is None else [gossip_spread.sentence(result.gossip)]
+    if result.gossip is None:
+        return []
+    if has_peers_without_port(result):
+        return ["peers without a port do not gossip, so the learner supplied their records"]
+    return [gossip_spread.sentence(result.gossip)]
+
+
+def has_peers_without_port(result: Result) -> bool:
+    """Returns whether a simulation had outbound-only peers. Gossip then cannot give anybody a whole cluster."""
+    return result.conditions is not None and result.conditions.without_port > 0

@@ -6,7 +6,7 @@ from typing import Any
 
 from p2p_labeldp.reports import sweep_scores, sweep_table
 from p2p_labeldp.reports.curve_lines import Record
-from p2p_labeldp.reports.sweep_names import name_of, text_of
+from p2p_labeldp.reports.sweep_names import name_of, value_of
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.user_io.remedies import Reader, Wording, with_options
@@ -27,7 +27,7 @@ def values_of(records: Sequence[Record], name: str) -> list[Any]:
 
 def title(record: Record) -> str:
     """Names the data and the number of peers."""
-    return f"{record['data']}: {_span(values_of(record['rows'], 'peers'))} peers"
+    return f"{record['data']}: {_span(values_of(record['rows'], 'peers'), 'data.peers')} peers"
 
 
 def failures(rows: Sequence[Record]) -> str:
@@ -44,7 +44,7 @@ def cautions(record: Record) -> Iterator[str]:
     if exposed := {row.get("mechanism.kind") or "these settings" for row in rows if row["local_epsilon"] == math.inf}:
         yield f"With {' or '.join(sorted(exposed))}, some party can see true labels."
     changing = record["changing_defaults"].items()
-    names = ("deadlines" if ".deadlines." in key else f"{name_of(key)} ({_span(values)})" for key, values in changing)
+    names = ("deadlines" if ".deadlines." in key else f"{name_of(key)} ({_span(ends, key)})" for key, ends in changing)
     if changing:
         yield f"Defaults that also change: {', '.join(dict.fromkeys(names))}."
 
@@ -59,7 +59,7 @@ def where(record: Record, points: Sequence[Record]) -> str:
     for key, values in record["varied"].items():
         at_points = {point[key] for point in points}
         present = [value for value in values if value in at_points]
-        words = _in_short(present, values) if len(present) < len(values) else ""
+        words = _in_short(key, present, values) if len(present) < len(values) else ""
         conditions += [f"{name_of(key)} {words}"] if words else []
         matching *= len(present if words else values)
     named = " and ".join(conditions)
@@ -68,13 +68,13 @@ def where(record: Record, points: Sequence[Record]) -> str:
     return f"At {len(points):,} of the {matching:,} points" + (f" with {named}" if named else "")
 
 
-def _in_short(some: Sequence[Any], values: Sequence[Any]) -> str:
+def _in_short(key: str, some: Sequence[Any], values: Sequence[Any]) -> str:
     """Names some of a setting's values, as a range if that is possible; empty if they are too many to list."""
     if len(some) > 2 and all(isinstance(value, int | float) for value in values):
         low, high = min(some), max(some)
         if sum(low <= value <= high for value in values) == len(some):
-            return f"{text_of(low)} to {text_of(high)}"
-    return " or ".join(text_of(value, values) for value in some) if len(some) <= _MOST_LISTED else ""
+            return f"{value_of(key, low, values)} to {value_of(key, high, values)}"
+    return " or ".join(value_of(key, value, values) for value in some) if len(some) <= _MOST_LISTED else ""
 
 
 def _advice(record: Record, entries: Sequence[Record], *, verbose: bool) -> Iterator[str]:
@@ -87,13 +87,13 @@ def _advice(record: Record, entries: Sequence[Record], *, verbose: bool) -> Iter
 
 
 def _values_at(record: Record, point: Record) -> str:
-    texts = (text_of(value, record["varied"][key]) for key, value in point.items())
+    texts = (value_of(key, value, record["varied"][key]) for key, value in point.items())
     return f"({', '.join(texts)})"
 
 
-def _span(values: Sequence[Any]) -> str:
-    ends = (round(end, 3) if isinstance(end, float) else end for end in (min(values), max(values)))
-    return " to ".join(dict.fromkeys(map(text_of, ends)))
+def _span(values: Sequence[Any], key: str) -> str:
+    ends = [round(end, 3) if isinstance(end, float) else end for end in (min(values), max(values))]
+    return " to ".join(dict.fromkeys(value_of(key, end, ends) for end in ends))
 
 
 def guarantee(record: Record) -> Iterator[str]:
@@ -177,7 +177,8 @@ def _about_scores(record: Record, shown: Sequence[Record]) -> Iterator[str]:
 def _about_costs(record: Record) -> str:
     if record["engine"] == "population":
         return with_options("For time and messages, add {}.", "--engine virtual")
-    return f"Seconds are {record['clock']}, and messages are for each peer."
+    unit = sweep_table.time_unit(record)
+    return f"{unit.name.capitalize()} are {record['clock']}, and messages are for each peer."
 
 
 def _about_mark(record: Record) -> Iterator[str]:

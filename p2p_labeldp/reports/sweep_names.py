@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from p2p_labeldp.user_io.long_names import told_apart
-from p2p_labeldp.user_io.wording import printable, shortened
+from p2p_labeldp.user_io.wording import DAYS, HOURS, SECONDS, given_time, printable, shortened, unit_for
 
 _LONGEST_VALUE = 28
 _NAMES = {
@@ -57,10 +57,44 @@ def name_of(key: str) -> str:
     return _NAMES.get(key, f"peers' limit of {words}" if section == "policy" else words)
 
 
-def figure_name_of(key: str) -> str:
-    """Returns the name of a setting on an axis or above a legend, with its unit or meaning in parentheses."""
-    unit = " (seconds)" if _IN_SECONDS.search(key) else ""
-    return _IN_FIGURES.get(key) or name_of(key) + unit
+def figure_name_of(key: str, values: Sequence[Any]) -> str:
+    """Returns the name of a setting in a figure, with its meaning in parentheses, or the unit that its values lack."""
+    if _IN_SECONDS.search(key) and not _has_long_times(key, values):
+        return _with_unit(key, SECONDS.name)
+    return _IN_FIGURES.get(key) or name_of(key)
+
+
+def axis_of(key: str, values: Sequence[Any]) -> tuple[str, Sequence[Any]]:
+    """Returns the name of a setting's axis, and its values in the unit that this name gives."""
+    if not _has_long_times(key, values):
+        return figure_name_of(key, values), values
+    shortest = min(value for value in values if value)
+    unit = DAYS if shortest >= DAYS.seconds else HOURS
+    return _with_unit(key, unit.name), [value and float(f"{value / unit.seconds:.4g}") for value in values]
+
+
+def _with_unit(key: str, unit: str) -> str:
+    meaning = " for which a peer may be away" if key == "exchange.mail" else ""
+    return f"{name_of(key)} ({unit}{meaning})"
+
+
+def _has_long_times(key: str, values: Sequence[Any]) -> bool:
+    """Returns whether the values of a setting are written with units, because some of them are hours or days.
+
+    Values that are too close to be told apart in that way stay in seconds.
+    """
+    if not _IN_SECONDS.search(key):
+        return False
+    times = {value for value in values if value is not None}
+    are_distinct = len(set(map(given_time, times))) == len(times)
+    return are_distinct and unit_for(max(times, default=0)) is not SECONDS
+
+
+def value_of(key: str, value: Any, among: Sequence[Any]) -> str:
+    """Returns one of the values ``among`` which a setting is varied, as a table, a figure or a sentence shows it."""
+    if value is not None and _has_long_times(key, among):
+        return given_time(value)
+    return text_of(value, among)
 
 
 def text_of(value: Any, among: Sequence[Any] = ()) -> str:

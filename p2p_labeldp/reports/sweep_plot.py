@@ -10,11 +10,11 @@ import numpy as np
 from p2p_labeldp.reports import curves_plot, plots, sweep_answer, sweep_score_panel, sweep_scores, sweep_table
 from p2p_labeldp.reports.curve_lines import Record
 from p2p_labeldp.reports.sweep_answer import GUARANTEES, values_of
-from p2p_labeldp.reports.sweep_names import figure_name_of, text_of
+from p2p_labeldp.reports.sweep_names import axis_of, figure_name_of, text_of, value_of
 from p2p_labeldp.reports.sweep_score_panel import Line
 from p2p_labeldp.results.leading_score import Score
 
-COSTS = {"round_seconds": "duration ({clock} seconds)", "messages_per_peer": "messages for each peer"}
+COSTS = {sweep_table.DURATION: "duration ({clock} {unit})", "messages_per_peer": "messages for each peer"}
 _AFTER_SCORES = {
     "reported_share": "share of the peers that reported",
     sweep_table.FLIPS: "mean flip probability",
@@ -84,20 +84,22 @@ def _lines(record: Record) -> list[Line]:
     lines = []
     for index in range(min(count, _MOST_LINES)):
         points = record["means"][index::count]
-        settings = (f"{_name_and_meaning(key)[0]} = {text_of(points[0][key], varied[key])}" for key in others)
+        texts = {key: value_of(key, points[0][key], varied[key]) for key in others}
+        settings = (f"{_name_and_meaning(record, key)[0]} = {text}" for key, text in texts.items())
         lines.append(Line(points, ", ".join(settings) or only_label, _style(record, index)))
     return lines
 
 
-def _name_and_meaning(key: str) -> tuple[str, str]:
-    name, _, meaning = figure_name_of(key).partition(" (")
+def _name_and_meaning(record: Record, key: str) -> tuple[str, str]:
+    name, _, meaning = figure_name_of(key, record["varied"][key]).partition(" (")
     return name, meaning.removesuffix(")")
 
 
 def _explained_settings(record: Record) -> str | None:
     """Returns the heading of the legend, which has the units or meanings of the settings that tell the lines apart."""
     _, *others = record["varied"]
-    return "; ".join(f"{name}: {meaning}" for name, meaning in map(_name_and_meaning, others) if meaning) or None
+    explained = (_name_and_meaning(record, key) for key in others)
+    return "; ".join(f"{name}: {meaning}" for name, meaning in explained if meaning) or None
 
 
 def _special_markers(record: Record) -> Iterator[tuple[str, dict[str, Any]]]:
@@ -178,7 +180,7 @@ def _style(record: Record, index: int) -> dict[str, Any]:
 
 def _set_horizontal_axis(axes: Any, key: str, values: Sequence[Any]) -> Any:
     """Names the axis and its values, and returns the place of each. Values such as 10, 20, 40, 80 get a log scale."""
-    name = figure_name_of(key)
+    name, values = axis_of(key, values)
     axes.set_xlabel(name if len(name) <= _LONGEST_AXIS_NAME else name.replace(" (", "\n("))
     texts = [text_of(value, values) for value in values]
     if not _are_numbers(values):
@@ -200,12 +202,17 @@ def _set_horizontal_axis(axes: Any, key: str, values: Sequence[Any]) -> Any:
     return np.array(values)
 
 
+def _unit_size(record: Record, name: str) -> int:
+    """Returns the number by which the values of a panel are divided. Only durations have a unit."""
+    return sweep_table.time_unit(record).seconds if name == sweep_table.DURATION else 1
+
+
 def _set_vertical_axis(axes: Any, record: Record, name: str) -> None:
     """Chooses a range that does not magnify noise."""
-    axes.set_ylabel(_AFTER_SCORES[name].format(clock=record["clock"]))
+    axes.set_ylabel(_AFTER_SCORES[name].format(clock=record["clock"], unit=sweep_table.time_unit(record).name))
     low, high = axes.dataLim.intervaly
     if name in COSTS:  # the interval of a few skewed runs can be vast, and may then leave the panel
-        runs = np.concatenate(values_of(record["means"], f"{name}_runs"))
+        runs = np.concatenate(values_of(record["means"], f"{name}_runs")) / _unit_size(record, name)
         low, high = max(low, runs.min() / 2), min(high, 1.5 * runs.max())
     if name == "reported_share":
         axes.set_ylim(-0.04, 1.04)
@@ -223,8 +230,10 @@ def _draw_line(axes: Any, record: Record, name: str, places: Any, line: Line) ->
     not seem to continue a trend.
     """
     points = [{} if _would_mislead(record, point, name) else point for point in line.points]
-    low, mean, high = (np.array([one.get(name + end) for one in points], dtype=float) for end in ("_low", "", "_high"))
-    needs_model = isinstance(name, Score) or name == "round_seconds"
+    unit_size = _unit_size(record, name)
+    estimates = [[point.get(name + end) for point in points] for end in ("_low", "", "_high")]
+    low, mean, high = np.array(estimates, dtype=float) / unit_size
+    needs_model = isinstance(name, Score) or name == sweep_table.DURATION
     is_incomplete = np.array([needs_model and sweep_scores.lacks_models(record, point) for point in line.points])
     is_unproved = np.array([point["epsilon_proved"] is False for point in line.points])
     complete_mean = np.where(is_incomplete, np.nan, mean)
@@ -237,7 +246,7 @@ def _draw_line(axes: Any, record: Record, name: str, places: Any, line: Line) ->
         *axes.plot(places[order], complete_mean[order], **line.style),
         *axes.plot(places[is_unproved], complete_mean[is_unproved], **line.style | _UNPROVED),
         *axes.plot(places[is_incomplete], mean[is_incomplete], **line.style | _INCOMPLETE),
-        *axes.plot(np.repeat(places, list(map(len, runs))), np.concatenate(runs), ".", **dots),
+        *axes.plot(np.repeat(places, list(map(len, runs))), np.concatenate(runs) / unit_size, ".", **dots),
         axes.vlines(places[~is_incomplete], low[~is_incomplete], high[~is_incomplete], **bars),
     ]
 

@@ -8,18 +8,19 @@ from typing import Any
 from p2p_labeldp.common_settings import EPSILON
 from p2p_labeldp.reports import sweep_scores
 from p2p_labeldp.reports.curve_lines import Record
-from p2p_labeldp.reports.sweep_names import name_of, text_of
+from p2p_labeldp.reports.sweep_names import name_of, value_of
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results.leading_score import Score
-from p2p_labeldp.user_io.wording import rounded_up
+from p2p_labeldp.user_io.wording import SECONDS, TimeUnit, rounded_up, unit_for
 
 WIDTH = 80
 FLIPS = "mean_flip_probability"
+DURATION = "round_seconds"
 _GAP = 2
 _FURTHER_COLUMNS: dict[str, tuple[str, Callable[[float], str]]] = {
     "reported_share": ("reported", "{:.1%}".format),
     FLIPS: ("flips", "{:.1%}".format),
-    "round_seconds": ("seconds", "{:,.0f}".format),
+    DURATION: ("seconds", "{:,.0f}".format),
     "messages_per_peer": ("messages", "{:,.0f}".format),
     "epsilon": ("epsilon", rounded_up),
     "delta": ("delta", rounded_up),
@@ -40,10 +41,15 @@ def is_shown(record: Record, name: str) -> bool:
     return any(name != "epsilon" or point[name] != point.get(EPSILON.key) for point in points)
 
 
+def time_unit(record: Record) -> TimeUnit:
+    """Returns the unit of all durations in the table and the figure, which is that of the longest mean."""
+    return unit_for(max(point[DURATION] or 0.0 for point in record["means"]))
+
+
 def table(record: Record, points: Sequence[Record], *, verbose: bool) -> tuple[layout.TextTable, bool]:
     """Returns the table of some points, and whether it has all columns. Only with ``verbose`` can it be too wide."""
     varied = record["varied"]
-    settings = [[name_of(key), *(text_of(point[key], varied[key]) for point in points)] for key in varied]
+    settings = [[name_of(key), *(value_of(key, point[key], varied[key]) for point in points)] for key in varied]
     if any(point["epsilon_proved"] is False for point in points):
         settings.append(["", *("*" * (point["epsilon_proved"] is False) for point in points)])
     scores = [_score_column(record, points, score) for score in sweep_scores.shown(record)]
@@ -86,9 +92,18 @@ def _counts_of_runs(record: Record, points: Sequence[Record]) -> Iterator[_Colum
 
 
 def _further_columns(record: Record, points: Sequence[Record]) -> Iterator[_Column]:
-    for name, (heading, written) in _FURTHER_COLUMNS.items():
+    columns = _FURTHER_COLUMNS
+    if (unit := time_unit(record)) is not SECONDS:
+        columns = columns | {DURATION: (unit.name, lambda seconds: _with_two_digits(seconds / unit.seconds))}
+    for name, (heading, written) in columns.items():
         if is_shown(record, name):
             yield [heading, *("-" if point[name] is None else written(point[name]) for point in points)]
+
+
+def _with_two_digits(number: float) -> str:
+    """Writes at least two significant digits, so that a short round beside long ones does not seem to take no time."""
+    decimals = max(1, 1 - math.floor(math.log10(number))) if number > 0 else 1
+    return f"{number:,.{decimals}f}"
 
 
 def chosen_points(record: Record, most: int) -> list[Record]:

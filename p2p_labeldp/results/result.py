@@ -173,10 +173,19 @@ class ConditionsResult(msgspec.Struct, frozen=True, kw_only=True):
     lost_clusters: list[int]
     """Ids of the clusters without any report."""
     tolerated_loss_needed: float | None
-    """Smallest tolerated loss, in hundredths, that would have saved all lost clusters; null if there is none."""
+    """Smallest tolerated loss, in hundredths, that would have saved all lost clusters; null if there is none. If
+    messages are lost or late, it only describes the pools of this round, and a round with that value can get others."""
     outside_proof: bool = False
     """Whether these conditions can make calls between members fail in a round against a curious learner. The proof of
     its epsilon assumes that they succeed, so only the local epsilon is proved for such a round."""
+    end_seconds: float | None = None
+    """Time from the opening of the round until the last peer had ended, on the clock of ``round_seconds``, also if no
+    report came. Null on the engine ``population``, or if not recorded."""
+    tolerated_loss: float | None = None
+    """The round's ``mechanism.tolerated_loss``; null if not recorded."""
+    remedy: dict[str, int | float | str] = {}
+    """Settings, by their keys, that together would probably save reports if messages are lost or late; empty if none is
+    known to help."""
 
     @property
     def settings(self) -> Conditions:

@@ -6,6 +6,7 @@ import time
 import unicodedata
 from datetime import UTC, datetime, timedelta
 from decimal import ROUND_CEILING, Context
+from typing import NamedTuple
 
 SECONDS_BETWEEN_LOOKS = 2.0
 """How often a learner looks at its progress, so that thousands of reports do not cause thousands of lines."""
@@ -111,12 +112,50 @@ def without_invisible(name: str) -> str:
     return "".join(one for one in _VARIATION_SELECTORS.sub("", name) if unicodedata.category(one) != "Cf")
 
 
+class TimeUnit(NamedTuple):
+    """A unit of time: its plural ``name``, the ``symbol`` that follows a number, and its length in ``seconds``."""
+
+    name: str
+    symbol: str
+    seconds: int
+
+
+SECONDS = TimeUnit("seconds", "s", 1)
+HOURS = TimeUnit("hours", "h", 3600)
+DAYS = TimeUnit("days", "days", 86_400)
+
+
+def unit_for(seconds: float) -> TimeUnit:
+    """Returns the unit in which a time is easiest to read: hours from one hour on, and days from two days on."""
+    if seconds < HOURS.seconds:
+        return SECONDS
+    return HOURS if seconds < 2 * DAYS.seconds else DAYS
+
+
+def measured_time(seconds: float, *, is_simulated: bool = False, short: bool = False) -> str:
+    """Returns a time such as ``16.5 seconds``, ``12.2 simulated days`` or, if ``short``, ``3.0 h``."""
+    unit = unit_for(seconds)
+    clock = " simulated" if is_simulated else ""
+    return f"{seconds / unit.seconds:,.1f}{clock} {unit.symbol if short else unit.name}"
+
+
+def given_time(seconds: float) -> str:
+    """Returns the value of a setting, such as ``600 s``, ``16 h`` or ``2 days``. Hours and days have three digits."""
+    unit = unit_for(seconds)
+    digits = 6 if unit is SECONDS else 3
+    return f"{seconds / unit.seconds:.{digits}g} {unit.symbol}"
+
+
 def duration(seconds: float) -> str:
-    """Returns an upper bound such as ``45 s`` or ``24 h 02 min``."""
-    if seconds < 3600:
+    """Returns an upper bound such as ``45 s``, ``24 h 02 min``, ``2 days`` or ``20 days 3 h``."""
+    if unit_for(seconds) is SECONDS:
         return f"{max(0, math.ceil(seconds))} s"
-    hours, minutes = divmod(math.ceil(seconds / 60), 60)
-    return f"{hours} h {minutes:02} min"
+    whole_minutes = math.ceil(seconds / 60)
+    if unit_for(60 * whole_minutes) is HOURS:
+        hours, minutes = divmod(whole_minutes, 60)
+        return f"{hours} h {minutes:02} min"
+    days, hours = divmod(math.ceil(seconds / HOURS.seconds), 24)
+    return f"{days} days {hours} h" if hours else f"{days} days"
 
 
 def in_utc(unix_seconds: float) -> datetime:

@@ -78,7 +78,7 @@ def test_peers_come_back_after_short_outages_but_long_ones_cost_reports():
     settings = "conditions.outage_share=0.2", "mechanism.tolerated_loss=0.4"
     short, long = (run(*settings, f"conditions.outage_seconds={seconds}").result for seconds in (0.2, 10_000))
     assert short.conditions.reports > 55 > long.conditions.reports > 0
-    assert "offline for 0.2 of the time in outages of 0.2 s" in "\n".join(losses.of_bad_network(short))
+    assert "offline for 20 % of the time in outages of 0.2 s" in "\n".join(losses.of_bad_network(short))
 
 
 def test_the_delay_between_regions_is_added_to_requests_and_to_replies():
@@ -205,7 +205,7 @@ def test_simulate_takes_conditions_for_a_users_arrays():
     X = np.random.default_rng(0).normal(size=(40, 2))
     done = p2p_labeldp.simulate(X=X, y=X[:, 0] > 0, engine="virtual", seed=0, conditions={"delay": np.float64(0.05)})
     assert (done.result.conditions.delay, done.result.conditions.reports) == (0.05, 32)
-    assert "Conditions: message loss 0, delay 0.05 s" in words_of(repr(done))
+    assert "Conditions: delay 0.05 s." in words_of(repr(done))
 
 
 @pytest.mark.parametrize(

@@ -122,7 +122,7 @@ def test_a_shortened_table_has_each_value_of_the_further_settings(counts):
 
 def test_every_setting_has_a_name_of_its_own_in_words():
     keys = [key for key in KEYS if not key.startswith("updates.")]
-    for names in ([name_of(key) for key in keys], [figure_name_of(key) for key in keys]):
+    for names in ([name_of(key) for key in keys], [figure_name_of(key, [1]) for key in keys]):
         assert len(set(names)) == len(keys)
         assert [name for name in names if re.search("[._]", name)] == []
 

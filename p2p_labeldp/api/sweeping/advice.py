@@ -1,8 +1,8 @@
 """Passes on what ``run`` would advise for the runs of a sweep: each advice once, with the points that it applies to.
 
-``reports.result_warnings`` and ``reports.losses`` decide what is due for one run, and which value would help. A sweep
-saves that with the run. At the end it takes the value that helps all runs, and says how to give it to this very sweep,
-where the setting may be varied or given already.
+``reports.result_warnings`` and ``reports.loss_advice`` decide what is due for one run, and which value would help. A
+sweep saves that with the run. At the end it takes the value that helps all runs, and says how to give it to this very
+sweep, where the setting may be varied or given already.
 """
 
 from collections import defaultdict
@@ -14,13 +14,17 @@ import msgspec
 from p2p_labeldp.common_settings import ADVERSARY, CLUSTER_SIZE, CLUSTERS, EPSILON, FLIP, Setting
 from p2p_labeldp.config.changes import parsed
 from p2p_labeldp.config.grid import Grid, Point
-from p2p_labeldp.reports import losses, result_warnings
+from p2p_labeldp.defaults import LOSS_IF_PEERS_LEAVE
+from p2p_labeldp.experiment import loss_remedy
+from p2p_labeldp.experiment.loss_remedy import MAIL, TOLERATED_LOSS
+from p2p_labeldp.reports import loss_advice, result_warnings
 from p2p_labeldp.reports.sweep_answer import LOST_CLUSTERS
 from p2p_labeldp.reports.sweep_names import name_of, text_of
-from p2p_labeldp.results.result import Result
+from p2p_labeldp.results.result import ConditionsResult, Result
 from p2p_labeldp.user_io.remedies import Wording, with_options
 
-_TOLERATED_LOSS = "mechanism.tolerated_loss"
+_LOST_REPORTS = "lost-reports"
+_STRICTER_THAN_REAL = "low-tolerated-loss"
 _RIVALS = {EPSILON: FLIP.key, CLUSTER_SIZE: CLUSTERS.key}
 """The key that cannot be given together with an advised setting."""
 
@@ -49,7 +53,7 @@ class Advice(msgspec.Struct):
     """What ``run`` would advise for one run: the ``code`` of its warning, and the ``value`` that helps, if any.
 
     Lost clusters also have a ``remedy`` in words, the ``tolerated_loss`` that they had, and the clause with the
-    remedy's ``limit`` in real rounds.
+    remedy's ``limit`` in real rounds. If the network has cost clusters or reports, ``settings`` replaces the ``value``.
     """
 
     code: str
@@ -57,6 +61,7 @@ class Advice(msgspec.Struct):
     remedy: str = ""
     tolerated_loss: float | None = None
     limit: str = ""
+    settings: dict[str, Any] = {}
 
 
 _ByPoint = Mapping[Point, Sequence[Advice]]
@@ -64,15 +69,26 @@ _ByPoint = Mapping[Point, Sequence[Advice]]
 
 def of_run(result: Result, tolerated_loss: float) -> list[Advice]:
     """Returns the advice for one run."""
-    advice = []
+    advice = [] if result.conditions is None else list(_after_losses(result, result.conditions, tolerated_loss))
     for caution in result_warnings.due(result):
-        if caution.code == LOST_CLUSTERS and result.conditions is not None:
-            remedy = str(losses.remedy_for_lost_clusters(result, result.conditions))
-            limit = losses.limit_in_real_rounds(result, result.conditions)
-            advice.append(Advice(caution.code, result.conditions.tolerated_loss_needed, remedy, tolerated_loss, limit))
-        elif caution.code in _WARNINGS:
+        if caution.code in _WARNINGS:
             advice.append(Advice(caution.code, _value_in(caution.option, _WARNINGS[caution.code].setting)))
     return advice
+
+
+def _after_losses(result: Result, conditions: ConditionsResult, tolerated_loss: float) -> Iterator[Advice]:
+    remedy = str(loss_advice.remedy(result, conditions))
+    limit = loss_advice.limit_in_real_rounds(result, conditions) if remedy else ""
+    if conditions.remedy:
+        code = LOST_CLUSTERS if conditions.lost_clusters else _LOST_REPORTS
+        yield Advice(code, limit=limit, settings=conditions.remedy)
+    elif conditions.lost_clusters:
+        is_exact = conditions.leaving and not conditions.settings.affect_messages
+        yield Advice(
+            LOST_CLUSTERS, conditions.tolerated_loss_needed if is_exact else None, remedy, tolerated_loss, limit
+        )
+    if loss_advice.is_stricter_than_real_rounds(result, conditions):
+        yield Advice(_STRICTER_THAN_REAL)
 
 
 def _value_in(option: str, setting: Setting | None) -> Any:
@@ -83,7 +99,12 @@ def _value_in(option: str, setting: Setting | None) -> Any:
 
 def of_sweep(grid: Grid, by_point: _ByPoint) -> list[dict[str, Any]]:
     """Returns ``Sweep.advice``. ``by_point`` has every point that could run, with the advice of all its runs."""
-    entries = [*_about_lost_clusters(grid, by_point), *_about_warnings(grid, by_point)]
+    entries = [
+        *_about_lost_clusters(grid, by_point),
+        *_about_the_network(grid, by_point),
+        *_about_real_rounds(grid, by_point),
+        *_about_warnings(grid, by_point),
+    ]
     return [entry | {"remedy": str(grid.first.entry.reader(entry["remedy"]))} for entry in entries]
 
 
@@ -104,6 +125,8 @@ def _about_lost_clusters(grid: Grid, by_point: _ByPoint) -> Iterator[dict[str, A
     savable: dict[Point, list[Advice]] = {}
     by_other_remedy: dict[str, list[Point]] = defaultdict(list)
     for point, advice in _with_code(by_point, LOST_CLUSTERS).items():
+        if any(one.settings for one in advice):
+            continue
         if beyond_saving := [one for one in advice if one.value is None]:
             by_other_remedy[beyond_saving[0].remedy + beyond_saving[0].limit].append(point)
         else:
@@ -113,25 +136,50 @@ def _about_lost_clusters(grid: Grid, by_point: _ByPoint) -> Iterator[dict[str, A
         worst = max(runs, key=lambda one: one.value)
         problem = "clusters were lost, because " + _explain_limit(grid, {one.tolerated_loss for one in runs})
         remedy = worst.remedy + _how_to_tolerate(grid, list(savable), list(by_point)) + worst.limit
-        yield _entry(grid, LOST_CLUSTERS, list(savable), problem, remedy, {_TOLERATED_LOSS: worst.value})
+        yield _entry(grid, LOST_CLUSTERS, list(savable), problem, remedy, {TOLERATED_LOSS: worst.value})
     for remedy, points in by_other_remedy.items():
         yield _entry(grid, LOST_CLUSTERS, points, "clusters were lost", remedy, {})
+
+
+def _about_the_network(grid: Grid, by_point: _ByPoint) -> Iterator[dict[str, Any]]:
+    """Yields one entry for all points whose network has cost reports, with the largest value of each setting."""
+    advised = {point: [one for one in advice if one.settings] for point, advice in by_point.items()}
+    points = [point for point, advice in advised.items() if advice]
+    runs = [one for point in points for one in advised[point]]
+    if not runs:
+        return
+    settings = loss_remedy.for_all([one.settings for one in runs])
+    remedy = loss_advice.would_save_reports(settings)
+    varied = [key for key in settings if key in grid.varied]
+    if len(varied) == len(settings) and all(settings[key] not in grid.varied[key] for key in varied):
+        remedy += with_options(", so add that to {}", "--vary")
+    if MAIL not in settings:
+        remedy += max((one.limit for one in runs), key=len)
+    loses_clusters = all(any(one.code == LOST_CLUSTERS for one in advised[point]) for point in points)
+    code, problem = (LOST_CLUSTERS, "clusters were lost") if loses_clusters else (_LOST_REPORTS, "reports were lost")
+    yield _entry(grid, code, points, problem, remedy, settings)
+
+
+def _about_real_rounds(grid: Grid, by_point: _ByPoint) -> Iterator[dict[str, Any]]:
+    if points := list(_with_code(by_point, _STRICTER_THAN_REAL)):
+        remedy = "a real round has " + loss_advice.setting(TOLERATED_LOSS, LOSS_IF_PEERS_LEAVE)
+        yield _entry(grid, _STRICTER_THAN_REAL, points, "reports were lost with a low tolerated loss", remedy, {})
 
 
 def _explain_limit(grid: Grid, tolerated_losses: set[float | None]) -> str:
     if len(tolerated_losses) > 1:
         return "more members were missing than tolerated"
     [share] = tolerated_losses
-    name = "tolerated loss" if _TOLERATED_LOSS in grid.first.given else "default tolerated loss"
+    name = "tolerated loss" if TOLERATED_LOSS in grid.first.given else "default tolerated loss"
     return f"only {share:g} of their members may be missing (the {name})"
 
 
 def _how_to_tolerate(grid: Grid, affected: Sequence[Point], finished: Sequence[Point]) -> str:
     """Returns the end of the sentence that names the tolerated loss."""
-    if _TOLERATED_LOSS in grid.varied:
-        is_tried = _has_unaffected_value(grid, _TOLERATED_LOSS, affected, finished)
+    if TOLERATED_LOSS in grid.varied:
+        is_tried = _has_unaffected_value(grid, TOLERATED_LOSS, affected, finished)
         return "" if is_tried else with_options(", so add that value to {}", "--vary")
-    instead = " in place of yours" if _TOLERATED_LOSS in grid.first.typed else ""
+    instead = " in place of yours" if TOLERATED_LOSS in grid.first.typed else ""
     return Wording(", so give that with --set", python=", so give that in settings") + instead
 
 

@@ -123,7 +123,8 @@ def with_configuration(
     else:
         measure = ["measure", *measured, *as_options(flip), "--sizes", "8,32,128", "--out", first_free_name("measured")]
     commands = [NextCommand("measure the privacy", measure)]
-    if peers <= _MOST_PEERS:
+    # Peers in containers have ports and stay online, so they cannot stand for people without a port.
+    if peers <= _MOST_PEERS and not config.conditions.without_port:
         sizes = ["--peers", str(peers)] if has_chosen_peers else []  # `deploy` knows how many shards they need
         deploy = [
             "deploy",

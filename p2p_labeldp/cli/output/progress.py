@@ -14,9 +14,9 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, ClassVar
 
 from p2p_labeldp.engines import table
-from p2p_labeldp.events import Committed, Event, Listening, Name, Ready, Reported, Took
+from p2p_labeldp.events import Committed, Event, Joined, Listening, Name, Ready, Reported, Took
 from p2p_labeldp.reports.terminal import layout
-from p2p_labeldp.user_io.wording import counted
+from p2p_labeldp.user_io.wording import SECONDS, counted, measured_time, unit_for
 
 if TYPE_CHECKING:
     from p2p_labeldp.engines.phase_lengths import Pace
@@ -31,6 +31,7 @@ COUNTED = {
 }
 """Words for the event with which a peer completes a phase, in the order of a round. A peer has ``Took`` under the rule
 of the agreed pool, and otherwise ``Ready``."""
+_WITH_JOINING = {Listening: COUNTED[Listening], Joined: "joined"} | COUNTED  # joining can be most of a long round
 SECONDS_BETWEEN_UPDATES = 0.2
 """Seconds until a bar appears, and between its drawings."""
 SECONDS_UNNOTICED = 2.0
@@ -94,7 +95,10 @@ def long_step(text: str, *, say: bool = True) -> Iterator[LongStep]:
 
 
 class RoundProgress:
-    """Counts the peers that complete each phase of a round, and shows the count of the latest phase in a step."""
+    """Counts the peers that complete each phase of a round, and shows the count of the latest phase in a step.
+
+    After an hour on a simulated clock it also shows that clock, because a count can then stand still for long.
+    """
 
     def __init__(self, step: LongStep, *, verbose: bool = False) -> None:
         self._step = step
@@ -102,20 +106,30 @@ class RoundProgress:
         self._peers = 0
         self._counts: Counter[str] = Counter()
         self._counted: set[tuple[str, Name]] = set()
+        self._simulated_seconds = 0.0
+        self._has_simulated_clock = False
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None:
         self._peers = peers
+        self._has_simulated_clock = pace.clock == "simulated"
         self._step.announce(round_heading(peers, clusters, engine, pace), verbose=self._verbose)
 
     def happened(self, fact: Event) -> None:
-        phase = COUNTED.get(type(fact))
-        if phase is None or (phase, fact.peer) in self._counted:  # a peer of a seeded run has both Took and Ready
+        phase = _WITH_JOINING.get(type(fact))
+        if self._has_simulated_clock:
+            self._simulated_seconds = max(self._simulated_seconds, fact.at)
+        is_long = unit_for(self._simulated_seconds) is not SECONDS
+        if phase is not None and (phase, fact.peer) not in self._counted:  # a seeded peer has both Took and Ready
+            self._counted.add((phase, fact.peer))
+            self._counts[phase] += 1
+        elif not is_long:
             return
-        self._counted.add((phase, fact.peer))
-        self._counts[phase] += 1
-        latest = next(name for name in reversed(COUNTED.values()) if self._counts[name])
+        latest = next((name for name in reversed(_WITH_JOINING.values()) if self._counts[name]), "joined")
         count = self._counts[latest]
-        self._step.update(f"{count:,} of {self._peers:,} peers {latest}", count / self._peers)
+        text = f"{count:,} of {self._peers:,} peers {latest}"
+        if is_long:
+            text = f"simulated {measured_time(self._simulated_seconds, short=True)}: {text}"
+        self._step.update(text, count / self._peers)
 
     def learning(self) -> None:
         self._step.update("training on the reports and computing the guarantee")

@@ -55,7 +55,7 @@ function drawPhases() {
     if (number === current) item.setAttribute("aria-current", "step");
     else item.removeAttribute("aria-current");
     item.lastChild.textContent = !span ? "" : number === current ? `from ${seconds(span[0])}`
-      : `${span[0].toFixed(1)} to ${seconds(span[1])}`;
+      : fromTo(span[0], span[1]);
     item.title = about;
     if (done) item.firstChild.style.width = "";
   });

@@ -38,7 +38,7 @@ function drawTime() {
   const said = phases.map(([, title, begin, end], number) => {
     label(title, left - 8, number * line + 14, "end");
     picture.append(draw("rect", { class: "span", x: x(begin), y: number * line + 3, width: Math.max(x(end) - x(begin), 2), height: 14 }));
-    return `${title} from ${begin.toFixed(1)} to ${seconds(end)}`;
+    return `${title} from ${fromTo(begin, end)}`;
   });
   rows.forEach(([name, title, unit], number) => {
     const base = top + (number + 1) * (height + gap);

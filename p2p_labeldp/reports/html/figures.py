@@ -18,6 +18,7 @@ from p2p_labeldp.results.result import Accuracy
 from p2p_labeldp.results.risk_figures import RiskFigures, share_interval
 from p2p_labeldp.results.rounding import places_up
 from p2p_labeldp.results.saved_run import Phase, SavedRun
+from p2p_labeldp.user_io.wording import measured_time, unit_for
 
 CONFIDENCE = 0.95
 MOST_COLUMNS = 400
@@ -30,18 +31,25 @@ RANKED = "AUC on held-out rows (1 is perfect)"
 
 def timeline(phases: Sequence[Phase], *, key: str, simulated: bool) -> str:
     """Draws the phases of a round over time."""
+    total = phases[-1].end
+    unit = unit_for(total)
+    took = measured_time(total, is_simulated=simulated)
     lines = [
-        Row(name=phase.name, start=phase.begin, value=phase.end, text=f"{phase.end - phase.begin:.1f} s")
+        Row(
+            name=phase.name,
+            start=phase.begin / unit.seconds,
+            value=phase.end / unit.seconds,
+            text=measured_time(phase.end - phase.begin, short=True),
+        )
         for phase in phases
     ]
-    total = phases[-1].end
-    unit = "simulated seconds" if simulated else "seconds"
     clock = " A simulated clock stands still while the participants compute, so real times differ." if simulated else ""
-    description = "; ".join(f"{phase.name} from {phase.begin:.1f} to {phase.end:.1f} s" for phase in phases)
+    description = "; ".join(f"{line.name} from {line.start:.1f} to {line.value:.1f} {unit.symbol}" for line in lines)
     if len(phases) < FEWEST_NUMBERS:
-        return markup.part("paragraph", f"The round took {total:,.1f} {unit}: {description}.{clock}")
-    chart = svg_charts.rows(lines, most=total, label=f"{unit} since the round opened")
-    caption = f"The phases of the round, which took {total:,.1f} {unit}.{clock}"
+        return markup.part("paragraph", f"The round took {took}: {description}.{clock}")
+    axis_name = f"simulated {unit.name}" if simulated else unit.name
+    chart = svg_charts.rows(lines, most=total / unit.seconds, label=f"{axis_name} since the round opened")
+    caption = f"The phases of the round, which took {took}.{clock}"
     return markup.figure(chart, key=f"{key}-timeline", title="Phases of the round", said=description, caption=caption)
 
 

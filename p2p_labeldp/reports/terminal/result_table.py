@@ -47,7 +47,10 @@ def sections(
     about_round = _whole_round(result, title, reader) if verbose else _short_round(result, reader)
     if remark := reader(remark):
         about_round.append(f"{remark[0].upper()}{remark[1:]}.")
-    about_round += shares.in_full(result) if verbose else shares.in_brief(result)
+    if verbose:
+        about_round += shares.in_full(result)
+    elif not _must_be_repeated(result):
+        about_round += shares.in_brief(result)
     return [
         TextSection("Round", about_round),
         TextSection("Model", list(_model(result, reader, verbose=verbose))),
@@ -67,15 +70,21 @@ def rated(verdict: Verdict, more: str = "", *, ranking: str = "") -> Marked:
     return Marked(tone, f"{rating[0].upper()}{rating[1:]}:", " ".join(filter(None, (reason, ranking, more))))
 
 
+def _must_be_repeated(result: Result) -> bool:
+    """Whether a simulation has lost whole clusters that other settings would save. That advice needs the room."""
+    return result.conditions is not None and bool(result.conditions.remedy and result.conditions.lost_clusters)
+
+
 def _short_round(result: Result, reader: Reader) -> list[Part]:
     sentences = [_turnout(result), *losses.in_brief(result)]
     has_losses = losses.of_bad_network(result) or (result.turnout is not None and result.turnout.missing)
+    warnings = [*losses.of_refusals(result, reader), *losses.of_lost_clusters(result, reader)]
+    is_advised = bool(warnings) and result.conditions is not None
     if not has_losses:  # they need the room, and the verbose form has these facts too
         sentences += [*_gossip(result), *_sizes(result.clusters)]
-    elif result.gossip is not None and result.gossip.knew_cluster < result.gossip.members:
+    elif result.gossip is not None and result.gossip.knew_cluster < result.gossip.members and not is_advised:
         sentences += _gossip(result)
     parts: list[Part] = [" ".join(sentences), *_doubts(result)]
-    warnings = [*losses.of_refusals(result, reader), *losses.of_lost_clusters(result, reader)]
     return [*parts, *(layout.warning(f"{text}.") for text in warnings)]
 
 
@@ -89,7 +98,7 @@ def _whole_round(result: Result, title: str, reader: Reader) -> list[Part]:
 def _turnout(result: Result) -> str:
     reported = losses.outcomes(result).get("reported", 0)
     sentence = f"{reported:,} of {_all_peers(result):,} peers reported"
-    if duration := summary.duration(result):
+    if duration := summary.duration(result) or summary.duration_in_vain(result):
         sentence += f" in {duration}"
     if messages := summary.messages_per_peer(result):
         sentence += f", with {messages}"
@@ -111,7 +120,7 @@ def _all_peers(result: Result) -> int:
 
 
 def _gossip(result: Result) -> list[str]:
-    if (gossip := result.gossip) is None or gossip.discovery == "learner":
+    if (gossip := result.gossip) is None or gossip.discovery == "learner" or summary.has_peers_without_port(result):
         return []
     if gossip.knew_cluster >= gossip.members:
         return ["All found their cluster by gossip."]

@@ -61,11 +61,12 @@ def test_a_given_tolerated_loss_is_to_be_replaced(typed):
 @pytest.mark.slow
 def test_a_varied_tolerated_loss_gets_a_further_value(typed):
     command = f"sweep {LEAVING} --json --vary mechanism.tolerated_loss=0.1,0.2"
-    [entry] = advice_of(typed(command))
+    entry, of_real_rounds = advice_of(typed(command))
+    assert of_real_rounds["remedy"] == "a real round has mechanism.tolerated_loss=0.25"
     needed = entry["settings"]["mechanism.tolerated_loss"]
     saved = f"mechanism.tolerated_loss={needed} would have saved them"
     assert entry["remedy"] == f"{saved}, so add that value to --vary; but {MAJORITY_IN_REAL_ROUNDS}"
-    [again] = advice_of(typed(f"{command},{needed}"))
+    again, _ = advice_of(typed(f"{command},{needed}"))
     assert (again["points"], again["remedy"]) == (entry["points"], f"{saved}; but {MAJORITY_IN_REAL_ROUNDS}")
 
 
