@@ -27,7 +27,7 @@ from smaller_clusters import play, read, suggested
 
 from p2p_labeldp import experiment
 from p2p_labeldp.config import Clusters, Config
-from p2p_labeldp.data import kmeans_clusters
+from p2p_labeldp.data import kmeans_clusters, thread_limit
 from p2p_labeldp.data.clustering import Clustered, Floats
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import PrivacyWarning
@@ -83,7 +83,7 @@ def enlarged(features: Floats, rows: int) -> Floats:
 
 
 def compare_times(name: str, features: Floats, classes: tuple[str, ...], size: int) -> None:
-    kmeans_clusters.thread_pools()  # imports scikit-learn
+    thread_limit.thread_pools()  # imports scikit-learn
     began = time.process_time()
     kmeans_clusters.clustered(features, count=len(features) // size, minimum_size=size, seed=0)
     merged_seconds = time.process_time() - began

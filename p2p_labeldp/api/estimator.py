@@ -34,12 +34,15 @@ from p2p_labeldp.api.released_labels import (
 )
 from p2p_labeldp.api.seeds import Seed
 from p2p_labeldp.config.scopes import SUMS
+from p2p_labeldp.data.labels import RATINGS_RECIPE
 from p2p_labeldp.data.user_tables import vector_advice
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.learning import cluster_means, penalty
+from p2p_labeldp.learning import cluster_means, penalty, task_filters
 from p2p_labeldp.learning.erm import l2_penalty
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.user_io.unknown_arguments import explains_arguments
+
+task_filters.keep_filters()  # now, because a cross-validation starts its tasks before it calls `fit`
 
 _SEEDED = (
     "random_state is set, so this fit is not private, whatever epsilon_ says: the seed gives every flip, and a saved"
@@ -68,6 +71,16 @@ def _with_subclass_flip(arguments: dict[str, Any], flip: float) -> dict[str, Any
         return {**arguments, "flip": SubclassFlip(max(earlier, flip))}
     moved = {} if earlier is None else {"flip_probability": earlier}
     return {**arguments, **moved, "flip": SubclassFlip(flip)}
+
+
+def _check_labels(y: npt.NDArray[Any]) -> None:
+    """Adds a remedy to scikit-learn's refusal of continuous labels. Its checks expect its own words too."""
+    try:
+        check_classification_targets(y)
+    except ValueError as exc:
+        if np.issubdtype(y.dtype, np.floating):
+            exc.args = (f"{exc} To estimate a number, see {RATINGS_RECIPE}",)
+        raise
 
 
 @contextmanager
@@ -232,7 +245,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         with _advising_on(X):
             X, y = validate_data(self, X, y, ensure_min_samples=2)
         y = y if nullable is None else y.astype(nullable)
-        check_classification_targets(y)
+        _check_labels(y)
         if self.classes is None and np.unique(y).size == 1:
             raise ValueError("y has 1 class; 2 or more are needed, or name them with classes=[...]")
         if self.estimator is not None:

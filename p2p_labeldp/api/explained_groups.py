@@ -24,6 +24,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.data import given_clusters
 from p2p_labeldp.data.clustering import Floats, Ids, standardise
+from p2p_labeldp.data.thread_limit import restoring_blas
 from p2p_labeldp.data.user_tables.disclosure.revealing_columns import has_pure_groups
 from p2p_labeldp.errors import ConfigurationError
 
@@ -83,7 +84,8 @@ def _found(points: Floats, groups: Ids, nearest: Ids, labels: _Labels, *, count:
 
     from sklearn.neighbors import NearestNeighbors
 
-    neighbours = NearestNeighbors(n_neighbors=_NEIGHBOURS).fit(points).kneighbors(return_distance=False)
+    with restoring_blas():
+        neighbours = NearestNeighbors(n_neighbors=_NEIGHBOURS).fit(points).kneighbors(return_distance=False)
 
     def sum_by_group(marked_neighbours: _Mask) -> Floats:
         return np.asarray(np.bincount(groups, weights=marked_neighbours.mean(axis=1), minlength=count))

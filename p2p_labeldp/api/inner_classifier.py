@@ -6,17 +6,18 @@ A release cannot be taken back. If the mistake showed only in the training, the 
 from __future__ import annotations
 
 import reprlib
-import warnings
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any
 
+import joblib
 import numpy as np
 import numpy.typing as npt
 from sklearn.base import clone
 from sklearn.pipeline import Pipeline
 
 from p2p_labeldp.errors import ConfigurationError, warn_caller
+from p2p_labeldp.user_io.hidden_warnings import hiding
 from p2p_labeldp.user_io.plain_values import plain_arguments
 
 _TRIAL_ROWS = 200
@@ -94,7 +95,7 @@ def rehearse(fit: Callable[[Any, Any, Any], object], array: Any, frame: Any, cla
     others = [classes[(share * len(classes)).astype(np.int64)] for share in (blurred, blurred**6, blurred ** (1 / 3))]
     few = np.unique(np.linspace(0, rows - 1, _TRIAL_ROWS).astype(np.int64))
     try:
-        with warnings.catch_warnings(action="ignore"):
+        with hiding(), joblib.parallel_config("sequential"):  # the warnings of a worker could not be hidden
             with suppress(Exception):  # whatever the user's classifier raises
                 fit(array[few], None if frame is None else _rows_of(frame, few), labels[few])
                 return

@@ -37,7 +37,7 @@ from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
 from p2p_labeldp.data import kmeans_clusters, sized_clusters
 from p2p_labeldp.data.copies import Division
-from p2p_labeldp.data.labels import MAX_CLASSES
+from p2p_labeldp.data.labels import MAX_CLASSES, RATINGS_RECIPE
 from p2p_labeldp.data.user_tables import vector_advice
 from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
@@ -414,10 +414,10 @@ def _index_labels(y: npt.ArrayLike, classes: Sequence[Any] | None) -> tuple[npt.
     present, labels = class_values.distinct(y, "y")
     if classes is None:
         if present.size > min(MAX_CLASSES, max(20, labels.size // 5)):
-            raise ConfigurationError(
-                f"{present.size} different values in {labels.size} rows are too many classes; bin them first",
-                field="y",
-            )
+            problem = f"{present.size} different values in {labels.size} rows are too many classes; bin them first"
+            if np.issubdtype(present.dtype, np.number):
+                problem += f"; to estimate a number, see {RATINGS_RECIPE}"
+            raise ConfigurationError(problem, field="y")
         values = present
     else:
         values = class_values.distinct(list(classes) if isinstance(classes, Iterable) else classes, "classes")[0]

@@ -13,9 +13,6 @@ neighbour. For example, with the age as the only feature:
 from __future__ import annotations
 
 import math
-import warnings
-from functools import cache
-from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -31,8 +28,10 @@ from p2p_labeldp.data.clustering import (
     standardise,
 )
 from p2p_labeldp.data.feature_scaling import is_fitted_to, mean_and_scale
+from p2p_labeldp.data.thread_limit import one_thread
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.randomness import Stream
+from p2p_labeldp.user_io.hidden_warnings import hiding
 
 _RESTARTS = 4  # KMeans keeps the best of four starts: one alone is often poor, the fifth seldom improves on them
 _MANY_ROWS = 10_000
@@ -101,20 +100,11 @@ def kept(
     return Clustered(clustering=earlier, clusters=merged[nearest])
 
 
-@cache
-def thread_pools() -> Any:
-    """Returns the thread pools of k-means' libraries. Finding them takes as long as clustering a small table."""
-    import sklearn.cluster  # noqa: F401  only libraries that are loaded are found
-    from threadpoolctl import ThreadpoolController
-
-    return ThreadpoolController()
-
-
 def _fit_centroids(rows: Floats, count: int, seed: int) -> Floats:
     """Returns k-means centroids of standardised rows. Large inputs are sampled and split to avoid quadratic time."""
     # One thread: with several, scikit-learn adds the threads' sums in the order they finish, and a seed would not
     # give one clustering.
-    with thread_pools().limit(limits=1):
+    with one_thread():
         if len(rows) <= _MANY_ROWS:
             return _run_kmeans(rows, count, seed, starts=_RESTARTS)
         sample_size = _ROWS_PER_CENTROID * count
@@ -148,6 +138,6 @@ def _run_kmeans(rows: Floats, count: int, seed: int, *, starts: int, steps: int 
     from sklearn.cluster import KMeans
     from sklearn.exceptions import ConvergenceWarning
 
-    with warnings.catch_warnings(action="ignore", category=ConvergenceWarning):  # of empty clusters, which are merged
+    with hiding(category=ConvergenceWarning):  # of empty clusters, which are merged
         model = KMeans(n_clusters=count, n_init=starts, max_iter=steps, random_state=seed).fit(rows)
     return np.asarray(model.cluster_centers_, dtype=np.float64)

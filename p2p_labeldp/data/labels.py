@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from p2p_labeldp.errors import ConfigurationError
 
 MAX_CLASSES = 256  # a label is sent as one byte, so all sealed labels have the same length
+RATINGS_RECIPE = "docs/guide/tables.md#ratings-and-other-numbers"
+"""How to use a label that is a number. Refusals of such a label and poor verdicts point there."""
 _ABSENCE = re.compile(
     r"(?:no|not|non|nein|nicht|kein|keine)(?:[ _,-].*)?"
     r"|n|false|falsch|0|0\.0|-1|neg|negative?|none|never|absent|healthy"

@@ -18,10 +18,11 @@ from __future__ import annotations
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data import centre_search, clustering, copies, feature_scaling, kmeans_clusters
+from p2p_labeldp.data import centre_search, clustering, copies, feature_scaling
 from p2p_labeldp.data.centre_search import Table
 from p2p_labeldp.data.clustering import Clustered, Clustering, Floats
 from p2p_labeldp.data.copies import Division
+from p2p_labeldp.data.thread_limit import one_thread
 from p2p_labeldp.errors import ConfigurationError
 
 _TYPICAL_ROWS = 500  # that give the origin and the unit of the search
@@ -62,7 +63,7 @@ def _cells(
 ) -> Clustered:
     mean, scale = feature_scaling.mean_and_scale(rows, rescale=rescale)
     table, origin, unit = _joined_rows(clustering.standardise(rows, mean, scale), size)
-    with kmeans_clusters.thread_pools().limit(limits=1):  # the number of threads could change the rounding
+    with one_thread():  # the number of threads could change the rounding
         centres = centre_search.search(table, most_centres or len(rows), separates_full_points=separates_full_points)
 
     # The search has only estimated the distances. A peer computes them exactly, and that decides.

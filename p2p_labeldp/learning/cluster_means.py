@@ -11,11 +11,12 @@ gets worse. So only logistic regression gets the mean rows by default, as a step
 
 from __future__ import annotations
 
-import warnings
 from typing import Any
 
 import numpy as np
 import numpy.typing as npt
+
+from p2p_labeldp.user_io.hidden_warnings import hiding
 
 Floats = npt.NDArray[np.float64]
 Ids = npt.NDArray[np.int64]
@@ -46,8 +47,7 @@ def fit(model: Any, features: Floats, labels: npt.NDArray[Any], clusters: Ids, *
     rows = scaler.transform(mean_rows(features, clusters))
     if isinstance(model, LogisticRegression):
         rows, labels, weights = _distinct_pairs(rows, labels, clusters, shares)
-        with warnings.catch_warnings():
-            warnings.filterwarnings("ignore", "The number of unique classes")  # it does not count the weights
+        with hiding("The number of unique classes"):  # it does not count the weights
             model.fit(rows, labels, sample_weight=weights)
     else:
         model.fit(rows, labels)

@@ -6,7 +6,6 @@ already private, so models can be fitted to them any number of times at no furth
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from inspect import signature
@@ -18,10 +17,11 @@ import numpy.typing as npt
 from p2p_labeldp import randomness
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import check_choice
-from p2p_labeldp.learning import cluster_means, convergence, penalty
+from p2p_labeldp.learning import cluster_means, convergence, penalty, task_filters
 from p2p_labeldp.learning.dp_sgd import Labels, check_examples
 from p2p_labeldp.learning.penalty import LOGISTIC_C as LOGISTIC_C
 from p2p_labeldp.randomness import Stream
+from p2p_labeldp.user_io.hidden_warnings import hiding
 
 CORRECTED = "logistic_regression"
 """The only model that a corrected loss can be fitted with. The others learn the noisy labels themselves."""
@@ -108,12 +108,12 @@ def reporting_limit(classifier: Any) -> Iterator[None]:
     """
     from sklearn.exceptions import ConvergenceWarning
 
+    task_filters.keep_filters()
     max_iterations = getattr(classifier, "max_iter", None)
-    with warnings.catch_warnings():
-        solver_warnings = (
-            f"lbfgs failed to converge.*status=1|Liblinear failed to converge|stopped after {max_iterations} iterations"
-        )
-        warnings.filterwarnings("ignore", solver_warnings, ConvergenceWarning)
+    solver_warnings = (
+        f"lbfgs failed to converge.*status=1|Liblinear failed to converge|stopped after {max_iterations} iterations"
+    )
+    with hiding(solver_warnings, ConvergenceWarning):
         yield
     if max_iterations is not None and np.max(classifier.n_iter_) >= max_iterations:
         convergence.report()

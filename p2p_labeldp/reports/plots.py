@@ -10,7 +10,6 @@ import logging
 import os
 import sys
 import textwrap
-import warnings
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from functools import partial
@@ -19,6 +18,7 @@ from typing import Any
 
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.reports import fonts
+from p2p_labeldp.user_io.hidden_warnings import hiding
 from p2p_labeldp.user_io.wording import printable
 
 FORMATS = ("png", "svg", "pdf")
@@ -71,8 +71,7 @@ def _quiet_about_fonts() -> Iterator[None]:
     logger = logging.getLogger("matplotlib.font_manager")
     logger.addFilter(is_wanted)
     try:
-        with warnings.catch_warnings():
-            warnings.filterwarnings("ignore", "Glyph .* missing from|Matplotlib currently does not supp", UserWarning)
+        with hiding("Glyph .* missing from|Matplotlib currently does not supp", UserWarning):
             yield
     finally:
         logger.removeFilter(is_wanted)

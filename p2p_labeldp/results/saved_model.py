@@ -25,6 +25,7 @@ from scipy.special import softmax
 
 from p2p_labeldp.config import saved_sweeps
 from p2p_labeldp.data.labels import is_absence
+from p2p_labeldp.data.thread_limit import restoring_blas
 from p2p_labeldp.data.user_tables import NewRows, TableReading
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
@@ -287,7 +288,8 @@ def _neighbours(rows: Floats, arrays: Mapping[str, Array]) -> Floats:
     from sklearn.neighbors import KNeighborsClassifier
 
     model = KNeighborsClassifier(n_neighbors=int(arrays["count"])).fit(arrays["rows"], arrays["labels"])
-    return np.asarray(model.predict_proba(rows))
+    with restoring_blas():
+        return np.asarray(model.predict_proba(rows))
 
 
 def _forest(rows: Floats, arrays: Mapping[str, Array]) -> Floats:

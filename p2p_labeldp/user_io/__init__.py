@@ -5,6 +5,7 @@
 - ``unknown_arguments``: what to write in place of an argument that does not exist
 - ``wording``: counts and times as text; ``remedies``: sentences that name an option
 - ``long_names``: shortens the names in a list so that they stay different
+- ``hidden_warnings``: hides a library's warnings in one thread only
 - ``brief_repr``: how a result with large parts is printed
 - ``durable_files``: locks and flushes; ``user_state``: the state directory; ``added_fields``: new fields in old pickles
 """

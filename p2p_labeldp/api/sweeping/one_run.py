@@ -12,7 +12,7 @@ from p2p_labeldp.api.sweeping.order import Task
 from p2p_labeldp.api.sweeping.plan import Plan
 from p2p_labeldp.config.origins import changed
 from p2p_labeldp.config.resolved import Resolved
-from p2p_labeldp.data.kmeans_clusters import thread_pools
+from p2p_labeldp.data.thread_limit import one_thread
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, printing_warnings
 from p2p_labeldp.experiment import PreparedRun, Run, default_count, run_experiment, shared_work
@@ -43,7 +43,7 @@ def run_one(plan: Plan, task: Task) -> Outcome:
     table = varied_tables.prefix(plan.grid, resolved.config)
     warnings: list[str] = []
     try:
-        with printing_warnings(warnings.append), thread_pools().limit(limits=1):  # threads could change the rounding
+        with printing_warnings(warnings.append), one_thread():  # threads could change the rounding
             prepared = _prepare(plan, resolved, warnings)
             # The warnings of weak privacy have other numbers in each run, so `advice` passes them on.
             done = run_experiment.prepare_and_run(
