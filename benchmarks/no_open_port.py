@@ -123,9 +123,8 @@ class Round:
     def new_learner(self, log: list[Event]) -> Collector:
         cast = self.cast
         keys = {"keys": cast.learner_keys, "round_keys": cast.round_keys, "rng": generator()}
-        return Collector.restore(
-            log, envelope=cast.envelope, opened=cast.opened, adversary="malicious", fan_out=1, **keys
-        )
+        rules = {"adversary": "malicious", "fan_out": 1, "ends_joining": bool(cast.opened.manifest.quorum)}
+        return Collector.restore(log, envelope=cast.envelope, opened=cast.opened, **rules, **keys)
 
     def start_learner(self) -> None:
         self.learner = self.new_learner(self.stores[None].facts())

@@ -24,6 +24,7 @@ PROGRAMS = sorted(
 )
 TESTED_HERE = {"algorithm.py", "compose.sh", "measure.py", "real_round.py", "simulate.py"}
 TESTED_HERE |= {name for name in PROGRAMS if name.startswith("small_round/")}
+TESTED_HERE |= {"combine_rounds.py", "ratings.py"}  # they need pandas, and so have test files of their own
 
 
 def run_example(name, directory):

@@ -18,6 +18,7 @@ NAVIGATION = {
         "docs/guide/measure",
         "docs/guide/deploy",
         "docs/guide/people",
+        "docs/guide/come-and-go",
         "docs/guide/tables",
         "docs/guide/python",
         "examples/README",

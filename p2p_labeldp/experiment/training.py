@@ -43,7 +43,7 @@ from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.results.leading_score import Score, leading_score
 from p2p_labeldp.results.result import Accuracy, LearnerResult, NoisyReports
 from p2p_labeldp.results.risk_figures import RiskFigures, auc, figures_of
-from p2p_labeldp.results.verdict import Verdict, other_mechanisms, verdict_of, with_given_groups
+from p2p_labeldp.results.verdict import Verdict, other_mechanisms, verdict_of, with_advice_on_numbers, with_given_groups
 
 
 def method_for_table(learner: Learner, classes: int, *, resamples: bool = True) -> LearnerMethod:
@@ -307,6 +307,7 @@ def held_out_verdict(
         verdict = single_cluster.explain_verdict(verdict, prepared)
     elif split.train_groups is not None and not ignores_clusters:
         verdict = with_given_groups(verdict)
+    verdict = with_advice_on_numbers(verdict)
     if verdict.advice and prepared.columns_to_keep:
         return verdict.advising([*advice_to_keep(prepared.columns_to_keep), *verdict.advice])
     return verdict

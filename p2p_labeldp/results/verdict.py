@@ -16,7 +16,8 @@ import msgspec
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.data.labels import RATINGS_RECIPE, LabelSpace
+from p2p_labeldp.data.user_tables.columns.spellings import plain_number
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.results.risk_figures import NORMAL, RiskFigures, share_interval
 from p2p_labeldp.user_io.remedies import Reader, Wording, plain_words
@@ -199,6 +200,21 @@ def with_given_groups(verdict: Verdict) -> Verdict:
         " at any epsilon: leave out groups, or form them from the features"
     )
     return msgspec.structs.replace(verdict, sentence=sentence, advice=[advice, *verdict.advice])
+
+
+def with_advice_on_numbers(verdict: Verdict) -> Verdict:
+    """Adds to a poor verdict on three or more numbers that it ignores near misses.
+
+    Only the user knows whether the numbers are ordered, since ratings are and digits are not. So the verdict stays.
+    """
+    are_numbers = all(plain_number(one.label) is not None for one in verdict.classes)
+    if verdict.usefulness is Usefulness.USEFUL or len(verdict.classes) < 3 or not are_numbers:
+        return verdict
+    advice = (
+        "only exact hits count here; if these numbers are ratings or amounts, and not codes, their mean and their"
+        f" expected value may still be useful: see {RATINGS_RECIPE}"
+    )
+    return verdict.advising([advice, *verdict.advice])
 
 
 def _chance_of_guessing(hits: int, rows: npt.NDArray[np.int64], predicted: Labels) -> float:

@@ -38,7 +38,7 @@ MINIMUM_BLOCKS = {
     "README.md": 2,
     "docs/guide/deploy.md": 1,
     "docs/guide/measure.md": 6,
-    "docs/guide/people.md": 2,
+    "docs/guide/people.md": 3,
     "docs/guide/python.md": 5,
     "docs/guide/simulate.md": 6,
     "docs/guide/tutorial.md": 11,

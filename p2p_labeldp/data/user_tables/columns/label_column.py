@@ -16,7 +16,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.class_lists import HOW_TO_NAME_A_COMMA
-from p2p_labeldp.data.labels import MAX_CLASSES, LabelSpace
+from p2p_labeldp.data.labels import MAX_CLASSES, RATINGS_RECIPE, LabelSpace
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import ColumnChoice, check_column
 from p2p_labeldp.data.user_tables.columns import spellings
@@ -254,9 +254,10 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
         problem = f"column {name!r} says {classes[0][:40]!r} in {where}; two classes or more are needed"
         raise ConfigurationError(problem, field=FIELD, code="one class")
     if len(classes) > MAX_READ or (len(classes) > 2 and len(classes) > rows / 5):
+        for_numbers = f"; to estimate a number, see {RATINGS_RECIPE}" if numeric else ""
         raise ConfigurationError(
             f"column {name!r} has {len(classes)} different values, too many for classes; group them into ranges (low,"
-            f" high), or name up to {MAX_CLASSES} with " + CLASSES_OPTION,
+            f" high), or name up to {MAX_CLASSES} with " + CLASSES_OPTION + for_numbers,
             field=FIELD,
         )
     words = spellings.abbreviated(classes)
