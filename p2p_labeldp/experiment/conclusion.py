@@ -14,7 +14,7 @@ from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.data.column_roles import ColumnRoles
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
-from p2p_labeldp.events import Accepted
+from p2p_labeldp.events import Accepted, Ended, Event
 from p2p_labeldp.experiment import mixed_columns, shares, training
 from p2p_labeldp.experiment.guarantees import Guarantees
 from p2p_labeldp.experiment.preparation import PreparedRun
@@ -79,12 +79,14 @@ def conclude(
         prepared=prepared,
         is_deployed=is_deployed,
     )
+    last_report = _last_time(played, Accepted)
     result = Result(
         **origin,
         **guarantees,
         **class_shares,
         seconds=seconds(),
-        round_seconds=max((event.at for event in played.events if isinstance(event, Accepted)), default=None),
+        round_seconds=last_report,
+        end_seconds=_last_time(played, Ended) if last_report is None and not plan.is_deployed else None,
         outcomes=played.outcomes,
         messages=played.messages,
         bytes=played.bytes,
@@ -120,6 +122,10 @@ def _verdict(
     stated_flips = {cluster.id: cluster.flip_probability or 0.0 for cluster in guarantees["clusters"]}
     flips = (noisy.flips or {}) if is_deployed else stated_flips
     return training.held_out_verdict(prepared, model, noisy, flips, is_deployed=is_deployed)
+
+
+def _last_time(played: RoundResult, kind: type[Event]) -> float | None:
+    return max((event.at for event in played.events if isinstance(event, kind)), default=None)
 
 
 def _gossip(prepared: PreparedRun, played: RoundResult, *, is_deployed: bool) -> gossip_spread.GossipResult | None:

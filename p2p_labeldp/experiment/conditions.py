@@ -47,7 +47,6 @@ def effects(prepared: PreparedRun, played: EngineResult) -> ConditionsResult | N
         tolerated_loss_needed=_tolerated_loss_needed(prepared, played, lost, left) if lost else None,
         outside_proof=conditions.affect_messages
         and any(roster.adversary == "curious" for roster in played.collected.rosters),
-        end_seconds=max((event.at for event in played.events if isinstance(event, Ended)), default=None),
         tolerated_loss=prepared.parameters.tolerated_loss,
     )
     return msgspec.structs.replace(found, remedy=loss_remedy.settings_for(prepared, found, left))

@@ -9,7 +9,7 @@ remedy for each cause:
     a cluster runs out of time                                           exchange.patience
     more members have left for good than a cluster may lose              mechanism.tolerated_loss
 
-The factors below come from simulations, and ``tests/experiment/test_loss_remedy.py`` follows each remedy.
+The factors below were found by trial, and ``tests/experiment/test_loss_remedy.py`` follows each remedy.
 """
 
 import math
@@ -38,6 +38,7 @@ _MOST_PATIENCE = 30 * 86_400
 _LEAST_MAILS_IN_PATIENCE = 8  # a configuration with fewer is refused
 _USUAL_MAILS_IN_PATIENCE = 10
 _MEETINGS_IN_PATIENCE = 6
+_REPORTS_OF_A_LEAVER = 3  # it costs those of the peers that have selected it: one on average, seldom more than 3
 _LEAST_GAIN = 1.5  # a wait that is longer by a smaller factor changes too little to be advised
 _HEAVY_MESSAGE_LOSS = 0.5  # above it, a peer can be silent for minutes although it is online
 _MAIL_AT_HEAVY_LOSS = 3600
@@ -91,8 +92,7 @@ def _is_due_to_the_network(prepared: PreparedRun, effects: ConditionsResult) -> 
     is_refused = max(missing, key=missing.__getitem__) == Reason.POLICY
     if turns_peers_away or is_refused:
         return False
-    # On average, each peer that leaves also costs the report of one that has selected it.
-    return bool(effects.lost_clusters) or sum(missing.values()) > effects.left
+    return bool(effects.lost_clusters) or sum(missing.values()) > _REPORTS_OF_A_LEAVER * effects.left
 
 
 def _loss_to_leavers(prepared: PreparedRun, effects: ConditionsResult, left: Collection[Name]) -> float:
@@ -128,9 +128,7 @@ def _with_longer_mail(prepared: PreparedRun) -> dict[str, float | str]:
     """Returns a value of ``exchange.mail`` that outlasts nearly all silences, with the settings that it needs."""
     config = prepared.config
     conditions = config.conditions
-    mail = 0
-    if conditions.outage_share:
-        mail = min(max(math.ceil(_OUTAGES_IN_MAIL * conditions.outage_seconds), _LEAST_MAIL), _MOST_MAIL)
+    mail = _mail_for_outages(conditions) if conditions.outage_share else 0
     if conditions.without_port and conditions.message_loss > _HEAVY_MESSAGE_LOSS:
         mail = max(mail, _MAIL_AT_HEAVY_LOSS)
     can_relay = config.resamples and prepared.sizes.max() <= letters.MAX_MEMBERS
@@ -144,6 +142,15 @@ def _with_longer_mail(prepared: PreparedRun) -> dict[str, float | str]:
     if config.exchange.adversary == "curious":  # by default, relaying brings the other rule with it
         settings["exchange.adversary"] = "malicious"
     return settings
+
+
+def _mail_for_outages(conditions: Conditions) -> int:
+    """Returns whole minutes. A peer that polls twice a minute can miss several short times between its outages."""
+    silence = conditions.outage_seconds
+    if conditions.without_port:
+        silence = max(silence, waiting.QUIET_SECONDS / (1 - conditions.outage_share))
+    minutes = math.ceil(_OUTAGES_IN_MAIL * silence / 60)
+    return min(max(60 * minutes, _LEAST_MAIL), _MOST_MAIL)
 
 
 def _is_too_short(patience: float, conditions: Conditions) -> bool:

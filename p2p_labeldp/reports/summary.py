@@ -32,10 +32,9 @@ def duration(result: Result, *, short: bool = False) -> str:
 
 def duration_in_vain(result: Result) -> str:
     """States how long a simulated round without any report lasted; empty for any other round."""
-    conditions = result.conditions
-    if conditions is None or conditions.reports or conditions.end_seconds is None:
+    if result.end_seconds is None:
         return ""
-    return measured_time(conditions.end_seconds, is_simulated=has_simulated_clock(result))
+    return measured_time(result.end_seconds, is_simulated=has_simulated_clock(result))
 
 
 def messages_per_peer(result: Result, *, unit: str = "messages per peer") -> str:

@@ -178,9 +178,6 @@ class ConditionsResult(msgspec.Struct, frozen=True, kw_only=True):
     outside_proof: bool = False
     """Whether these conditions can make calls between members fail in a round against a curious learner. The proof of
     its epsilon assumes that they succeed, so only the local epsilon is proved for such a round."""
-    end_seconds: float | None = None
-    """Time from the opening of the round until the last peer had ended, on the clock of ``round_seconds``, also if no
-    report came. Null on the engine ``population``, or if not recorded."""
     tolerated_loss: float | None = None
     """The round's ``mechanism.tolerated_loss``; null if not recorded."""
     remedy: dict[str, int | float | str] = {}
@@ -288,6 +285,9 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     0.4, the model understates the column's effect. Only after resampling or masked counts with several clusters."""
     columns: ColumnRoles | None = None
     """Which columns of a user's table are public, and which are not. Left out for other data."""
+    end_seconds: float | None = None
+    """Takes the place of ``round_seconds`` in a simulation with messages but without any report: the time until its
+    last peer had ended. Otherwise left out."""
 
     def __repr__(self) -> str:
         return brief_repr(self)

@@ -111,7 +111,7 @@ OWN_KEYS = {
         "iris --set data.name=wine --set clusters.minimum_size=30 --mechanism resampling",
         "iris --flip 0",
         "iris --peers 12 --cluster-size 6 --engine virtual --loss 0.1 --set topology.kind=ring",
-        "iris --peers 20 --clusters 1 --engine virtual --set exchange.mail=60 --set conditions.without_port=0.5",
+        "iris --peers 20 --clusters 1 --engine virtual --set exchange.mail=60",
         "cluster-sizes",
         "'my settings.toml'",
         "'a run'",
@@ -123,13 +123,17 @@ def test_after_a_run(settings):
     assert suggested
     if suggested[0][:2] == ["measure", "cluster-sizes"]:  # the figure of the README, whatever has run
         del suggested[0]
-    check_followed(
-        command, suggested, changing=["conditions.message_loss", "conditions.without_port", "mechanism.tolerated_loss"]
-    )
+    check_followed(command, suggested, changing=["conditions.message_loss", "mechanism.tolerated_loss"])
     assert ("tolerated_loss" in settings) == any("tolerated_loss" in word for word in suggested[-1])
     for words in suggested:
         if words[0] == "measure":  # a stopped call has seen only the first size
             answer_of([*words, "--trials", "100", "--steps", "0"])
+
+
+def test_no_containers_are_suggested_in_place_of_peers_without_a_port():
+    settings = "--set exchange.mail=60 --set conditions.without_port=0.5"
+    suggested = suggested_by(f"run iris --peers 20 --clusters 1 --engine virtual {settings}")
+    assert [words[0] for words in suggested] == ["measure"]
 
 
 @pytest.mark.parametrize("leaving", [0, 0.1])

@@ -110,7 +110,9 @@ def test_the_comparison_finds_a_planted_bug(monkeypatch, name, bug):
 def test_the_results_differ_only_in_what_needs_messages(more):
     chosen = config.load("breast-cancer", [*SMALL, *more])
     arrays, peers = (experiment.run(chosen, engine=one, seed=1, warn=False).result for one in ("population", "virtual"))
-    of_messages = {name: getattr(peers, name) for name in ("messages", "seconds", "round_seconds", "gossip")}
+    of_messages = {
+        name: getattr(peers, name) for name in ("messages", "seconds", "round_seconds", "end_seconds", "gossip")
+    }
     assert msgspec.structs.replace(arrays, **of_messages, verdict=peers.verdict) == peers
     assert str(arrays.verdict) == str(peers.verdict)  # its remark on masked counts depends on the engine
     assert losses.of_bad_network(arrays) == losses.of_bad_network(peers) != []

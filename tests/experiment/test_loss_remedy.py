@@ -107,6 +107,13 @@ def test_the_tolerated_loss_of_a_real_round_is_named_also_if_no_cluster_is_lost(
     assert "a real round has" not in advice(played(settings | settings_in(REAL_VALUE)))
 
 
+def test_no_wait_is_advised_for_reports_that_leavers_have_cost():
+    settings = outages(0.1, 10) | {"conditions.leaving": 0.15, "exchange.mail": 60}
+    first, longer = (played(settings | changes, seed=1).conditions for changes in ({}, {"exchange.mail": 600}))
+    assert first.missing
+    assert (first.remedy, first.reports) == ({}, longer.reports)
+
+
 def test_nothing_is_advised_if_all_report():
     result = played(NO_PORT | outages(0.1, 10) | {"exchange.mail": 60})
     assert (result.conditions.reports, advice(result)) == (20, "")
@@ -159,7 +166,7 @@ def test_the_advice_is_saved_and_has_words_for_the_report_page():
     result = played(CASES["patience too short for more mail"][0])
     assert results.from_json(results.to_json(result)).conditions == result.conditions
     [line] = losses.of_lost_clusters(result, plainly)
-    assert "360 s for each absent member" in line
+    assert "600 s for each absent member" in line
     assert "=" not in line
 
     earlier = replace(result.conditions, remedy={}, tolerated_loss=None, lost_clusters=[0], tolerated_loss_needed=None)

@@ -80,7 +80,7 @@ def test_every_view_of_a_long_round_has_hours_and_its_files_keep_seconds(tmp_pat
 def test_a_round_without_a_report_says_how_long_it_lasted(tmp_path, capsys):
     assert main(command(PEOPLE | {"exchange.mail": 300}, f"--out={tmp_path / 'run'}")) == 0
     result = json.loads((tmp_path / "run/result.json").read_bytes())
-    lasted = f"{result['conditions']['end_seconds'] / HOUR:.1f} simulated hours"
+    lasted = f"{result['end_seconds'] / HOUR:.1f} simulated hours"
     assert f"0 of 12 peers reported in {lasted}" in words_of(capsys.readouterr().out)
     assert "round_seconds" not in result
     assert main(["report", str(tmp_path / "run")]) == 0
