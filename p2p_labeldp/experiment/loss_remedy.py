@@ -20,7 +20,7 @@ import numpy as np
 
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.config.tolerated_loss import MOST_IF_MALICIOUS
-from p2p_labeldp.events import Name, Reason
+from p2p_labeldp.events import Name, Outcome, Reason
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.protocol import letters
 from p2p_labeldp.results import turnout
@@ -113,8 +113,9 @@ def _tolerated_loss(
     prepared: PreparedRun, effects: ConditionsResult, loss_to_leavers: float, *, has_mail: bool
 ) -> float | None:
     """Allows for the leavers and one standard deviation more; None if too few stay for any tolerated loss."""
-    if not prepared.config.resamples:  # a masked sum has no pool, so the result knows the value
-        return effects.tolerated_loss_needed
+    if not prepared.config.resamples:  # a masked sum has no pool, so the result knows the value if all got a roster
+        lacked_rosters = {Outcome.UNREACHABLE, Outcome.LATE}.intersection(effects.missing or ())
+        return None if lacked_rosters else effects.tolerated_loss_needed
     needs_majority = has_mail or prepared.parameters.adversary == "malicious"
     most = MOST_IF_MALICIOUS if needs_majority else _MOST_TOLERATED_LOSS
     if loss_to_leavers >= most:
@@ -155,8 +156,8 @@ def _mail_for_outages(conditions: Conditions) -> int:
 
 def _is_too_short(patience: float, conditions: Conditions) -> bool:
     """Whether a grace period is likely to end before the members of a cluster have all got through."""
-    has_heavy_loss = conditions.message_loss > _HEAVY_MESSAGE_LOSS
-    return patience < max(_seconds_to_meet(conditions), _PATIENCE_AT_HEAVY_LOSS if has_heavy_loss else 0)
+    least = _PATIENCE_AT_HEAVY_LOSS if conditions.message_loss > _HEAVY_MESSAGE_LOSS else waiting.GONE_SECONDS
+    return patience < max(least, _seconds_to_meet(conditions))
 
 
 def _with_longer_patience(prepared: PreparedRun) -> dict[str, float | str]:

@@ -9,7 +9,7 @@ import pytest
 from msgspec.structs import replace
 from support import depth
 
-from p2p_labeldp import config, experiment
+from p2p_labeldp import config, experiment, measure
 from p2p_labeldp.experiment import early_warnings, loss_remedy
 from p2p_labeldp.reports import losses
 from p2p_labeldp.results import result as results
@@ -160,6 +160,14 @@ def test_a_tolerated_loss_well_above_the_leavers_saves_the_clusters_of_the_early
     assert any("raise mechanism.tolerated_loss well above that share" in warning for warning in warnings)
     assert played(settings, engine="population").conditions.lost_clusters
     assert not played(settings | {"mechanism.tolerated_loss": 0.5}, engine="population").conditions.lost_clusters
+
+
+def test_a_measurement_gets_its_models_without_the_tolerated_loss_that_it_advises_to_leave_out():
+    arguments = {"data": "breast-cancer", "cluster_size": 40, "trials": 200, "steps": 0, "seed": 0, "jobs": 1}
+    strict = measure(**arguments, settings={"conditions.leaving": 0.3, "mechanism.tolerated_loss": 0.05})
+    assert "raise mechanism.tolerated_loss, or leave it out" in " ".join(repr(strict).split())
+    planned = measure(**arguments, settings={"conditions.leaving": 0.3})
+    assert planned.rows[0].runs_without_model == 0 < strict.rows[0].runs_without_model
 
 
 def test_the_advice_is_saved_and_has_words_for_the_report_page():
