@@ -92,7 +92,8 @@ def _is_due_to_the_network(prepared: PreparedRun, effects: ConditionsResult) -> 
     is_refused = max(missing, key=missing.__getitem__) == Reason.POLICY
     if turns_peers_away or is_refused:
         return False
-    return bool(effects.lost_clusters) or sum(missing.values()) > _REPORTS_OF_A_LEAVER * effects.left
+    unexplained = sum(missing.values()) - _REPORTS_OF_A_LEAVER * effects.left
+    return bool(effects.lost_clusters) or unexplained > 1  # another run can lose a single report just as well
 
 
 def _loss_to_leavers(prepared: PreparedRun, effects: ConditionsResult, left: Collection[Name]) -> float:
