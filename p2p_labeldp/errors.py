@@ -28,10 +28,11 @@ import os
 import sys
 import warnings
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from numbers import Integral
 from types import FrameType
+from typing import Any
 
 from p2p_labeldp.user_io.remedies import for_python, worded, wordings_of
 
@@ -316,6 +317,28 @@ def printing_warnings(say: Callable[[str], None]) -> Iterator[None]:
         _print_warning.reset(token)
 
 
+_remembered_caller: ContextVar[tuple[dict[str, Any], str, int] | None] = ContextVar("remembered_caller", default=None)
+"""The globals, the file and the line of the call that ``remembering_caller`` has noted."""
+
+
+@contextmanager
+def remembering_caller() -> Iterator[None]:
+    """Notes which line has awaited the coroutine that enters the block, for the warnings of the tasks that it starts.
+
+    The stack of a task ends in the event loop, so it does not show that line. If the coroutine is a task itself, no
+    line awaits it, and its own line is noted.
+    """
+    own_frame = sys._getframe(2)  # between it and this function is that of `contextlib`
+    caller, _ = _find_caller(own_frame)
+    frame = caller or own_frame
+    token = _remembered_caller.set((frame.f_globals, frame.f_code.co_filename, frame.f_lineno))
+    try:
+        yield
+    finally:
+        with suppress(ValueError):  # a coroutine that is closed by the garbage collector is in another context
+            _remembered_caller.reset(token)
+
+
 def warn_caller(sentences: Iterable[str], category: type[Warning]) -> None:
     """Issues a warning for each sentence, at the line that called this package."""
     print_warning = _print_warning.get()
@@ -323,11 +346,26 @@ def warn_caller(sentences: Iterable[str], category: type[Warning]) -> None:
         for sentence in sentences:
             print_warning(sentence)
         return
-    frame: FrameType | None = sys._getframe()  # importing `inspect` would slow the start of every peer
-    stack_level = 1
-    skipped = ("p2p_labeldp", "contextlib")  # the latter stands between a `with` statement and our function
-    while frame is not None and frame.f_globals.get("__name__", "").partition(".")[0] in skipped:
+    caller, distance = _find_caller(sys._getframe())  # importing `inspect` would slow the start of every peer
+    remembered = _remembered_caller.get()
+    for sentence in map(for_python, sentences):
+        if caller is None and remembered is not None:
+            names, file, line = remembered
+            registry = names.setdefault("__warningregistry__", {})
+            warnings.warn_explicit(sentence, category, file, line, names.get("__name__", "<string>"), registry)
+        else:
+            warnings.warn(sentence, category, stacklevel=distance + 1 if caller else distance)
+
+
+def _find_caller(frame: FrameType | None) -> tuple[FrameType | None, int]:
+    """Returns the first frame outside this package, and its distance. The frame is None if it is an event loop's."""
+    distance = 0
+    while frame is not None:
+        module = frame.f_globals.get("__name__", "")
+        package = module.partition(".")[0]
+        # The last two stand between our function and a `with` statement, or the caller of `asyncio.wait_for`.
+        if package not in ("p2p_labeldp", "contextlib") and module != "asyncio.tasks":
+            return (None if package == "asyncio" else frame), distance
         frame = frame.f_back
-        stack_level += 1
-    for sentence in sentences:
-        warnings.warn(for_python(sentence), category, stacklevel=stack_level)
+        distance += 1
+    return None, distance

@@ -4,8 +4,10 @@ The manual runs the other examples and shows their output, so ``manual/test_comm
 ``.ci/as-a-user`` runs this file again with an installed wheel, so it uses no fixture of ``conftest.py``.
 """
 
+import ast
 import os
 import re
+import runpy
 import shutil
 import subprocess
 import sys
@@ -14,6 +16,8 @@ from pathlib import Path
 import pytest
 from support.commands.printed_output import words_of
 from support.manual.markdown import parse_blocks
+from support.network import own_clock
+from support.public_names import ENTRIES
 
 import p2p_labeldp
 
@@ -22,7 +26,7 @@ EXAMPLES = ROOT / "examples"
 PROGRAMS = sorted(
     path.relative_to(EXAMPLES).as_posix() for path in EXAMPLES.rglob("*") if path.suffix in (".py", ".sh")
 )
-TESTED_HERE = {"algorithm.py", "compose.sh", "measure.py", "real_round.py", "simulate.py"}
+TESTED_HERE = {"algorithm.py", "compose.sh", "measure.py", "real_round.py", "simulate.py", "weekly_question.py"}
 TESTED_HERE |= {name for name in PROGRAMS if name.startswith("small_round/")}
 TESTED_HERE |= {"combine_rounds.py", "ratings.py"}  # they need pandas, and so have test files of their own
 
@@ -111,6 +115,28 @@ def test_the_real_round_ends_with_a_model_and_leaves_no_key(tmp_path):
     warnings = re.findall(r"(\w+\.py):\d+: \w+Warning: ([\w ]+)", process.stderr)
     assert warnings == [("real_round.py", "anyone can join this round")]
     assert files_in(tmp_path) == []
+
+
+@pytest.mark.slow
+def test_the_weekly_question_survives_a_restart_and_a_missed_week(tmp_path, capsys):
+    example = runpy.run_path(str(EXAMPLES / "weekly_question.py"))
+    own_clock.run(example["main"](tmp_path), step=0.1, limit=2000.0)
+    weeks = [
+        re.findall(r"(?:sees: |Ada |has )(?!sees)(\w+)", week) for week in capsys.readouterr().out.split("Week")[1:]
+    ]
+    assert weeks == [
+        ["joined", "rating", "closes", "reported", "24"],
+        ["joined", "closes", "23"],
+        ["joined", "rating", "reported", "24"],
+    ]
+    assert list(tmp_path.glob("*/pending.*")) == []
+
+
+def test_the_weekly_question_imports_only_documented_names():
+    tree = ast.parse((EXAMPLES / "weekly_question.py").read_text(encoding="utf-8"))
+    imports = [node for node in ast.walk(tree) if isinstance(node, ast.ImportFrom) and "p2p_labeldp" in node.module]
+    used = {(node.module, alias.name) for node in imports for alias in node.names}
+    assert used <= {(entry.module, entry.name) for entry in ENTRIES}
 
 
 @pytest.mark.slow

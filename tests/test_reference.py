@@ -51,7 +51,8 @@ def missing(documented):
         fields = {field.name for field in dataclasses.fields(documented) if not field.name.startswith("_")}
         return fields - section(documented, "Args")
     if issubclass(documented, msgspec.Struct):
-        return set(documented.__struct_fields__) - fields_with_a_docstring(documented)
+        bases = [base for base in documented.__mro__ if base is documented or base.__module__.startswith("p2p_labeldp")]
+        return set(documented.__struct_fields__).difference(*map(fields_with_a_docstring, bases))
     return set()
 
 

@@ -78,6 +78,11 @@ TOPICS = {
         Entry("api.learner_round.OpenRound", returned=True),
         Entry("take_part"),
         Entry("api.take_part.PeerOutcome", returned=True),
+        Entry("events.Event", returned=True, internal=("shown_as",)),
+        Entry("events.Joined", returned=True, internal=("shown_as",)),
+        Entry("events.Committed", returned=True, internal=("shown_as",)),
+        Entry("events.Asked", returned=True, internal=("shown_as",)),
+        Entry("events.Reported", returned=True, internal=("shown_as",)),
     ),
     "Measure and compare": (
         Entry("sweep"),

@@ -101,7 +101,7 @@ def naming_arguments() -> Iterator[None]:
         yield
     except ConfigurationError as exc:
         field = (exc.field or "").removeprefix("--").replace("-", "_")
-        raise type(exc)(for_python(exc.wording), field=ARGUMENTS.get(field, field) or None) from exc
+        raise type(exc)(for_python(exc.wording), field=ARGUMENTS.get(field, field) or None, code=exc.code) from exc
 
 
 def label_space_of(classes: Sequence[Any]) -> LabelSpace:

@@ -20,10 +20,10 @@ from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments,
 from p2p_labeldp.api.peer_outcome import Course
 from p2p_labeldp.api.peer_outcome import PeerOutcome as PeerOutcome  # programs import it from here
 from p2p_labeldp.api.peer_start import PeerStart
-from p2p_labeldp.data.labels import Example
+from p2p_labeldp.data.labels import NO_LABEL, Example
 from p2p_labeldp.data.user_tables.own_row import OwnRow, real_names
 from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
-from p2p_labeldp.errors import ConfigurationError, check_number
+from p2p_labeldp.errors import ConfigurationError, check_number, remembering_caller
 from p2p_labeldp.events import Ended, Event, Outcome, Reason
 from p2p_labeldp.network import deployed_peers, earlier_flips, options
 from p2p_labeldp.network.own_features import GivenRow
@@ -107,7 +107,8 @@ async def take_part(
         features: The values, which are public without ``updates``. A dictionary or a row of a frame has them by name,
             as they would stand in the learner's table; None means unknown. A list or an array has the encoded
             numbers, shape (d,). These are used as they are, also in a row of a frame, and unlikely ones get a warning.
-        label: The private label, one of ``classes``.
+        label: The private label, one of ``classes``. It can be None with ``leave``, and once an outcome has said
+            ``spent``, because the peer then goes on with what it has stored.
         classes: The classes that the round must have, in order.
         learner: ``ID@HOST:PORT`` of the learner, or ``ID@https://HOST`` for TLS with the system's certificate
             authorities.
@@ -128,7 +129,8 @@ async def take_part(
         enrolment_key: Id of the key whose enrolments the round must require.
         state: State file with the released labels and the round. Default: ``KEY.state``.
         new_state: Replace a lost state file. The label can then be released a second time.
-        label_id: Name of the example; must not reveal its label. Each key releases the label of one name once.
+        label_id: Name of the example; must not reveal its label. Each key releases the label of one name once, so give
+            each question a name of its own. The peer warns if it uses a name that was given for an earlier round.
         another_roster: Release the same flipped label again, whatever ``label`` is now. Then only the local epsilon
             holds. The peer logs a warning whenever it reuses a flipped label.
         operator: ``HOST:PORT`` at which to serve health checks and metrics.
@@ -136,7 +138,8 @@ async def take_part(
         tls_certificate: Use TLS with this certificate file, together with the next two files.
         tls_key: The certificate's private key.
         tls_authority: Certificate authority of the other parties. Without ``listen``, it needs no other file.
-        on_event: Gets the peer's events, which do not show the member that it selected. It can be a coroutine function.
+        on_event: Gets the peer's events, such as ``Joined`` of ``p2p_labeldp.events``. They do not show the member that
+            it selected. It can be a coroutine function.
         updates: Take part in a run of private updates, and never in a round of labels. The peer then listens on no
             port. ``max_epsilon`` then limits one report and is 6 by default; ``max_local_epsilon`` limits all reports.
         max_delta: Largest delta of the round. A delta above 1/400, which is that of 20 members, causes a warning.
@@ -148,13 +151,14 @@ async def take_part(
             call again by its ``return_by``. It cannot be combined with ``listen``.
         keep: Columns whose numbers are right although they are far outside those of the learner's table.
         leave: Only leave the round for good, and erase its secrets. A spent label stays spent. The outcome's ``cause``
-            says whether the learner could be told.
+            says whether the learner could be told. Give the ``label_id`` and the ``learner`` of that round.
 
     Raises:
         ConfigurationError: An argument is wrong, a named value does not fit the round, the key is in use, or
             its state file can't be opened. Nothing was released, and an unfinished round is kept. With ``updates``, a
             value that does not fit counts as unknown and only causes a warning, because the learner would see the peer
-            stop. Do not stop the peer for that warning either.
+            stop. Do not stop the peer for that warning either. The error's ``code`` is ``unfinished round`` if the key
+            is in another round that may still run, and has to ``leave`` that one first.
 
     Example:
         >>> import asyncio
@@ -172,7 +176,7 @@ async def take_part(
         >>> print(first.outcome, first.spent, round(first.epsilon, 2))
         reported True 1.0
     """
-    with naming_arguments():
+    with naming_arguments(), remembering_caller():
         label_space = label_space_of(classes)
         row = _row_of(features, keep)
         example = Example(features=row.numbers, label=_index_of(label, classes), label_id=label_id)
@@ -249,8 +253,10 @@ class LabelParticipant(ParticipantKind):
             warning = "trust_learner has no effect without max_epsilon or max_colluder_epsilon"
             array_warnings.warn([warning], UserWarning)
         with start.for_labels(place_of) as peer:
-            is_done = peer.spent and peer.last_outcome() and not start.another_roster and start.label_budget is None
-            if is_done and not start.leave and (not start.once or peer.has_changed_learner):
+            is_done = peer.spent and peer.last_label_id is not None and not peer.is_in_a_round
+            may_release_again = start.another_roster or start.label_budget is not None
+            repeats_outcome = start.once and not (peer.has_changed_learner or peer.has_changed_label)
+            if is_done and not (may_release_again or start.leave or repeats_outcome):
                 # Every round would refuse it, and this learner may never answer. One visit too many is harmless.
                 refused = Ended(peer=peer.name, outcome=Outcome.REFUSED, reason=Reason.LABEL_SPENT)
                 return Course(ended=refused).outcome(spent=True)
@@ -263,9 +269,11 @@ class LabelParticipant(ParticipantKind):
 
 def _index_of(label: object, classes: Sequence[Any]) -> int:
     same = [str(name) == str(label) or (plain(name) == plain(label)) is True for name in classes]
-    if True not in same:  # the message never has the label
-        raise ConfigurationError(f"it must be one of {', '.join(map(str, classes))}", field="label")
-    return same.index(True)
+    if True in same:
+        return same.index(True)
+    if label is None:
+        return NO_LABEL
+    raise ConfigurationError(f"it must be one of {', '.join(map(str, classes))}", field="label")  # never the label
 
 
 def _row_of(features: Any, keep: Sequence[str]) -> OwnRow:
@@ -284,7 +292,7 @@ def _row_of(features: Any, keep: Sequence[str]) -> OwnRow:
 
 
 def _warn(text: str) -> None:
-    """Warns of a value. If warnings are errors, it is logged instead, because the learner would see the peer stop."""
+    """Warns the caller. If warnings are errors, it is logged instead, because the learner would see the peer stop."""
     try:
         array_warnings.warn([for_python(text)], UserWarning)
     except UserWarning:

@@ -36,6 +36,7 @@ from p2p_labeldp.network import deployed_peers, earlier_flips, key_state
 from p2p_labeldp.network.options import address_of, bind_of, bytes_of, parse_learner_address
 from p2p_labeldp.network.peer_causes import objection_in
 from p2p_labeldp.network.peer_setup import PeerSetup
+from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.runtime.sockets.open_files import raise_descriptor_limit
@@ -43,11 +44,16 @@ from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.user_io import durable_files
 from p2p_labeldp.user_io.wording import printable
 
+_HOW_TO_LEAVE = (
+    "Only `peer` has --leave, so run it for each peer of FILE, with its key in a file and its state file as --state"
+)
+
 
 class ShardKind(Protocol):
     """What ``shard`` needs from a kind of round.
 
-    Each kind has its own type of peer, with ``name``, ``spent``, ``has_changed_learner`` and ``last_outcome``.
+    Each kind has its own type of peer, with ``name``, ``spent``, ``has_changed_learner``, ``has_changed_label`` and
+    ``last_outcome``.
     """
 
     def peers(self, options: ShardOptions) -> Sequence[AbstractContextManager[Any]]:
@@ -187,7 +193,7 @@ def common_arguments(shard: Shard, member: Member, state: Path) -> dict[str, Any
 def _skip_finished_peers(options: ShardOptions, outcomes: _Outcomes) -> None:
     """Repeats the stored outcome of each peer that has finished before a restart. Its learner may be gone by now."""
     for peer in list(outcomes.unfinished.values()):
-        stored = None if peer.has_changed_learner else peer.last_outcome()
+        stored = None if peer.has_changed_learner or peer.has_changed_label else peer.last_outcome()
         if stored is not None and (stored.outcome is Outcome.REPORTED or peer.spent):
             outcomes.add(stored)
     count = len(options.shard.peers)
@@ -201,7 +207,12 @@ def _run_unfinished_peers(kind: ShardKind, options: ShardOptions, outcomes: _Out
         for warning in kind.warnings(peers):
             options.serving.say(f"warning: {warning}")
         run = partial(take_part, operator=options.serving.operator_place(), tls=options.tls, stopping=stopping)
-        run(peers, tell=outcomes.visits, ended=outcomes.add, resumable=options.exit_status)
+        try:
+            run(peers, tell=outcomes.visits, ended=outcomes.add, resumable=options.exit_status)
+        except ConfigurationError as exc:
+            if exc.code != restart.UNFINISHED_ROUND:
+                raise
+            raise ConfigurationError(f"{exc.message}. {_HOW_TO_LEAVE}", field=exc.field, code=exc.code) from exc
 
 
 def _end_with_status(kind: ShardKind, options: ShardOptions, outcomes: _Outcomes, stopping: Stopping) -> None:

@@ -50,13 +50,16 @@ class LabelSpace:
         return sha256.hexdigest()
 
 
+NO_LABEL = -1  # stands for a label that its owner no longer keeps, because its peer has stored the flip
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Example:
     """The example that one peer holds.
 
     Args:
         features: Public feature vector, shape (d,), as Python floats.
-        label: Private label, an index into the label space.
+        label: Private label, an index into the label space, or ``NO_LABEL``.
         label_id: Name of this example in its peer's configuration. The peer's random choices and its record of released
             labels depend on it, so it must never be derived from the label.
     """

@@ -70,14 +70,15 @@ class _Written(float):
         return self._digits if re.fullmatch(r"-?\d+\.\d{3}", self._digits) else repr(self)
 
 
-def read(file: str, *, field: str) -> tuple[list[float] | dict[str, Any], str]:
-    """Returns the features, as a list or by name, and the label. The label is converted to a string."""
+def read(file: str, *, field: str, allows_null: bool = False) -> tuple[list[float] | dict[str, Any], str | None]:
+    """Returns the features, as a list or by name, and the label as a string. It is None only if ``allows_null``."""
     if_missing = "`p2p-labeldp examples` writes rows of a data set, and a learner with a table prints one to fill in"
     with refusing_path(file, "read", field=field, if_missing=if_missing):
         data = Path(file).read_bytes()
     try:
         content = _parse_example(data)
-        return _features(content["features"]), _label(content["label"])
+        features = _features(content["features"])
+        return features, None if allows_null and content["label"] is None else _label(content["label"])
     except _Invalid as why:
         raise ConfigurationError(f"{file!r} is not an example: {why}", field=field) from None
 

@@ -290,7 +290,8 @@ def check_examples(examples: Sequence[ShardContent], *, classes: Sequence[str], 
     """Returns the examples with each label spelt as its class. Refuses another class or number of features."""
     checked = []
     for i, example in enumerate(examples):
-        if (label := class_named(example.label, classes)) is None:  # the message names the file, never the label
+        label = None if example.label is None else class_named(example.label, classes)
+        if label is None:  # the message names the file, never the label
             raise ConfigurationError(f"the label in {i}.json is not one of {', '.join(classes)}", field="--examples")
         if len(example.features) != dimension:
             raise ConfigurationError(

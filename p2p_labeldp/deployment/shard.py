@@ -30,10 +30,10 @@ class ShardLimits(_LimitKeys, frozen=True, kw_only=True, forbid_unknown_fields=T
 
 
 class ShardContent(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Features and label of one peer, in the format that the command ``peer`` reads."""
+    """Features and label of one peer, in the format that the command ``peer`` reads. None is a spent label."""
 
     features: list[float]
-    label: str
+    label: str | None
 
 
 class Member(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

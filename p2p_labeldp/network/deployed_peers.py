@@ -12,7 +12,7 @@ from pathlib import Path
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.data.labels import NO_LABEL, Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Event, Guaranteed, Outcome, Reason
 from p2p_labeldp.network import key_state, options, secret_or_id
@@ -58,8 +58,8 @@ def opened(
     content in the file of a shard. The other arguments are the options of the command ``peer``.
 
     Raises:
-        ConfigurationError: The enrolment or the state file does not belong to the key, the state file is in use, or
-            an option does not fit whether the peer has a port.
+        ConfigurationError: The enrolment or the state file does not belong to the key, the state file is in use, an
+            option does not fit whether the peer has a port, or the label is ``NO_LABEL`` although it is not spent.
     """
     _check_port(place, contacts=contacts, bind=bind, once=once)
     secret_or_id.check_secret_is_not_an_id(
@@ -84,6 +84,8 @@ def opened(
             problem = "it has taken part in private updates, but a round of labels would send the features; "
             remedy = with_options("add {}, or use a new key if the features are public", "--updates")
             raise ConfigurationError(problem + remedy, field="--key")
+        if example.label == NO_LABEL and not leave and not kept.ledger().rounds(example.label_id):
+            raise restart.missing_label_error(example.label_id)
         yield PeerSetup(
             keys=keys,
             coins=randomness,
@@ -145,7 +147,8 @@ async def run_to_outcomes(
 def outcome_so_far(party: PeerSetup | PollingPeer) -> Ended:
     """Returns what to print for a peer that was interrupted. It is not stored, so the peer can still continue."""
     past = None if party.store is None else restart.read(party.store.facts())
-    if past is not None and past.unfinished and past.reported is not None:
+    is_own_round = isinstance(party, PeerSetup) and party.is_in_a_round
+    if past is not None and is_own_round and past.reported is not None:
         return Ended(peer=party.name, outcome=Outcome.FAILED, reason=Reason.NO_RECEIPT)
     return Ended(peer=party.name, outcome=Outcome.ABSTAINED, reason=Reason.NOT_READY)
 

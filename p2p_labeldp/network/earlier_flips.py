@@ -7,6 +7,7 @@ before they run the peer, and it depends on no label's value, so it cannot show 
 from collections import Counter
 from collections.abc import Iterable
 
+from p2p_labeldp.data.labels import NO_LABEL
 from p2p_labeldp.events import SHORT_ID
 from p2p_labeldp.network.peer_setup import PeerSetup
 
@@ -31,6 +32,8 @@ def _describe_flip(peer: PeerSetup) -> str:
     if not (resumed or may_release_again):
         return ""
     earlier = rounds - resumed
+    if not earlier and resumed and peer.example.label == NO_LABEL:  # its owner relies on the stored flip
+        return ""
     origin = f"earlier {_name_rounds(earlier)}" if earlier else f"unfinished {_name_rounds(resumed)}"
     exception = ", except in a masked sum" if ledger.has_budget and not resumed else ""  # a sum needs the true label
     return f"the flipped label from the {origin}, so a changed answer has no effect{exception}"

@@ -1,7 +1,6 @@
 """Runs one peer of the label protocol on its host, from the manifest request to the outcome."""
 
 import asyncio
-import logging
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -13,7 +12,7 @@ from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, PrivacyError, ProtocolError
 from p2p_labeldp.events import Ended, Event, Explained, Outcome, Reason, Rejected, RosterDue
-from p2p_labeldp.network import leaving, reachability, visits
+from p2p_labeldp.network import earlier_questions, leaving, reachability, visits
 from p2p_labeldp.network.manifest_wait import wait_for_round
 from p2p_labeldp.network.peer_causes import explain_outcome
 from p2p_labeldp.network.peer_context import Ending, PeerContext
@@ -25,8 +24,6 @@ from p2p_labeldp.protocol.peer.checks.colluder_warning import colluder_warning
 from p2p_labeldp.protocol.stored_events import exported
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.host import Host
-
-_log = logging.getLogger("p2p_labeldp.network.peers")  # the released name, by which programs configure it
 
 FINISH_SECONDS = 1.0  # for the last receipt, after SIGTERM; the whole process has three seconds to end
 SILENT_SECONDS = 60.0  # a restart takes less
@@ -57,7 +54,7 @@ async def _listen(context: PeerContext, setup: PeerSetup, host: Host) -> PeerSet
         host.server.start_behind(context.gateway, setup.host, setup.port)
         return setup
     port = await host.listen(setup.bind or setup.host, setup.port, tls=context.tls)
-    _warn(context, setup, host.server.loopback_warning())
+    context.warn(setup, host.server.loopback_warning())
     return replace(setup, port=setup.port or port)
 
 
@@ -104,6 +101,7 @@ async def _take_part(context: PeerContext, setup: PeerSetup, key: SigningKey, ho
             opened = open_manifest(reply.manifest, keys=setup.keys, learner=setup.learner.peer_id)
         except ProtocolError as exc:
             return context.refuse_manifest(setup, reply.manifest, exc)
+        _end_earlier_round(context, setup, opened)
         resolved = await context.resolve_features(setup, key, reply)
         if isinstance(resolved, Ended):
             return resolved.outcome, resolved.reason
@@ -116,6 +114,7 @@ async def _take_part(context: PeerContext, setup: PeerSetup, key: SigningKey, ho
             return None
         return Outcome.FAILED, Reason.CLOCK_SKEW
     except LabelDPError as exc:  # the learner cannot be reached
+        setup.check_label(time.time())
         host.last_failure = str(exc.__cause__ or exc)
         return Outcome.UNREACHABLE, None
 
@@ -128,8 +127,11 @@ async def _run_round(
     peer = setup.peer(opened, fan_out=reply.fan_out)
     elapsed = context.scout.elapsed(reply, manifest)
     is_deployed = not setup.is_local
+    if is_deployed and setup.brings_label_to(peer):
+        context.warn(setup, earlier_questions.describe_change(setup, opened))
+        earlier_questions.record(setup, opened)
     if is_deployed and (peer.is_newcomer(elapsed) or setup.is_in_a_round):
-        _warn(context, setup, colluder_warning(opened, peer.policy))
+        context.warn(setup, colluder_warning(opened, peer.policy))
     if is_deployed and setup.has_port and peer.is_newcomer(elapsed):
         began = asyncio.get_running_loop().time()
         ending = await _check_reachability(
@@ -171,15 +173,16 @@ async def _check_reachability(
     return None
 
 
-def _warn(context: PeerContext, setup: PeerSetup, warning: str) -> None:
-    """Gives the peer's owner a warning, unless it is empty. The peers of a shard share one, in the log."""
-    if not warning:
+def _end_earlier_round(context: PeerContext, setup: PeerSetup, opened: OpenedManifest) -> None:
+    """Ends the peer's unfinished round if that is over, so that it does not block the round of ``opened``."""
+    events = setup.make_way_for(opened, time.time())
+    if not events:
         return
-    if setup.given is not None:
-        setup.given.warn(warning)
-    elif warning not in context.logged_warnings:
-        context.logged_warnings.add(warning)
-        _log.warning("%s", warning)
+    _store_and_publish(context, setup, events)
+    assert setup.store is not None
+    label_id = setup.last_label_id or ""
+    use = "counts as released" if setup.store.ledger().rounds(label_id) else "was not released"
+    context.log_once(f"the unfinished round of {label_id[:64]!r} is over, and that label {use}")
 
 
 def _end_expired_round(context: PeerContext, setup: PeerSetup) -> bool:

@@ -1,6 +1,7 @@
 """The resources that the peers of one process share, and the steps that are the same for labels and updates."""
 
 import asyncio
+import logging
 from collections.abc import Coroutine
 from dataclasses import dataclass, field
 from typing import Protocol, TypeVar
@@ -25,6 +26,8 @@ from p2p_labeldp.runtime.sockets.lossy_sender import LossySender
 from p2p_labeldp.runtime.sockets.shared_clock import SharedClock
 from p2p_labeldp.runtime.sockets.stop_signals import first_of
 from p2p_labeldp.runtime.sockets.tls import Tls
+
+_log = logging.getLogger("p2p_labeldp.network.peers")  # the released name, by which programs configure it
 
 T = TypeVar("T")
 _Setup = TypeVar("_Setup", PeerSetup, PollingPeer)
@@ -63,6 +66,21 @@ class PeerContext:
         if self.watcher is not None:
             self.watcher.watch(host)
         self.sink(Listening(peer=setup.name))
+
+    def warn(self, setup: PeerSetup | PollingPeer, warning: str) -> None:
+        """Gives the peer's owner a warning, unless it is empty. The peers of a shard share one, in the log."""
+        if not warning:
+            return
+        if setup.given is not None:
+            setup.given.warn(warning)
+        else:
+            self.log_once(warning)
+
+    def log_once(self, warning: str) -> None:
+        """Logs a warning, unless another peer of the process has logged the same one."""
+        if warning not in self.logged_warnings:
+            self.logged_warnings.add(warning)
+            _log.warning("%s", warning)
 
     def refuse_manifest(self, setup: PeerSetup | PollingPeer, manifest: bytes, exc: LabelDPError) -> Ending:
         """Refuses a manifest that the peer cannot read. The learner sent it, because the response is signed."""

@@ -14,16 +14,16 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.protocol import report, roster
+from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.manifest import OpenedManifest
-from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, STATE_BYTES, FlipLimits, GetManifest
+from p2p_labeldp.protocol.messages import STATE_BYTES, FlipLimits, GetManifest
 from p2p_labeldp.protocol.parties import load_summing_peer
 from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.checks import sent_limits
 from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.peer import Peer
-from p2p_labeldp.protocol.peer.restart import Past
+from p2p_labeldp.protocol.peer.restart import LastRound, Past
 from p2p_labeldp.protocol.stored_events import Abandoned, EndedIn, SteppedOut
 from p2p_labeldp.randomness import Randomness
 from p2p_labeldp.runtime.address import Address, has_port
@@ -119,8 +119,13 @@ class PeerSetup:
 
     def has_joined(self, round_id: bytes) -> bool:
         """Whether the state file says that the peer has joined this round, which can have ended since."""
-        past = None if self.store is None else restart.read(self.store.facts())
-        return past is not None and past.joined.round_id == round_id
+        past = self._last_round()
+        return past is not None and past.is_of(round_id)
+
+    def brings_label_to(self, peer: Peer) -> bool:
+        """Whether ``peer`` would bring this label into a round for the first time, provided that it is not late."""
+        resumed = LastRound.of(self._last_round(), peer.opened.round_id).resumed
+        return peer.is_newcomer(0.0) if resumed is None else not self._has_this_label(resumed)
 
     def manifest_request(self) -> GetManifest:
         """Returns the peer's first message to the learner."""
@@ -144,13 +149,24 @@ class PeerSetup:
 
     @property
     def is_in_a_round(self) -> bool:
-        """Whether the state file holds an unfinished round."""
+        """Whether the state file holds an unfinished round of this label."""
         return self._unfinished_round() is not None
 
     def last_outcome(self) -> Ended | None:
         """Returns the outcome of the last round in the state file; None if there is none, or if it is unfinished."""
-        past = None if self.store is None else restart.read(self.store.facts())
+        past = self._last_round()
         return None if past is None or past.unfinished else past.outcome
+
+    @property
+    def has_changed_label(self) -> bool:
+        """Whether the peer joined its last round with another label."""
+        return self.last_label_id not in (None, self.example.label_id)
+
+    @property
+    def last_label_id(self) -> str | None:
+        """The id of the label with which the peer joined its last round; None if it has joined none."""
+        past = self._last_round()
+        return None if past is None else past.joined.label_id
 
     @property
     def has_changed_learner(self) -> bool:
@@ -158,7 +174,7 @@ class PeerSetup:
 
         A file of version 0.5.0 or earlier shows that only by its receipt.
         """
-        if self.store is None or (past := restart.read(self.store.facts())) is None:
+        if (past := self._last_round()) is None:
             return False
         learner = past.joined.learner
         if not learner and isinstance(past.ended, EndedIn) and past.ended.receipt:
@@ -184,19 +200,49 @@ class PeerSetup:
         return past is not None and _is_over(past, now)
 
     def check_learner(self, now: float) -> None:
-        """Checks that the peer has not spent its label in a round of another learner that goes on at Unix time ``now``.
+        """Checks that the peer is not needed in a round of another learner that goes on at Unix time ``now``.
 
-        A peer without a roster can change to another learner, because its label is unspent and nobody depends on it.
+        A peer without a roster can take its label to another learner, because it is unspent and nobody depends on it.
 
         Raises:
-            ConfigurationError: It has, so the manifest of this learner would make it give up that round.
+            ConfigurationError: The peer has spent its label in that round, or has joined it with another label. The
+                manifest of this learner would make it give up that round.
         """
-        past = self._unfinished_round()
-        if past is None or past.committed is None or _is_over(past, now):
+        past = self._last_round()
+        if past is None or not past.unfinished or _is_over(past, now):
             return
-        signer = self.keys.verify(roster.KIND, past.committed.roster, max_bytes=MAX_ENVELOPE_BYTES).peer_id
-        if signer != self.learner.peer_id:
-            raise restart.conflict_error(f"its learner has the id {signer.hex()}", field="--learner")
+        learner = past.learner_id(self.keys)
+        if learner is None or learner == self.learner.peer_id:
+            return
+        if not self._has_this_label(past):
+            raise self._of_another_label(past)
+        if past.committed is not None:
+            raise restart.conflict_error(f"its learner has the id {learner.hex()}", field="--learner", names_leave=True)
+
+    def check_label(self, now: float) -> None:
+        """Raises ``ConfigurationError`` if a round with another label can still go on at Unix time ``now``."""
+        past = self._last_round()
+        if past is not None and past.unfinished and not self._has_this_label(past) and not _is_over(past, now):
+            raise self._of_another_label(past)
+
+    def make_way_for(self, opened: OpenedManifest, now: float) -> list[Event]:
+        """Returns the events to persist for the peer's unfinished round, if that is over. Its label can be any.
+
+        The round is over if its time limit has passed at Unix time ``now``, or if its own learner has signed
+        ``opened`` as another round, because a learner leads one round at a time. A learner that lies about this gains
+        nothing: it could have dropped the peer anyway, and a label whose roster was accepted stays spent. The word of
+        any other learner does not count.
+
+        Raises:
+            ConfigurationError: The round may still run, and the peer has another label in it.
+        """
+        past = self._last_round()
+        if past is None or not past.unfinished:
+            return []
+        if _is_over(past, now) or past.is_replaced_by(opened, self.keys):
+            return self._end_round(past, Abandoned(peer=self.name, round_id=past.joined.round_id))
+        self.check_label(now)
+        return []
 
     def left_behind(self, now: float) -> list[Event]:
         """Returns the events to persist for a round in which this peer crashed, if it is over at Unix time ``now``."""
@@ -225,10 +271,16 @@ class PeerSetup:
         return self._end_round(past, EndedIn(peer=self.name, at=at, outcome=outcome, reason=reason, round_id=round_id))
 
     def leave_events(self) -> list[Event]:
-        """Returns the events to persist for a peer that leaves its round for good; none if that has ended."""
-        past = self._unfinished_round() or restart.read(() if self.store is None else self.store.facts())
+        """Returns the events to persist for a peer that leaves its round for good; none if that has ended.
+
+        Raises:
+            ConfigurationError: The round is unfinished, and the peer has another label in it.
+        """
+        past = self._last_round()
         if past is None or past.ended is not None:
             return []
+        if past.unfinished and not self._has_this_label(past):
+            raise self._of_another_label(past)
         if past.reported:
             outcome = Outcome.FAILED
             reason = Reason.NO_RECEIPT
@@ -249,18 +301,21 @@ class PeerSetup:
             return usual
         return min(max(past.joined.over_by + ALLOWED_SKEW_SECONDS - now, 0.0) + A_MOMENT_SECONDS, usual)
 
-    def _unfinished_round(self) -> Past | None:
-        """Returns the unfinished round in which the peer crashed, or None.
+    def _last_round(self) -> Past | None:
+        return None if self.store is None else restart.read(self.store.facts())
 
-        Raises:
-            ConfigurationError: The peer had another example in that round.
-        """
-        past = None if self.store is None else restart.read(self.store.facts())
-        if past is None or not past.unfinished:
-            return None
-        if past.joined.label_id != self.example.label_id:
-            raise past.of_another_label(self.example.label_id)
-        return past
+    def _has_this_label(self, past: Past) -> bool:
+        return past.joined.label_id == self.example.label_id
+
+    def _unfinished_round(self) -> Past | None:
+        """Returns the unfinished round of this label, or None. Only ``make_way_for`` ends that of another label."""
+        past = self._last_round()
+        return past if past is not None and past.unfinished and self._has_this_label(past) else None
+
+    def _of_another_label(self, past: Past) -> ConfigurationError:
+        learner = past.learner_id(self.keys)
+        other_learner = None if learner == self.learner.peer_id else learner
+        return past.of_another_label(self.example.label_id, other_learner=other_learner)
 
     def _end_round(self, past: Past, end: Event) -> list[Event]:
         assert self.store is not None

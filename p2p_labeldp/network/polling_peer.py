@@ -53,6 +53,10 @@ class PollingPeer(ABC):
         """Whether the peer has answered in the run with this id."""
         return self.store is not None and any(entry.run_id == round_id for entry in self.store.contributions())
 
+    def describe_change(self, manifest: bytes) -> str:
+        """Returns a warning if the run of this signed manifest replaces the one that the example was given for."""
+        return ""
+
     def with_features(self, features: tuple[float, ...]) -> Self:
         """Returns the peer with these features. A peer that takes a ``given`` row defines it."""
         raise NotImplementedError  # not abstract, because any other peer has its features from the start

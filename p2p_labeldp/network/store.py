@@ -7,10 +7,10 @@ Each event is on disk before the call that stores it returns (WAL, ``synchronous
 depends on it is sent. The transaction that records a release also checks it against all earlier ones. A running party
 keeps its file locked, so a second instance with the same file does not start.
 
-At the end of its round a peer erases its log, with the secret of its masks, except for the outcome and the receipt. A
-learner erases the round's key. Erased data is overwritten in the file (``secure_delete``). For a run of private
-updates, a learner's log holds the last checkpoint, and a peer's ledger holds the epsilon of every round and the last
-sealed contribution.
+At the end of its round a peer erases its log, with the secret of its masks, except for the outcome, the receipt and
+the first round of each label id. A learner erases the round's key. Erased data is overwritten in the file
+(``secure_delete``). For a run of private updates, a learner's log holds the last checkpoint, and a peer's ledger holds
+the epsilon of every round and the last sealed contribution.
 """
 
 import os
@@ -278,7 +278,7 @@ class Store:
         match event:
             case Described():  # the peer may yet refuse the new round, and continue the one that it has joined
                 self._erase(
-                    "WHERE kind = 'Described'",
+                    "kind = 'Described'",
                     keeping=self._last_joined_round() if self._last_joined_round() != event.round_id else None,
                 )
             case JoinedAs() if self._last_joined_round() != event.round_id:
@@ -286,9 +286,9 @@ class Store:
             case OpenedWith() | RunOpened():
                 self._erase("")
             case Checkpoint():
-                self._erase("WHERE kind = 'Checkpoint'")
+                self._erase("kind = 'Checkpoint'")
             case RunClosed():
-                self._erase("WHERE kind = 'RunOpened'")
+                self._erase("kind = 'RunOpened'")
             case EndedIn() | Abandoned():
                 if self._last_joined_round() != event.round_id:
                     return  # the peer never joined this round, so it has released nothing and can try again
@@ -298,10 +298,10 @@ class Store:
                 for joined in stored_events.after_round(stored_events.decode(row[0]) for row in rows):
                     self._log(joined)
             case LeftRound():
-                self._erase("WHERE kind != 'LeftRound'")
+                self._erase("kind != 'LeftRound'")
             case Closed():
                 names = ", ".join(repr(kind.__name__) for kind in stored_events.UNTIL_CLOSED)
-                self._erase(f"WHERE kind IN ({names})")
+                self._erase(f"kind IN ({names})")
         self._log(event)
 
     def _log(self, event: Event) -> None:
@@ -309,10 +309,13 @@ class Store:
             "INSERT INTO log (kind, fact) VALUES (?, ?)", (type(event).__name__, stored_events.encode(event))
         )
 
-    def _erase(self, where: str, *, keeping: bytes | None = None) -> None:
-        """Erases events of the log, except for how the peer has read its row for the round with the id ``keeping``."""
+    def _erase(self, condition: str, *, keeping: bytes | None = None) -> None:
+        """Erases the events that meet an SQL ``condition``, or all if it is empty.
+
+        ``Offered`` events stay, and so does how the peer has read its row for the round with the id ``keeping``.
+        """
         rows = self._db.execute("SELECT fact FROM log WHERE kind = 'Described'").fetchall() if keeping else []
-        self._db.execute(f"DELETE FROM log {where}")  # noqa: S608  constants
+        self._db.execute(f"DELETE FROM log WHERE kind != 'Offered' AND ({condition or 1})")  # noqa: S608  constants
         for event in (stored_events.decode(row[0]) for row in rows):
             if isinstance(event, Described) and event.round_id == keeping:
                 self._log(event)

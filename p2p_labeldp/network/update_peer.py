@@ -36,11 +36,14 @@ async def _send_updates(context: PeerContext, setup: PollingPeer, host: Host) ->
         context.sink(Rejected(peer=setup.name, about=str(exc)))
         return Outcome.UNREACHABLE, None
 
+    warning = setup.describe_change(reply.manifest)  # first, because a new machine erases the note of a finished run
     try:
         machine = setup.machine(reply.manifest)
     except (ProtocolError, ConfigurationError) as exc:
         return context.refuse_manifest(setup, reply.manifest, exc)
     host.start(machine, elapsed=reply.elapsed)
+    if not machine.over:
+        context.warn(setup, warning)
     await context.unless_stopped(host.finished())
     if machine.over:
         setup.finished(machine)

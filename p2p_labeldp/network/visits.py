@@ -73,7 +73,7 @@ class Visit:
         else:
             failure = failure or Ended(peer=self._name, outcome=Outcome.UNREACHABLE)
             has_no_news = failure.outcome is Outcome.UNREACHABLE or failure.reason is Reason.CLOCK_SKEW
-            is_done = setup.once and setup.spent and not setup.has_changed_learner
+            is_done = setup.once and setup.spent and not (setup.has_changed_learner or setup.has_changed_label)
             earlier_outcome = None
             if is_done and has_no_news:  # its learner can be gone by now
                 earlier_outcome = setup.last_outcome()

@@ -39,13 +39,13 @@ def _own_directory(tmp_path, monkeypatch):
 
 
 @contextmanager
-def learner():
+def learner(key=None):
     addresses, done = Queue(), threading.Event()
 
     async def serve():
         settings = {"clusters.minimum_size": 3, "exchange.mail": 3600}
         given = {"classes": ["no", "yes"], "epsilon": 1.0, "listen": "127.0.0.1:0", "peers": 3, "settings": settings}
-        async with open_round(ROWS, clusters=1, **given) as opened:
+        async with open_round(ROWS, clusters=1, key=key, **given) as opened:
             addresses.put(opened.address)
             await asyncio.to_thread(done.wait)
 
@@ -232,3 +232,60 @@ def test_only_a_peer_without_a_port_can_use_tls_without_a_certificate():
     assert options.load_peer_tls(None, None, None, has_port=False, is_secure=False) is None
     with pytest.raises(ConfigurationError, match=r"^--tls-certificate: missing"):
         options.load_peer_tls(None, None, None, has_port=True, is_secure=True)
+
+
+def visit_as_peer(address, label_id, *options, label="yes"):
+    if not Path("own.key").exists():
+        main(["keygen", "own.key"])
+    Path("own.json").write_text(json.dumps({"features": ROWS[0], "label": label}))
+    own = f"peer own.json --key own.key --classes no,yes --learner {address} --max-epsilon 1 --label-id {label_id}"
+    return main([*own.split(), "--once", "--quiet", *options])
+
+
+def visit_as_shard(address, label_id, *options, label="yes", count=1):
+    examples = [{"features": row, "label": label} for row in ROWS[:count]]
+    members = [
+        {"key": f"{n + 1:02}" * 32, "port": 0, "example": one, "label_id": label_id} for n, one in enumerate(examples)
+    ]
+    content = {"learner": address, "classes": ["no", "yes"], "host": "", "peers": members}
+    Path("shard.json").write_text(json.dumps(content))
+    return main(["shard", "shard.json", "--state", "state", "--once", *options])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", [visit_as_peer, visit_as_shard])
+def test_a_replaced_round_warns_of_its_answer_and_does_not_block_the_next(command, capsys, caplog):
+    for label_id, is_warned in ("week-1", False), ("week-1", True), ("week-3", False):
+        caplog.clear()
+        with learner("learner.key") as address:
+            assert command(address, label_id) == 6
+            assert ("cannot tell whether both ask" in capsys.readouterr().err + caplog.text) == is_warned
+            assert command(address, "mistyped") == 2
+        error = capsys.readouterr().err
+        assert f"run `peer` with --leave --label-id {label_id}" in error
+        assert ("its state file as --state" in error) == (command is visit_as_shard)
+
+
+@pytest.mark.slow
+def test_a_peer_leaves_the_round_of_another_learner_without_its_old_label(capsys):
+    with learner() as first, learner() as second:
+        assert visit_as_peer(first, "week-1") == 6
+        assert visit_as_peer(first, "week-1", label=None) == 2
+        assert visit_as_peer(second, "week-2") == 2
+        assert (
+            f"--leave --label-id week-1 and the address of its learner, whose id is {first[:64]}"
+            in capsys.readouterr().err
+        )
+        assert visit_as_peer(first, "week-1", "--leave", label=None) == 3
+        assert visit_as_peer(second, "week-2") == 6
+
+
+@pytest.mark.slow
+def test_a_shard_needs_no_spent_labels_and_does_not_repeat_their_outcomes_for_the_next_question():
+    with learner("learner.key") as address:
+        for _ in range(2):
+            visit_as_shard(address, "week-1", count=3)
+        assert any(visit_as_shard(address, "week-1", label=None, count=3) == 0 for _ in range(6))
+    with learner("learner.key") as address:
+        assert visit_as_shard(address, "week-1", "--exit-status", count=3) == 0
+        assert visit_as_shard(address, "week-2", "--exit-status", count=3) in (6, 7)

@@ -144,6 +144,11 @@ EXCEPTIONS = {
         ("network.peer_context._NOT_LABELS", "--updates", "take_part()"),
         ("protocol.peer.peer.NEEDS_A_PORT", "--listen", ANYONE),
     ],
+    "only a deployed peer of labels says it, and `shard` adds that the option is one of `peer`": [
+        ("protocol.peer.restart.Past", "--label-id --leave label_id= leave=", ANYONE),
+        ("protocol.peer.restart.conflict_error", "--leave leave=", ANYONE),
+        ("cli.shard._HOW_TO_LEAVE", "--leave", "shard"),
+    ],
     "the list of limits has the help of their options, and the refusals of a deployed peer and of a site": [
         ("protocol.peer.checks.limits.", " ".join(limit.option for limit in LIMITS), ANYONE),
     ],

@@ -3,10 +3,12 @@
 from dataclasses import replace
 
 import pytest
+from msgspec import structs
 from support.rounds.driver import Driver
 from support.rounds.hand_driven_round import (
     CLASSES,
     LEARNER_ADDRESS,
+    NEXT_ROUND,
     OPENED,
     committed_peer,
     example,
@@ -16,12 +18,12 @@ from support.rounds.hand_driven_round import (
 from support.rounds.rules import RULES
 
 from p2p_labeldp import randomness
-from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.data.labels import NO_LABEL, LabelSpace
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Flipped, Outcome, Reason
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
-from p2p_labeldp.protocol.stored_events import CommittedTo, EndedIn, GatheredThese, JoinedAs, ReportedAs
+from p2p_labeldp.protocol.stored_events import Abandoned, CommittedTo, EndedIn, GatheredThese, JoinedAs, ReportedAs
 
 UNREACHABLE, NOT_READY = (Outcome.UNREACHABLE, None), (Outcome.ABSTAINED, Reason.NOT_READY)
 REPORT = ReportedAs(peer=1, at=33.0, sealed=b"sealed")
@@ -106,12 +108,57 @@ def test_a_peer_without_an_unfinished_round_has_nothing_to_store():
         assert (end.outcome, end.reason) == NOT_READY
 
 
-def test_another_example_in_an_unfinished_round_is_refused_before_the_label_is_spent():
+def test_a_start_with_another_example_neither_ends_nor_spends_the_unfinished_round_by_giving_up():
     one = replace(party(committed_peer()), example=example(9))
-    for asks in (
-        lambda: one.gives_up(*UNREACHABLE),
-        lambda: one.left_behind(1e9),
-        lambda: one.patience(0.0, usual=1.0),
-    ):
-        with pytest.raises(ConfigurationError, match="the peer is in a round with '1'"):
+    assert [type(event) for event in one.gives_up(*UNREACHABLE)] == [Ended]
+    assert one.left_behind(1e9) == []
+    for asks in (lambda: one.check_label(0.0), lambda: one.make_way_for(OPENED, 0.0), one.leave_events):
+        with pytest.raises(ConfigurationError, match=r"the peer is in a round with '1'.* --leave --label-id 1$"):
             asks()
+
+
+def without_its_flip(adversary="malicious"):
+    return party(None, *committed_peer(adversary=adversary).persisted(JoinedAs | GatheredThese | CommittedTo))
+
+
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_replaced_round_spends_the_label_of_its_roster_and_not_the_new_one(adversary):
+    flipped, abandoned = replace(without_its_flip(adversary), example=example(9)).make_way_for(NEXT_ROUND, 0.0)
+    assert (flipped.label_id, flipped.round_id) == ("1", OPENED.round_id.hex())
+    assert abandoned == Abandoned(peer=1, round_id=OPENED.round_id)
+
+
+def test_the_entry_of_a_label_that_is_no_longer_kept_does_not_depend_on_the_new_label():
+    def entries(label):
+        new = replace(example(9), label=label)
+        setups = [replace(without_flip, example=new, coins=randomness.replay(seed, 1)) for seed in range(20)]
+        return [setup.make_way_for(NEXT_ROUND, 0.0)[0].flipped_label for setup in setups]
+
+    without_flip = without_its_flip()
+    assert entries(0) == entries(1) == entries(NO_LABEL)
+    assert set(entries(0)) == {0, 1}
+
+
+def test_a_label_that_an_earlier_round_has_spent_does_not_keep_its_second_round_from_ending():
+    """The second round was joined with ``another_roster``, which the start with the next label does not give."""
+    one = replace(without_its_flip(), example=example(9))
+    [flipped] = committed_peer().persisted(Flipped)
+    one.store(structs.replace(flipped, round_id="ab"))
+    assert [type(event) for event in one.make_way_for(NEXT_ROUND, 0.0)] == [Abandoned]
+
+
+@pytest.mark.parametrize("left", [started_peer, committed_peer])
+def test_another_learner_cannot_end_a_round_before_its_time_limit(left):
+    one = replace(party(left()), example=example(9))
+    foreign = replace(NEXT_ROUND, learner=keys(5).peer_id)
+    over_by = OPENED.manifest.opened + OPENED.manifest.limit
+    with pytest.raises(ConfigurationError, match="--leave"):
+        one.make_way_for(foreign, over_by)
+    assert type(one.make_way_for(foreign, over_by + 3600)[-1]) is Abandoned
+
+
+def test_a_log_that_does_not_name_its_learner_is_kept_until_its_time_limit():
+    [joined] = started_peer().persisted(JoinedAs)
+    one = replace(party(None, structs.replace(joined, learner=b"")), example=example(9))
+    with pytest.raises(ConfigurationError, match="--leave"):
+        one.make_way_for(NEXT_ROUND, 0.0)

@@ -25,7 +25,7 @@ from p2p_labeldp.cli.dialogue.quoting import quote
 from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
 from p2p_labeldp.cli.usage.peer import PeerOptions
 from p2p_labeldp.data import copies
-from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.data.labels import NO_LABEL, Example, LabelSpace
 from p2p_labeldp.data.user_tables import column_description
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage, PeerUnreachable
 from p2p_labeldp.events import Outcome
@@ -120,14 +120,14 @@ class _Interview:
         """Returns the peer that joins the round, or returns to it. Raises ``_Refused`` or ``Declined`` otherwise."""
         past = self.folder.last_round()
         self._refuse_second_turn(past)
-        if past is not None and past.joined.round_id == self.shown.opened.round_id:
+        if past is not None and past.is_of(self.shown.opened.round_id):
             return self._returning_peer(past.joined.label_id)
         return self._new_peer(past if past is not None and past.ended is None else None)
 
     def _refuse_second_turn(self, past: Past | None) -> None:
         """A key is in a round only once. A second person at this account must not think that they have reported."""
         round_id = self.shown.opened.round_id
-        if past is not None and past.joined.round_id == round_id:
+        if past is not None and past.is_of(round_id):
             if past.ended is None:
                 return
             what = "reported in" if past.outcome.outcome is Outcome.REPORTED else "been in"
@@ -149,7 +149,7 @@ class _Interview:
             f"You have joined this round with {earlier_answers.describe_question(self.folder, label_id)}."
         )
         signed_enrolment = enrolment.obtain(self.terminal, self.folder, opened.manifest.enrolment_key)
-        label = participation.UNUSED_LABEL
+        label = NO_LABEL
         if self.folder.is_released(label_id):
             self.terminal.say("Your earlier answer in this round is used again, so a changed answer has no effect.")
         else:
@@ -164,10 +164,8 @@ class _Interview:
         opened = self.shown.opened
         columns = self._columns_of_acceptable_round()
         limits.ask_to_loosen(terminal, opened.manifest)
-        if unfinished is not None and time.time() < unfinished.joined.over_by:
-            question = earlier_answers.describe_question(folder, unfinished.joined.label_id)
-            terminal.say(f"You are still in the round of {question}, and can be in only one round at a time.")
-            terminal.require("leave", "to leave that round for good, or press Enter to stop")
+        if unfinished is not None:
+            self._ask_to_leave(unfinished)
         label_id = earlier_answers.choose_label_id(terminal, folder)
         signed_enrolment = enrolment.obtain(terminal, folder, opened.manifest.enrolment_key)
         has_one_cluster = copies.count_originals(opened.clustering) == 1
@@ -181,6 +179,17 @@ class _Interview:
         features = tuple(feature for answer in answers for feature in answer.features)
         self._store_for_a_restart(label_id, name, features)
         return self._build_peer(Example(features=features, label=label, label_id=label_id), signed_enrolment)
+
+    def _ask_to_leave(self, unfinished: Past) -> None:
+        """Raises ``Declined`` if the earlier round may still run, and the person wants to stay in it."""
+        label_id = unfinished.joined.label_id
+        question = earlier_answers.describe_question(self.folder, label_id)
+        if time.time() >= unfinished.joined.over_by or unfinished.is_replaced_by(self.shown.opened, self.folder.keys):
+            use = earlier_answers.describe_use(self.folder, label_id)
+            self.terminal.say(f"The round of {question} is over, and this is another one. {use}")
+            return
+        self.terminal.say(f"You are still in the round of {question}, and can be in only one round at a time.")
+        self.terminal.require("leave", "to leave that round for good, or press Enter to stop")
 
     def _columns_of_acceptable_round(self) -> column_description.Columns:
         opened = self.shown.opened
@@ -280,6 +289,6 @@ def _withdraw(terminal: Terminal, *, address: str | None, tls_authority: str | N
 
 
 def _setup_to_leave(folder: own_folder.OwnFolder, past: Past, classes: LabelSpace, organiser: Organiser) -> PeerSetup:
-    example = Example(features=(), label=participation.UNUSED_LABEL, label_id=past.joined.label_id)
+    example = Example(features=(), label=NO_LABEL, label_id=past.joined.label_id)
     round_id = past.joined.round_id
     return participation.build_setup(folder, example, label_space=classes, learner=organiser.learner, round_id=round_id)

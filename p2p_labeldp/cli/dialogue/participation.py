@@ -36,7 +36,6 @@ _ORDINARY_ENDINGS: dict[events.Outcome | events.Reason, str] = {
     events.Reason.NOT_IN_POOL: "You have nothing to report, because you or a member that you needed were away. That is"
     " usual when somebody leaves.",
 }
-UNUSED_LABEL = 0  # stands in an example whose flipped label is in the ledger, or is never sent
 
 
 def build_setup(

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.data.labels import NO_LABEL, Example, LabelSpace
 from p2p_labeldp.data.user_tables.own_row import OwnRow
 from p2p_labeldp.deployment import example_file
 from p2p_labeldp.deployment.example_file import class_named
@@ -14,7 +14,7 @@ def example_and_row(
     file: str, label_space: LabelSpace, *, label_id: str, keep: Sequence[str]
 ) -> tuple[Example, OwnRow]:
     """Reads the owner's file. The features of the example are settled later, from the row."""
-    features, label = example_file.read(file, field="EXAMPLE")
+    features, label = example_file.read(file, field="EXAMPLE", allows_null=True)
     if isinstance(features, dict):
         row = OwnRow.of(features.values(), features, is_raw=True, keep=keep)
     else:
@@ -25,6 +25,8 @@ def example_and_row(
 
 def example_of(content: ShardContent, label_space: LabelSpace, *, label_id: str, whose: str, field: str) -> Example:
     """Returns the example of a file's content. An error says ``whose`` label is wrong, and never the label."""
+    if content.label is None:
+        return Example(features=tuple(content.features), label=NO_LABEL, label_id=label_id)
     if (label := class_named(content.label, label_space.classes)) is None:
         raise ConfigurationError(
             f"the label {whose} is not a class of this round; it must be one of {', '.join(label_space.classes)}",

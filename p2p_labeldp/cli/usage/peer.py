@@ -40,7 +40,10 @@ learner makes up. Only --max-local-epsilon holds against them.
 The state file records that the label was released: each label is released only once, to whatever learner. The state
 file belongs to the key, and this command does not start with a key whose state file is missing. It also holds the
 peer's round: after a crash, a reboot or SIGTERM, start the same command again, and the peer continues. Ctrl-C and
-SIGUSR1 make it leave the round. If it has accepted a roster by then, it leaves for good, and its label is spent.
+SIGUSR1 make it leave the round. If it has accepted a roster by then, it leaves for good, and its label is spent. Once
+the label is spent, and with --leave, EXAMPLE can have null in its place.
+
+Give each question its own --label-id. The peer warns if an answer enters a later round than the one it was given for.
 
 Without --listen the peer needs no open port, if the learner allows that with exchange.mail. It then sends requests only
 to the learner, through HTTPS_PROXY if that is set. Give the learner as ID@https://HOST if the system's authorities know

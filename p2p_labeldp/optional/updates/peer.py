@@ -8,6 +8,7 @@ labels, which would send its features.
 from __future__ import annotations
 
 import asyncio
+import hashlib
 import logging
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
@@ -16,7 +17,7 @@ from pathlib import Path
 from typing import Self
 
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.data.labels import NO_LABEL, Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.events import Ended, Event, Exchanged, Outcome
 from p2p_labeldp.network import key_state, options, secret_or_id
@@ -31,7 +32,7 @@ from p2p_labeldp.protocol.peer.checks.limit_declaration import PassedOn, Refused
 from p2p_labeldp.protocol.peer.checks.limits import in_order
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger
-from p2p_labeldp.protocol.stored_events import Described, RunClosed
+from p2p_labeldp.protocol.stored_events import Described, Offered, RunClosed
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.machine import StateMachine
@@ -109,6 +110,19 @@ class UpdatePeer(PollingPeer):
             enrolment=self.enrolment,
         )
 
+    def describe_change(self, manifest: bytes) -> str:
+        """Warns of an example that has been used in an unfinished run, and has not been in this one.
+
+        A peer answers every round of its run, so the warning does not show whether it was sampled.
+        """
+        if not self.is_in_a_run or self.has_changed_label or self.has_joined(hashlib.sha256(manifest).digest()):
+            return ""
+        label_id = self.example.label_id
+        return (
+            f"the answer {label_id[:64]!r} was given for an earlier run, and is now used for another. This peer cannot"
+            " tell whether both ask the same question. If they do not, stop the peer"
+        )
+
     def _warn_of_earlier_runs(self, run_id: bytes) -> None:
         """Warns that the budget may be used up. Saying whether it is would show how often the peer was sampled."""
         entries = () if self.store is None else self.store.contributions()
@@ -129,6 +143,12 @@ class UpdatePeer(PollingPeer):
         """Whether the state file shows that its last finished run had another learner."""
         log = [] if self.store is None else self.store.facts()
         return any(isinstance(event, RunClosed) and event.learner not in (b"", self.learner.peer_id) for event in log)
+
+    @property
+    def has_changed_label(self) -> bool:
+        """Whether the peer has answered rounds, but none with this example."""
+        entries = [] if self.store is None else self.store.contributions()
+        return bool(entries) and all(entry.data_id != self.example.label_id for entry in entries)
 
     def last_outcome(self) -> Ended | None:
         """Returns the outcome of the peer's last run, if it took part until the end."""
@@ -186,15 +206,19 @@ def opened(
 
     Raises:
         ConfigurationError: The enrolment or the state file does not belong to the key, or the state file is in use or
-            has served for labels.
+            has served for labels. Or the example has no label.
     """
+    if example.label == NO_LABEL:
+        raise ConfigurationError(
+            "none is given, but every private update reads it; give one of the classes", field="label"
+        )
     secret_or_id.check_secret_is_not_an_id(secret, [policy.enrolment_key, learner.peer_id])
     randomness = Secret(secret)
     keys = Keys(randomness.identity())
     signed, signer = options.resolve_enrolment(enrolment, expected_peer=keys.peer_id)
     policy = replace(policy, enrolment_key=policy.enrolment_key or signer)
     with closing(key_state.open_beside(key, peer_id=keys.peer_id.hex(), state=state, new_state=new_state)) as store:
-        if not all(isinstance(event, RunClosed | Described) for event in store.facts()):
+        if not all(isinstance(event, RunClosed | Described | Offered) for event in store.facts()):
             raise ConfigurationError(
                 "it has joined a round of labels, whose releases the limits of private updates do not count; use a"
                 " new key",

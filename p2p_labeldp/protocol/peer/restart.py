@@ -23,18 +23,22 @@ A restart checks the peer's options as its first start did. If one of them does 
 can neither go on, which would ignore the option, nor refuse the round, which could waste the labels of its whole
 cluster for a typing error. So it exits with an error and stores nothing (``conflict_error``).
 
-The peer keeps its earlier random choices and its flipped label. It skips the steps of phases that ended before its
-restart.
+``LastRound`` decides whether a start continues the round in the log at all. If it does, ``resumption`` takes the steps
+of the table. The peer keeps its earlier random choices and its flipped label. It skips the steps of phases that ended
+before its restart.
 """
 
+import shlex
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.data.labels import NO_LABEL, Example, LabelSpace
+from p2p_labeldp.errors import ConfigurationError, LabelAlreadyReleased
 from p2p_labeldp.events import Ended, Event, Outcome, Ready, Reason
 from p2p_labeldp.protocol import roster
+from p2p_labeldp.protocol.manifest import MAX_OPENED, OpenedManifest
+from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES
 from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.stored_events import (
@@ -56,6 +60,11 @@ from p2p_labeldp.protocol.stored_events import (
 )
 from p2p_labeldp.randomness import Randomness
 from p2p_labeldp.runtime.address import has_port
+from p2p_labeldp.user_io.remedies import Wording, with_options
+from p2p_labeldp.user_io.wording import in_utc
+
+UNFINISHED_ROUND = "unfinished round"
+"""Code of the ``ConfigurationError`` for a peer that has to leave its round before it can join another."""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -92,18 +101,44 @@ class Past:
             return Ended(peer=ended.peer, at=ended.at, outcome=ended.outcome, reason=ended.reason)
         return Ended(peer=self.joined.peer, at=self.joined.at, outcome=Outcome.FAILED, reason=Reason.CRASHED)
 
-    def of_another_label(self, label_id: str) -> ConfigurationError:
-        """Returns the error for a peer that restarts in the middle of a round with another example."""
-        return ConfigurationError(
-            f"{label_id[:64]!r} given; the peer is in a round with {self.joined.label_id[:64]!r}", field="label id"
+    def is_of(self, round_id: bytes) -> bool:
+        """Whether these are the events of the round with this id."""
+        return self.joined.round_id == round_id
+
+    def learner_id(self, keys: KeyRing) -> bytes | None:
+        """Returns the id of the round's learner. A log of version 0.5.0 or earlier shows it only by its roster."""
+        if self.committed is None:
+            return self.joined.learner or None
+        return keys.verify(roster.KIND, self.committed.roster, max_bytes=MAX_ENVELOPE_BYTES).peer_id
+
+    def is_replaced_by(self, opened: OpenedManifest, keys: KeyRing) -> bool:
+        """Whether the learner of this round has signed ``opened`` as another round."""
+        return not self.is_of(opened.round_id) and self.learner_id(keys) == opened.learner
+
+    def of_another_label(self, label_id: str, *, other_learner: bytes | None = None) -> ConfigurationError:
+        """Returns the error for a peer that is started with another example while this round may still run.
+
+        ``other_learner`` is the id of this round's learner, if the peer is now started for a different one.
+        """
+        own_id = self.joined.label_id
+        problem = (
+            f"{label_id[:64]!r} given; the peer is in a round with {own_id[:64]!r}, which can last until"
+            f" {in_utc(min(self.joined.over_by, MAX_OPENED)):%Y-%m-%d %H:%M} UTC. "
         )
+        remedy = Wording(
+            f"To leave that round for good, run `peer` with --leave --label-id {shlex.quote(own_id)}",
+            python=f"To leave that round for good, call take_part with leave=True, label_id={own_id!r}",
+        )
+        if other_learner is not None:
+            remedy += f" and the address of its learner, whose id is {other_learner.hex()}"
+        return ConfigurationError(problem + remedy, field="label id", code=UNFINISHED_ROUND)
 
     def check_second_label(self, label_id: str, *, round_id: bytes) -> None:
         """Raises ``ConfigurationError`` if the peer has reported in this round with another label.
 
         A key reports once in a round. Its stored outcome would make the owner believe that this label was sent too.
         """
-        has_reported = self.joined.round_id == round_id and self.outcome.outcome is Outcome.REPORTED
+        has_reported = self.is_of(round_id) and self.outcome.outcome is Outcome.REPORTED
         if has_reported and label_id != self.joined.label_id:
             raise ConfigurationError(
                 f"{label_id[:64]!r} given, but this key has reported {self.joined.label_id[:64]!r} in the same round,"
@@ -128,17 +163,60 @@ class Past:
         ``fresh`` is the number that a new peer would use. It can be lower than earlier ones if the clock was set back.
         """
         joined = self.joined
-        if (joined.round_id, joined.host, joined.port) == (round_id, host, port):
+        if self.is_of(round_id) and (joined.host, joined.port) == (host, port):
             return joined.sequence
         return max(fresh, joined.sequence + 1)
 
 
-def conflict_error(about: str, *, field: str | None = None) -> ConfigurationError:
-    """Returns the error for a peer whose options do not fit its unfinished round. ``about`` says what differs."""
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LastRound:
+    """What the last round in a peer's log means for the round that it is offered. At most one field is set.
+
+    Args:
+        resumed: It is the same round, and the peer goes on with it.
+        finished: It is the same round, and the peer only repeats its outcome.
+        abandoned: It is another round, which the peer has not finished. The peer ends it before it joins the new one.
+    """
+
+    resumed: Past | None = None
+    finished: Past | None = None
+    abandoned: Past | None = None
+
+    @classmethod
+    def of(cls, past: Past | None, round_id: bytes) -> "LastRound":
+        """Compares a peer's last round, if it has one, with the offered round that has this id."""
+        if past is None:
+            return cls()
+        if not past.is_of(round_id):
+            return cls(abandoned=past if past.unfinished else None)
+        return cls(resumed=past) if past.ended is None else cls(finished=past)
+
+    @property
+    def same(self) -> Past | None:
+        """The last round if it is the offered one, whether it has ended or not."""
+        return self.resumed or self.finished
+
+
+def missing_label_error(label_id: str) -> ConfigurationError:
+    """Returns the error for a peer that was given ``NO_LABEL``, but would have to read its label."""
+    return ConfigurationError(
+        f"none is given, but the state file has no release of {label_id[:64]!r} that can take its place; give one of"
+        " the classes",
+        field="label",
+    )
+
+
+def conflict_error(about: str, *, field: str | None = None, names_leave: bool = False) -> ConfigurationError:
+    """Returns the error for a peer whose options do not fit its unfinished round. ``about`` says what differs.
+
+    With ``names_leave`` it names the option that leaves the round, which a peer of private updates does not have.
+    """
+    to_leave = with_options(", and add {} to leave the round", "--leave") if names_leave else " or to leave the round"
     return ConfigurationError(
         f"this peer's unfinished round does not fit its options: {about.removeprefix('policy: ')}. The round is kept;"
-        " start the peer with the options with which it joined, to continue or to leave the round",
+        " start the peer with the options with which it joined, to continue" + to_leave,
         field=field,
+        code=UNFINISHED_ROUND if names_leave else "",
     )
 
 
@@ -146,7 +224,7 @@ def read(facts: Iterable[Event]) -> Past | None:
     """Returns the last round in a peer's log, or None."""
     past: Past | None = None
     for event in facts:
-        if isinstance(event, JoinedAs) and (past is None or past.joined.round_id != event.round_id):
+        if isinstance(event, JoinedAs) and (past is None or not past.is_of(event.round_id)):
             past = Past(joined=event)
         elif past is not None:
             _replay_event(past, event)
@@ -185,7 +263,7 @@ def _replay_event(past: Past, event: Event) -> None:
             past.cleared = event
         case ReportedAs():
             past.reported = event
-        case EndedIn() | Abandoned() if event.round_id == past.joined.round_id:
+        case EndedIn() | Abandoned() if past.is_of(event.round_id):
             past.ended = event
 
 
@@ -203,23 +281,35 @@ def end(
 
     If the peer had accepted a roster, its label is spent, even if no member requested it. Otherwise, joining the next
     round would reveal that no member did.
+
+    The peer may no longer have that label, because ``example`` is another one or has ``NO_LABEL``. If it has not stored
+    a flip either, the ledger gets a random class, which says nothing about any label. A flip of the other example must
+    not take its place, because that would be a second flip of that example.
     """
     if past.committed is None:
         return [how]
     accepted = roster.reopen(past.committed.roster, keys=keys)
     if accepted.is_for_sum:  # its label is spent only if it sent a vector, and the ledger has that already
         return [how]
-    if ledger.holds(example.label_id, round_id=accepted.round_id, roster=accepted.digest):
+    label_id = past.joined.label_id
+    if ledger.holds(label_id, round_id=accepted.round_id, roster=accepted.digest):
         return [how]
+    flipped = ledger.flipped(label_id)
+    has_label = example.label_id == label_id and example.label != NO_LABEL
+    if flipped is None and not has_label:
+        flipped = randomness.gossip().randrange(len(label_space))
     exchange = Exchange(
         roster=accepted,
-        example=example,
+        example=replace(example, label_id=label_id),
         num_classes=len(label_space),
         keys=keys,
         randomness=randomness,
         round_key=b"",
-        flipped=ledger.flipped(example.label_id),
+        flipped=flipped,
     )
     release = exchange.release(peer=how.peer, now=past.committed.at, label_space=label_space.digest)
-    ledger.enter(release)
+    try:
+        ledger.enter(release)
+    except LabelAlreadyReleased:  # an earlier round has spent it, and this start does not allow another release
+        return [how]
     return [release, how]

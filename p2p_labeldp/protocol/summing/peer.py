@@ -37,6 +37,7 @@ from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger, Spent, total
 from p2p_labeldp.protocol.peer.checks.roster_check import Approval, Objection, RosterCheck
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.restart import Past
+from p2p_labeldp.protocol.peer.resumption import Resumption
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import ReportedAs, Summed, TookList
 from p2p_labeldp.protocol.summing import counts, group_needs
@@ -186,10 +187,7 @@ class SummingPeer(Peer):
 
     def _set_up_channel_key(self) -> bytes:
         """Draws or restores the secret of the round, and returns the public channel key."""
-        if self._past is not None and self._past.joined.round_id == self.opened.round_id:
-            self.round_secret = self._past.joined.round_secret
-        else:
-            self.round_secret = randomness.new_round_secret(self.randomness)
+        self._set_round_secret()
         return channel_key(self._round_randomness().identity(), self.opened.round_id).public
 
     def _round_randomness(self) -> randomness.Randomness:
@@ -213,7 +211,11 @@ class SummingPeer(Peer):
             channels=channels(channel_key(secret, self.opened.round_id), channel_keys),
         )
 
-    def _resume_part(self, past: Past, now: float) -> None:
+    def _has_stored_release(self, resumed: Past | None) -> bool:
+        return resumed is not None and resumed.reported is not None  # a flipped label is of no use in a sum
+
+    def _resume_part(self, resumption: Resumption, now: float) -> None:
+        past = resumption.past
         assert self._member is not None
         for taken in past.lists:
             match wire.decode(taken.request):

@@ -1,5 +1,6 @@
 """A person answers a question once, in the round that they were shown, also across restarts."""
 
+import re
 import shutil
 import sqlite3
 from contextlib import closing
@@ -16,6 +17,7 @@ from p2p_labeldp.events import Ended, Explained, Outcome, Reason
 from p2p_labeldp.network import leaving
 from p2p_labeldp.network.store import read_receipt
 from p2p_labeldp.protocol import admission
+from p2p_labeldp.protocol.peer.restart import Past
 
 PRIVATE = "Number of your private answer"
 NEW = {"Type 'new'": "new"}
@@ -130,6 +132,7 @@ def test_an_unfinished_round_is_left_only_by_the_word_leave_and_after_the_last_a
 ):
     join_and_be_killed(account, is_released=is_released)
     monkeypatch.setattr("time.time", lambda: 100.0)  # the rounds of these tests open at 0
+    monkeypatch.setattr(Past, "learner_id", lambda *_: b"another organiser")
     account.round = question(1)
     assert account.talk(NEW)[0] == 5
     assert account.talk(NEW | LEAVE | {PRIVATE: KeyboardInterrupt()})[0] == 130
@@ -139,6 +142,18 @@ def test_an_unfinished_round_is_left_only_by_the_word_leave_and_after_the_last_a
     status, terminal = account.talk(NEW | LEAVE)
     assert status == 0
     assert terminal.has_asked("Type 'new'") == is_released  # an answer counts even if its round has failed
+    assert released_ids() == (["answer-1", "answer-2"] if is_released else ["answer-1"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("is_released", "words"), [(False, "has not been used"), (True, "counts as given")])
+def test_a_round_that_its_organiser_has_replaced_blocks_nothing(account, monkeypatch, is_released, words):
+    join_and_be_killed(account, is_released=is_released)
+    monkeypatch.setattr("time.time", lambda: 100.0)
+    account.round = question(1)
+    status, terminal = account.talk(NEW)
+    assert (status, terminal.has_asked("Type 'leave'"), terminal.has_asked(PRIVATE)) == (0, False, True)
+    assert re.search(f"is over, and this is another one. Your [a-z ]*answer {words}", terminal.screen)
     assert released_ids() == (["answer-1", "answer-2"] if is_released else ["answer-1"])
 
 

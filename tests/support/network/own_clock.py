@@ -56,6 +56,11 @@ def run(coroutine, *, step, limit):
         runner.run(asyncio.wait_for(coroutine, limit))
 
 
+def skip(seconds):
+    """Moves the clock of ``run`` on at once, as if the computer had slept."""
+    asyncio.get_running_loop()._selector.now += seconds
+
+
 def on_own_clock(test):
     """Runs an asynchronous test whose rounds have phases of some seconds."""
 

@@ -137,3 +137,17 @@ async def test_only_a_peer_in_a_run_waits_for_its_clock_to_be_set(monkeypatch):
         assert not returned.done()
         outcomes = await asyncio.gather(returned, peer("1", run.address))
     assert [one.outcome for one in outcomes] == ["reported"] * 2
+
+
+@pytest.mark.slow
+async def test_a_peer_warns_if_its_unfinished_run_has_been_replaced(recwarn):
+    def count_warnings():
+        return sum("cannot tell whether both ask" in str(one.message) for one in recwarn)
+
+    async with learner() as run:
+        await answer_once_and_stop(run.address)
+    assert count_warnings() == 0
+    for _ in range(2):  # the second time, its last run is a finished one
+        async with learner() as run:
+            await asyncio.gather(peer("0", run.address), peer("1", run.address))
+        assert count_warnings() == 1

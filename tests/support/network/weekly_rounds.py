@@ -1,0 +1,78 @@
+"""An organiser who asks three people again and again, over real sockets. Use it on the clock of ``own_clock``.
+
+The files are in the working directory. The test plays the person with the key ``own.key``. The two others have new keys
+in each round.
+"""
+
+import warnings
+from contextlib import AsyncExitStack, closing
+from pathlib import Path
+
+from p2p_labeldp import open_round, take_part
+from p2p_labeldp.network.options import keys_of
+from p2p_labeldp.network.store import Store
+
+ROWS = [[0.0], [1.0], [2.0]]
+CLASSES = [1, 2, 3]
+FREE_PORT = "127.0.0.1:0"
+MONTH = 30 * 86_400  # longer than any of these rounds can last
+RELAYED = {"exchange.mail": 3600}
+MASKED = {"mechanism.kind": "masked_counts"}
+
+
+class Organiser(AsyncExitStack):
+    """Has one round open at a time, and closes the last one at the end of its ``async with`` block.
+
+    Attributes:
+        address: That of the learner of the last round.
+        number: The number of that round, from 1.
+        doubts: The warnings of the person's last call that say that its answer was given for an earlier round.
+    """
+
+    address = ""
+    number = 0
+    doubts = ()
+
+    async def open(self, *, key="learner.key", settings=RELAYED, classes=CLASSES):
+        await self.aclose()
+        self.number += 1
+        settings = {"clusters.minimum_size": 3, **settings}
+        sizes = {"peers": len(ROWS), "clusters": 1}
+        opening = open_round(ROWS, classes=classes, epsilon=1.0, listen=FREE_PORT, key=key, settings=settings, **sizes)
+        self.address = (await self.enter_async_context(opening)).address
+
+    async def call(self, label_id, label=1, **changes):
+        """Makes one visit of the person, unless ``changes`` say otherwise."""
+        usual = {"classes": CLASSES, "learner": self.address, "key": "own.key", "once": "listen" not in changes}
+        with warnings.catch_warnings(record=True) as caught:
+            warnings.simplefilter("always")
+            try:
+                return await take_part(ROWS[0], label, label_id=label_id, **usual | changes)
+            finally:
+                self.doubts = [one for one in caught if "cannot tell whether both ask" in str(one.message)]
+
+    def other(self, place, **changes):
+        key = f"{self.number}-{place}.key"
+        return take_part(ROWS[place], 2, classes=CLASSES, learner=self.address, key=key, **changes)
+
+    async def let_others_visit(self):
+        for place in (1, 2):
+            await self.other(place, once=True)
+
+    async def until_spent(self, label_id):
+        await self.call(label_id)
+        await self.let_others_visit()
+        assert (await self.call(label_id)).spent
+
+    async def until_the_end(self, label_id, label=1):
+        """Lets all three visit in turn, and returns the person's last outcome."""
+        for _ in range(8):
+            if (ended := await self.call(label_id, label)).outcome != "waiting":
+                break
+            await self.let_others_visit()
+        return ended
+
+
+def own_state():
+    """Opens the person's state file for a ``with`` block."""
+    return closing(Store(Path("own.key.state"), peer_id=keys_of("own.key")[1]))
