@@ -119,13 +119,16 @@ def _about_delta(result: Result, claims: Claims) -> Iterator[Caution]:
     if small := [cluster.size for cluster in flipping if cluster.size < SMALL_CLUSTER]:
         # With fewer members, that size would leave a single cluster, from which no model can be learned.
         can_be_larger = sum(cluster.size for cluster in flipping) >= 2 * SMALL_CLUSTER
+        # If outages have kept peers out of the rosters, clusters that were planned with that size would shrink too.
+        has_outages = result.conditions is not None and result.conditions.outage_share > 0
+        have_shrunk = has_outages and sum(cluster.size for cluster in result.clusters) < result.peers
         subject = "1 cluster has" if len(small) == 1 else f"{len(small):,} clusters have"
         yield Caution(
             code="small-clusters",
             text=f"{subject} fewer than {SMALL_CLUSTER} members; the smallest has {min(small)}. Small clusters have a"
             " large delta, so they protect less.",
             remedy="Use larger clusters or more participants." if can_be_larger else "Use more participants.",
-            option=f"--cluster-size {SMALL_CLUSTER}" if can_be_larger else "",
+            option=f"--cluster-size {SMALL_CLUSTER}" if can_be_larger and not have_shrunk else "",
         )
 
 

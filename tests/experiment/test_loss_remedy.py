@@ -11,7 +11,7 @@ from support import depth
 
 from p2p_labeldp import config, experiment, measure
 from p2p_labeldp.experiment import early_warnings, loss_remedy
-from p2p_labeldp.reports import losses
+from p2p_labeldp.reports import losses, result_warnings
 from p2p_labeldp.results import result as results
 from p2p_labeldp.user_io.remedies import plainly
 
@@ -184,3 +184,10 @@ def test_the_advice_is_saved_and_has_words_for_the_report_page():
 def test_the_remedies_of_several_runs_are_valid_together():
     together = loss_remedy.for_all([{"exchange.mail": 120, "exchange.patience": 86_400}, {"exchange.mail": 259_200}])
     assert configured(together).exchange.mail == 259_200
+
+
+@pytest.mark.parametrize(("conditions", "option"), [({}, "--cluster-size 20"), (outages(0.67, 600), "")])
+def test_a_cluster_size_is_not_advised_for_rosters_that_outages_have_made_small(conditions, option):
+    result = played({"data.peers": 60, "clusters.count": 4, "exchange.mail": 300} | NO_PORT | conditions)
+    [caution] = [one for one in result_warnings.due(result) if one.code == "small-clusters"]
+    assert caution.option == option

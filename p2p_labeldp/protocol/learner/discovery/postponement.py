@@ -13,6 +13,7 @@ waits only for the peers that it has not heard since the wait began. As long as 
 returns or is absent, however long the grace period is.
 """
 
+import math
 from collections.abc import Callable
 from enum import Enum, auto
 from typing import NamedTuple
@@ -57,6 +58,10 @@ class Postponement:
         """Whether the rosters must wait. Call it whenever joining could end; the first call begins the wait."""
         if self._began_at is None:
             self._began_at = now
+        # After an outage all peers are in doubt, and listing them at the return of each would take quadratic time.
+        longest_away = next(iter(self._attendance.update_late(now)), None)
+        if longest_away and self._is_unheard(longest_away) and self._attendance.is_in_doubt(longest_away, now):
+            return True
         return self.find_delay(now) is not None
 
     def cancel(self) -> None:
@@ -68,20 +73,20 @@ class Postponement:
         if self._began_at is None:
             return None
         attendance = self._attendance
-        silent = attendance.find_silent_peers(now)
-        unheard = {peer_id for peer_id in silent if attendance.last_heard(peer_id) < self._began_at}
+        unheard = set(filter(self._is_unheard, attendance.find_silent_peers(now)))
 
-        cause = DelayCause.OUTAGE
-        awaited = {peer_id for peer_id in unheard if attendance.is_in_doubt(peer_id, now)}
-        if not awaited:
-            cause = DelayCause.SILENCE
-            awaited = self._find_needed_peers(unheard)
-        if not awaited and self._has_quorum(now):
-            soon = self._began_at + _SHORT_WAIT_SECONDS
-            awaited = {peer_id for peer_id in unheard if attendance.foresee_absence(peer_id) <= soon}
+        in_doubt = {peer_id for peer_id in unheard if attendance.is_in_doubt(peer_id, now)}
+        soon = self._began_at + _SHORT_WAIT_SECONDS if self._has_quorum(now) else -math.inf
+        soon_absent = {peer_id for peer_id in unheard if attendance.foresee_absence(peer_id) <= soon}
+        awaited = in_doubt or soon_absent or self._find_needed_peers(unheard)
         if not awaited:
             return None
+        cause = DelayCause.OUTAGE if in_doubt else DelayCause.SILENCE
         return RosterDelay(cause, len(awaited), until=max(map(attendance.foresee_absence, awaited)))
+
+    def _is_unheard(self, peer_id: bytes) -> bool:
+        """Whether a peer has made no request since the wait began."""
+        return self._began_at is not None and self._attendance.last_heard(peer_id) < self._began_at
 
     def _find_needed_peers(self, missing: set[bytes]) -> set[bytes]:
         """Returns those of the missing peers whose cluster lacks more members than its roster could lose."""
