@@ -93,7 +93,9 @@ def _is_due_to_the_network(prepared: PreparedRun, effects: ConditionsResult) -> 
     if turns_peers_away or is_refused:
         return False
     unexplained = sum(missing.values()) - _REPORTS_OF_A_LEAVER * effects.left
-    return bool(effects.lost_clusters) or unexplained > 1  # another run can lose a single report just as well
+    # If the longest wait allowed is hardly longer than this one, it loses a single report about as often.
+    is_near_longest_wait = _LEAST_GAIN * prepared.parameters.mail >= _MOST_MAIL
+    return bool(effects.lost_clusters) or unexplained > (1 if is_near_longest_wait else 0)
 
 
 def _loss_to_leavers(prepared: PreparedRun, effects: ConditionsResult, left: Collection[Name]) -> float:

@@ -10,7 +10,7 @@ from support.results.scikit_learn_tools import check_tools
 
 from p2p_labeldp import ConfigurationError, load_model
 from p2p_labeldp.cli import main
-from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import ListColumn, NumberColumn
 from p2p_labeldp.learning.erm import MODELS
 
 pd = pytest.importorskip("pandas")
@@ -48,7 +48,7 @@ def rows_for(model):
     return pd.DataFrame({
         column.name: random.uniform(*column.extremes or (-2, 2), size=20)
         if isinstance(column, NumberColumn)
-        else random.choice(column.categories, size=20)
+        else random.choice(column.choices if isinstance(column, ListColumn) else column.categories, size=20)
         for column in model.saved.reading.columns
     })  # fmt: skip
 
