@@ -74,7 +74,7 @@ def axis_of(key: str, values: Sequence[Any]) -> tuple[str, Sequence[Any]]:
 
 
 def _with_unit(key: str, unit: str) -> str:
-    meaning = " that a peer may be away" if key == "exchange.mail" else ""
+    meaning = " of allowed absence" if key == "exchange.mail" else ""
     return f"{name_of(key)} ({unit}{meaning})"
 
 

@@ -143,7 +143,7 @@ def test_a_sweep_prints_and_draws_hours_or_days_and_its_rows_keep_seconds(of_mai
     assert list(done.frame()["exchange.mail"]) == [600, 6 * HOUR]
 
     [panel] = [axes for axes in done.figure().axes if axes.get_ylabel() == "duration (simulated days)"]
-    assert words_of(panel.get_xlabel()) == "mail (hours that a peer may be away)"
+    assert words_of(panel.get_xlabel()) == "mail (hours of allowed absence)"
     assert panel.lines[0].get_xydata()[-1].tolist() == [6, 2.5]
     assert 2.5 < panel.get_ylim()[1] < 4
 
