@@ -20,6 +20,7 @@ _NOTABLE_SECONDS = 60.0  # by which an announced time must move to be announced 
 _WHY_ROSTERS_WAIT = {
     DelayCause.OUTAGE: "they may have been unable to reach the learner",
     DelayCause.SILENCE: "a roster with them would lose reports if they stay away",
+    DelayCause.SIZE: "a cluster is too small without them",
     DelayCause.QUORUM: "the quorum is not there without them",
 }
 

@@ -9,6 +9,7 @@ from p2p_labeldp.events import Pooled
 from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
 from p2p_labeldp.experiment.real_round.organiser import describe
 from p2p_labeldp.protocol.learner import outages
+from p2p_labeldp.protocol.learner.discovery import attendance
 from p2p_labeldp.protocol.learner.discovery.postponement import DelayCause, Postponement
 from p2p_labeldp.protocol.stored_events import Rostered
 from p2p_labeldp.user_io.wording import clock_time
@@ -86,6 +87,36 @@ def test_one_cluster_goes_on_after_a_lull_if_all_have_come_and_none_has_a_port(c
     played.visit(0).play(200, peers=range(1, 5))
     played.play(1000, peers=range(5, coming))
     assert bool(played.roster_members) == goes_on
+
+
+def round_that_lacks_one_member():
+    """Returns a round just after its join deadline, whose cluster has the minimum size only with an absent peer."""
+    played = MailRound(4, mail=HOUR, quorum=0, join=2.0 * HOUR, minimum_size=4)
+    return played.visit(0).play(2.1 * HOUR, peers=range(1, 4))
+
+
+@WITH_AND_WITHOUT_DEFENCE
+def test_an_absent_peer_that_returns_saves_a_cluster_of_the_minimum_size(has_defence, monkeypatch):
+    if not has_defence:
+        monkeypatch.setattr(attendance, "LOST_AFTER_INTERVALS", 0.0)
+    played = round_that_lacks_one_member().play(600, peers=[0])
+    assert len(played.reports) == (4 if has_defence else 0)
+
+
+def test_a_cluster_that_is_too_small_waits_for_an_absent_peer_only_for_a_while():
+    played = round_that_lacks_one_member()
+    assert "because a cluster is too small without them" in lines_of_learner(played)[0]
+    played.wait(HOUR)
+    assert signed_at(played) == pytest.approx(3 * HOUR, abs=60)
+    assert not played.spent_peers
+
+
+def test_an_early_start_does_not_wait_for_the_absent_member_of_a_small_cluster():
+    played = MailRound(6, clusters=2, mail=HOUR, quorum=0, join=2.0 * HOUR)
+    played.visit(0).play(2.1 * HOUR, peers=range(1, 6))
+    assert not played.roster_members
+    played.network.act(played.ids[THE_LEARNER], played.learner.early_start.start)
+    assert sorted(played.wait(120).reports) == [1, 3, 5]
 
 
 def lines_of_learner(played):

@@ -33,6 +33,7 @@ from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.outbox import Outbox
 
 ABSENT_AFTER_INTERVALS = 1.5  # with an interval of 90 minutes, a peer that connects hourly can miss one connection
+LOST_AFTER_INTERVALS = 3.0  # until then an absent peer may well return, so a cluster that needs it waits
 MAX_STORED_VISITS = 4  # of one peer in one interval
 # With a shorter interval, the polls of peers that stay online would fill the disk. The learner then stores no visits,
 # and treats its own restart as an outage, which delays the rosters by less than 45 minutes.
@@ -55,6 +56,7 @@ class Attendance:
         # Both are sorted by time, so that a request costs the same however many peers there are.
         self._in_time: OrderedDict[bytes, float] = OrderedDict()
         self._late: OrderedDict[bytes, float] = OrderedDict()
+        self._heard_before_absence: dict[bytes, float] = {}  # not for the peers that the operator has left out
 
         self._stored_at: dict[bytes, float] = {}
         self._outages = Outages(self._interval)
@@ -71,7 +73,9 @@ class Attendance:
         self._outages.detect_recovery(peer_id, now)
         absent_before = self._outages.excuse(now - ABSENT_AFTER_INTERVALS * self._interval)
         while _earliest(self.update_late(now)) < absent_before:
-            self.leave_out(next(iter(self._late)))
+            absent_peer, heard_at = next(iter(self._late.items()))
+            self.leave_out(absent_peer)
+            self._heard_before_absence[absent_peer] = heard_at
 
     def note_visit(self, peer_id: bytes, now: float) -> None:
         """Notes a request of an outbound-only peer."""
@@ -154,6 +158,7 @@ class Attendance:
         """Stops expecting a peer, because it has said that it leaves."""
         self._in_time.pop(peer_id, None)
         self._late.pop(peer_id, None)
+        self._heard_before_absence.pop(peer_id, None)
         self._stopped.discard(peer_id)
 
     def update_late(self, now: float) -> OrderedDict[bytes, float]:
@@ -165,6 +170,12 @@ class Attendance:
             peer_id, requested_at = self._in_time.popitem(last=False)
             self._late[peer_id] = requested_at
         return self._late
+
+    def find_recently_absent(self, now: float, *, heard_before: float) -> dict[bytes, float]:
+        """Returns the absent peers that may well return, each with the time from which that is unlikely."""
+        span = LOST_AFTER_INTERVALS * self._interval
+        absent = self._heard_before_absence.items()
+        return {peer_id: heard_at + span for peer_id, heard_at in absent if now - span < heard_at < heard_before}
 
     def is_in_doubt(self, peer_id: bytes, now: float) -> bool:
         """Whether a peer has been away long enough to be absent, but an outage may be the reason."""

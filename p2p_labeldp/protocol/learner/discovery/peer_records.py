@@ -72,6 +72,11 @@ class PeerRecords:
         records = self._without_port.of(cluster) or ()
         return [entry for entry in records if entry.signer not in self.union_of and entry.signer not in self.left_out]
 
+    def left_out_of(self, cluster: int) -> set[bytes]:
+        """Returns the ids of a cluster's outbound-only peers that its roster would not list."""
+        records = None if self._without_port is None else self._without_port.of(cluster)
+        return self.left_out.intersection(entry.signer for entry in records or ())
+
     def _of_union(self, union: int) -> list[PeerEntry]:
         entries = [self.get(member, union) for member in self._unions[union]]
         return [entry for entry in entries if entry is not None]

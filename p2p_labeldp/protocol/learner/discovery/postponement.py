@@ -8,6 +8,9 @@ therefore puts the rosters off in three cases, until the peers in question have 
 * The quorum has joined, but a silent peer will be absent within three minutes. Each missing member costs the others
   about one report, so this short wait is worth it, for example for a closed window in a seminar.
 
+One absent peer can also leave its cluster below the minimum size, so that none of its members could report. The rosters
+then wait for it too, until it has been away twice as long as an absent peer.
+
 Among people who come and go, somebody is always missing, so the learner could find a new reason for ever. It therefore
 waits only for the peers that it has not heard since the wait began. As long as others get through, each of those soon
 returns or is absent, however long the grace period is.
@@ -31,6 +34,7 @@ class DelayCause(Enum):
 
     OUTAGE = auto()  # peers are overdue, but the learner may have been unreachable
     SILENCE = auto()  # a roster that listed the silent peers would lose reports
+    SIZE = auto()  # a cluster has the minimum size only with peers that are absent
     QUORUM = auto()  # all expected peers have joined, but some of them are late, so joining goes on
 
 
@@ -52,6 +56,7 @@ class Postponement:
         self._attendance = attendance
         self._records = records
         self._tolerated_loss = manifest.tolerated_loss
+        self._minimum_size = manifest.minimum_size
         self._began_at: float | None = None
 
     def holds_rosters(self, now: float) -> bool:
@@ -80,9 +85,22 @@ class Postponement:
         soon_absent = {peer_id for peer_id in unheard if attendance.foresee_absence(peer_id) <= soon}
         awaited = in_doubt or soon_absent or self._find_needed_peers(unheard)
         if not awaited:
-            return None
+            return self._find_delay_for_size(attendance.find_recently_absent(now, heard_before=self._began_at))
         cause = DelayCause.OUTAGE if in_doubt else DelayCause.SILENCE
         return RosterDelay(cause, len(awaited), until=max(map(attendance.foresee_absence, awaited)))
+
+    def _find_delay_for_size(self, absent: dict[bytes, float]) -> RosterDelay | None:
+        """Returns the wait for those of the ``absent`` peers that would bring their cluster to the minimum size."""
+        if not absent:
+            return None
+        awaited: set[bytes] = set()
+        for cluster, entries in self._records.by_cluster().items():
+            absent_members = self._records.left_out_of(cluster).intersection(absent)
+            if 0 < len(entries) < self._minimum_size <= len(entries) + len(absent_members):
+                awaited |= absent_members
+        if not awaited:
+            return None
+        return RosterDelay(DelayCause.SIZE, len(awaited), until=max(absent[peer_id] for peer_id in awaited))
 
     def _is_unheard(self, peer_id: bytes) -> bool:
         """Whether a peer has made no request since the wait began."""
