@@ -35,7 +35,6 @@ _OUTAGES_IN_MAIL = 6  # their lengths are exponential, so only one in 400 lasts 
 _LEAST_MAIL = 120  # what peers that stay online need
 _MOST_MAIL = 3 * 86_400
 _MOST_PATIENCE = 30 * 86_400
-_LEAST_MAILS_IN_PATIENCE = 8  # a configuration with fewer is refused
 _USUAL_MAILS_IN_PATIENCE = 10
 _MEETINGS_IN_PATIENCE = 6
 _REPORTS_OF_A_LEAVER = 3  # it costs those of the peers that have selected it: one on average, seldom more than 3
@@ -141,7 +140,7 @@ def _with_longer_mail(prepared: PreparedRun) -> dict[str, float | str]:
 
     settings: dict[str, float | str] = {MAIL: mail}
     patience = _USUAL_MAILS_IN_PATIENCE * mail if config.exchange.patience is None else config.exchange.patience
-    if patience < _LEAST_MAILS_IN_PATIENCE * mail or _is_too_short(patience, conditions):
+    if patience < letters.VISITS * mail or _is_too_short(patience, conditions):
         settings[PATIENCE] = _ample_patience(conditions, mail)
     if config.exchange.adversary == "curious":  # by default, relaying brings the other rule with it
         settings["exchange.adversary"] = "malicious"

@@ -136,7 +136,7 @@ class _Opening:
         """Tells the operator where the learner listens, and with which parameters."""
         parameters = self.prepared.deployed_parameters
         left = parameters.deadlines.join - (0.0 if self.opened_at is None else time.time() - self.opened_at)
-        what = "it resumes its interrupted round" if self.resumed else f"peers can join for {left:.0f} s"
+        what = "it resumes its interrupted round" if self.resumed else f"peers can join for {duration(round(left))}"
         say(f"the learner is {address!s}; {what}; version {__version__}")
         say(f"classes: {','.join(parameters.classes)}")
         if self.about_margin:
