@@ -16,7 +16,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.user_tables import NewRows, TableReading, vector_advice
+from p2p_labeldp.data.user_tables import NewRows, TableReading, unnamed_values, vector_advice
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.columns.column_readings import (
     MISSING_FOR_PANDAS,
@@ -36,7 +36,7 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
 
 NEW_GAPS = "new gaps"
 """Kind of the finding that a column has gaps, although the model has learned from none."""
-MISSING_VALUES = (NEW_GAPS, "empty column", "lost category", "recoded column")
+MISSING_VALUES = (NEW_GAPS, "empty column", "lost category", "recoded column", unnamed_values.KIND)
 UNUSUAL_VALUES = ("outside", "fractions")
 _MANY_ROWS = 20  # fewer rows can all lack a value by chance
 
@@ -189,7 +189,8 @@ def _lost_categories(rows: Rows, reading: TableReading) -> Iterator[Finding]:
 def _unexpected_gaps(rows: Rows, reading: TableReading, findings: Sequence[Finding]) -> Iterator[Finding]:
     """Finds gaps in columns that had none in the training, and columns that have become empty."""
     filled = {finding.column for finding in findings if finding.kind == "gaps"}
-    for column in reading.columns:
+    already_named = {finding.column for finding in findings if finding.kind == unnamed_values.KIND}
+    for column in (column for column in reading.columns if column.name not in already_named):
         name = rows.find(column.name) or ""
         cells = rows.column(name)
         if isinstance(column, NumberColumn):

@@ -64,7 +64,20 @@ def read(features: Any, label_space: LabelSpace, *, keep: tuple[str, ...] = ()) 
         raise ConfigurationError("a value is infinite; give a finite number, or NaN if it is unknown", field=_FIELD)
     if is_frame and real_names(features.columns) and np.isnan(rows).any():
         return _of_frame(features, label_space, keep)
-    return _of_numbers(features, rows, label_space)
+    warnings = _about_kept_numbers(features, keep) if is_frame and keep else []
+    return _of_numbers(features, rows, label_space, warnings)
+
+
+def _about_kept_numbers(frame: Any, keep: tuple[str, ...]) -> list[str]:
+    """A frame without texts is used as it is, even where its type is that of categories."""
+    texts = rows_of(frame)
+    names = dict.fromkeys(filter(None, map(texts.find, keep)))
+    advice = "for codes, put a letter before each"
+    return [
+        f"{name!r} is kept as one number, and not as categories; {advice}"
+        for name in names
+        if unused_readings.can_be_codes(texts.column(name))
+    ]
 
 
 def _of_frame(frame: Any, label_space: LabelSpace, keep: tuple[str, ...]) -> PublicTable:
@@ -85,7 +98,7 @@ def _of_frame(frame: Any, label_space: LabelSpace, keep: tuple[str, ...]) -> Pub
     )
 
 
-def _of_numbers(features: Any, rows: Floats, label_space: LabelSpace) -> PublicTable:
+def _of_numbers(features: Any, rows: Floats, label_space: LabelSpace, warnings: Sequence[str]) -> PublicTable:
     """Keeps every column in its place. So a missing value in an array gets the median, but no feature that marks it."""
     names = [str(name) for name in getattr(features, "columns", ())]
     plain = public_round.numbers(names or rows.shape[1], label_space)
@@ -100,6 +113,7 @@ def _of_numbers(features: Any, rows: Floats, label_space: LabelSpace) -> PublicT
     return PublicTable(
         rows=np.where(np.isnan(rows), [column.median for column in columns], rows),
         reading=reading,
+        warnings=warnings,
         privacy_warnings=[*array_warnings.about_index(names), *_about_personal_cells(reading, rows)],
     )
 

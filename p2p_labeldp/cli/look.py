@@ -15,6 +15,7 @@ from p2p_labeldp.config import Clusters, Data
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices, Finding, Look, UnsettledTable, UserTable, ready_command
 from p2p_labeldp.data.user_tables.choices import column_choices
+from p2p_labeldp.data.user_tables.disclosure import published_cells
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, merged, saved_notes, short
 from p2p_labeldp.data.user_tables.printed_names import short_forms
 from p2p_labeldp.errors import renaming_field
@@ -64,6 +65,7 @@ def _examine(options: LookOptions) -> tuple[Look, str | None]:
     ready = found.table if answered == choices else found.again(answered).table
     assert ready is not None  # no question is open
     settings, notes = _for_cluster_size(ready)
+    notes += _about_replaced_texts(ready)
     found = dataclasses.replace(found, findings=(*found.findings, *notes))
     return found, _command(options, label, answered, settings=settings)
 
@@ -110,6 +112,13 @@ def _compare_with_public_table(options: LookOptions, public: str) -> None:
     continued = None if found.questions else _command(options, label, choices)
     origin = layout.TextSection("Public", [f"Types, ranges and categories are taken from {public}."])
     _show(options, found, continued, origin)
+
+
+def _about_replaced_texts(table: UserTable) -> list[Finding]:
+    assert table.reading is not None  # it has been read from a file
+    texts = published_cells.about_rare_texts(table.reading.columns)
+    saved = "a replacement publishes a rare value"
+    return [Finding(text=text, saved=saved, kind="replaced texts") for text in texts]
 
 
 def _for_cluster_size(table: UserTable) -> tuple[list[str], list[Finding]]:

@@ -35,6 +35,7 @@ def removals(source: Source, changes: Sequence[Change], entry: EntryPoint) -> It
 def completed(resolved: Resolved, saved: SavedSettings) -> Resolved:
     """Warns that epsilon adds up, refuses a run without its data, and gives a command that names no seed its seed."""
     warn_caller(saved.privacy_warnings(resolved.config), PrivacyWarning)
+    warn_caller(saved.publication_warnings(resolved.config), PrivacyWarning)
     if resolved.entry.command:
         _check_data(resolved, saved)
     if resolved.seed is not None or not resolved.entry.is_command:

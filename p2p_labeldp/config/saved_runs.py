@@ -132,7 +132,25 @@ class SavedSettings:
         released = f"has already released the labels of {table!r}, so"
         if table != self.values["data"].get("csv") or self.result is None:
             released = f"may have released the labels of {table!r} already; if so,"
-        return [f"the saved run {self.name} {released} epsilon adds up with each further run, and so does delta"]
+        run = f"the run that saved {self.name}" if self.result is None else f"the saved run {self.name}"
+        return [f"{run} {released} epsilon adds up with each further run, and so does delta"]
+
+    def publication_warnings(self, config: Config) -> list[str]:
+        """Returns a warning if the file has been copied from its run, and asks for columns of a user's table.
+
+        Up to version 0.13.0, these keys left out a column of many values. Only the run's other files can tell that.
+        """
+        data = self.values["data"]
+        as_categories = [entry for entry in config.data.read if entry in data.get("read", ())]
+        names = [name for name in config.data.keep if name in data.get("keep", ())]
+        names += [entry.removesuffix(":category") for entry in as_categories if entry.endswith(":category")]
+        if self.columns is not None or config.data.csv is None or not names:
+            return []
+        listed = ", ".join(map(repr, dict.fromkeys(names)))
+        return [
+            f"{self.name} is used like a configuration file, without the results of its run; so it publishes the"
+            f" values of {listed}, even if that run has left them out"
+        ]
 
 
 def is_json(text: str) -> bool:
@@ -165,7 +183,7 @@ def parse(text: str, file: Path) -> SavedSettings:
     _find_files(values, file)
     earlier_read: tuple[str, ...] = ()
     if result is not None and (version := result.versions.get("p2p_labeldp", "")) != __version__:
-        from p2p_labeldp.legacy.saved_tables import read_as_then  # legacy: up to 0.13.0, tables were read otherwise
+        from p2p_labeldp.legacy.saved_tables import read_as_then  # legacy: up to 0.14.0, tables were read otherwise
 
         # Private updates must not be steered by a protected row, unless a seed has made all rows public.
         is_public = result.pipeline == "labels" or result.seed is not None

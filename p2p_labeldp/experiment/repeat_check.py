@@ -5,15 +5,16 @@ only in what it changes: the number of rows, the public columns and the clusters
 released, or the accuracy of a seeded run, which is known before anything is printed or saved.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 
 import numpy as np
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.config import Config, from_mapping
 from p2p_labeldp.config.resolved import Resolved
-from p2p_labeldp.config.saved_runs import SavedResult
+from p2p_labeldp.config.saved_runs import SavedResult, SavedSettings
 from p2p_labeldp.data.user_tables import TableReading
+from p2p_labeldp.data.user_tables.column_description import quote_list
 from p2p_labeldp.errors import ConfigurationError, warn_caller
 from p2p_labeldp.experiment import fitted_clusters
 from p2p_labeldp.experiment.configured_data import PUBLIC_SEED, own_table, split_of
@@ -47,14 +48,34 @@ def check_seed(
         raise _other_table(resolved, "the saved run's settings do not fit its table") from exc
     if peers != saved.result.peers:
         raise _other_table(resolved, f"there are {peers:,} peers, but the saved run had {saved.result.peers:,}")
-    has_columns = saved.file.with_name(saved_model.MODEL).exists()  # a run without reports has none
-    if has_columns and reading and _outline(reading) != _outline(saved_model.load(saved.file.parent).reading):
+    then = _saved_reading(saved)
+    if then is None or reading is None:
+        return
+    misread = _misread_lists(saved, reading)
+    if _outline(reading, without=misread) != _outline(then, without=misread):
         raise _other_table(resolved, "the columns differ from those of the saved run")
+    if misread:
+        problem = f"the version of the saved run has misread the cells of {quote_list(misread)}"
+        warn_caller([f"{problem}, so this run has other features and results"], UserWarning)
 
 
-def _outline(reading: TableReading) -> list[object]:
+def _saved_reading(saved: SavedSettings) -> TableReading | None:
+    has_columns = saved.file.with_name(saved_model.MODEL).exists()  # a run without reports has none
+    return saved_model.load(saved.file.parent).reading if has_columns else None
+
+
+def _misread_lists(saved: SavedSettings, today: TableReading) -> list[str]:
+    if saved.result is None or _version_of(saved.result) == __version__ or (then := _saved_reading(saved)) is None:
+        return []
+    from p2p_labeldp.legacy.saved_tables import misread_lists  # legacy: 0.14.0 divided some lists wrongly
+
+    return misread_lists(then, _version_of(saved.result), today)
+
+
+def _outline(reading: TableReading, *, without: Collection[str]) -> list[object]:
     """Returns what every release has saved of a table: its classes, its features and their medians."""
-    return [*reading.classes, *reading.features, *(getattr(column, "median", None) for column in reading.columns)]
+    columns = [column for column in reading.columns if column.name not in without]
+    return [*reading.classes, *((column.features, getattr(column, "median", None)) for column in columns)]
 
 
 def _other_table(resolved: Resolved, difference: str) -> ConfigurationError:
@@ -115,7 +136,9 @@ def _comparable(resolved: Resolved) -> SavedResult | None:
     saved = resolved.source.saved
     if saved is None or saved.had_real_peers or resolved.seed != saved.seed or resolved.names.keys() - {"data.csv"}:
         return None
-    return saved.result
+    table = own_table(resolved.config)
+    has_other_features = table is not None and table.reading is not None and _misread_lists(saved, table.reading)
+    return None if has_other_features else saved.result
 
 
 def _has_other_clusters(saved: SavedResult, sizes: list[int]) -> bool:

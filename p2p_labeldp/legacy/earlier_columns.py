@@ -4,6 +4,7 @@ These versions did not store how they had read their table, and today's rules ca
 have spent their labels on the round, so the same command must still finish it. ``reading_of_round`` is the one entry.
 It tries the readings below, until one gives the means of the features that the manifest has.
 
+    up to 0.14.0   The lists of a Parquet or Feather file are left out.
     up to 0.13.0   Each combination of choices is a category, and "0,6" can be one. "6 - No opinion" is a step of its
                    scale. A column of more than 20 texts is left out, whatever the options say.
     up to 0.12.0   "2,5" is a number, and the named steps of a scale are texts. More lines of a short table are taken
@@ -71,7 +72,7 @@ class _EarlierReading:
         return None if self.change is None else self.change(rows)
 
     def columns_of(self, rows: Rows, *, label: str, choices: Choices) -> Columns:
-        left_out = {label, *columns_named(choices.leave_out, rows, "data.leave_out")}
+        left_out = {label, *columns_named(choices.leave_out, rows, "data.leave_out"), *rows.stored_lists}
         kept = columns_named(choices.keep, rows, "data.keep")
         said = dict.fromkeys(rows.categorical, ColumnChoice(kind="category"))
         said |= column_choices(choices.read, rows, absent=True)

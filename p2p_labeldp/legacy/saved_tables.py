@@ -5,6 +5,9 @@ repeat would have other peers and classes, and its table would be taken for a ch
 
 Versions up to 0.13.0 read some lists and scales otherwise. They also left out a column of many values in spite of
 ``--keep`` or ``--read COLUMN:category``, so these options must not publish it in a repeat.
+
+Versions up to 0.14.0 left out the lists of a Parquet or Feather file, and read some forms of lists as categories.
+Version 0.14.0 also divided some lists wrongly, which no option repeats.
 """
 
 import os
@@ -16,14 +19,25 @@ from typing import Any
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import SECOND_HEADER, Choices, ColumnChoice, column_choices, columns_named
 from p2p_labeldp.data.user_tables.columns import digit_lists, feature_columns
-from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ListColumn, NumberColumn
+from p2p_labeldp.data.user_tables.columns.column_readings import (
+    OTHER,
+    CategoryColumn,
+    ColumnReading,
+    ListColumn,
+    ManyCategoryColumn,
+    NumberColumn,
+)
+from p2p_labeldp.data.user_tables.columns.printed_lists import items_of
 from p2p_labeldp.data.user_tables.columns.refusals import gives_no_rating
-from p2p_labeldp.data.user_tables.files import table_files
+from p2p_labeldp.data.user_tables.files import file_kinds, table_files
+from p2p_labeldp.data.user_tables.files.statistics_files import read_statistics_file
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.second_header import without_second_header
 from p2p_labeldp.data.user_tables.table_reading import TableReading
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.legacy.earlier_columns import LAST_VERSION
+
+_STRAY_SIGNS = ("#", "{", "[", "(", "c(")  # of SharePoint and of printed lists
 
 
 def read_as_then(
@@ -33,31 +47,74 @@ def read_as_then(
 
     Unless the features of the table are public, no cell may decide on an option. Returns the new ``--read`` options.
     """
-    minor = next((minor for minor in range(1, 14) if version.startswith(f"0.{minor}.")), None)
+    minor = next((minor for minor in range(1, 15) if version.startswith(f"0.{minor}.")), None)
     data = values.get("data", {})
     table = data.get("csv")
     if minor is None or not isinstance(table, str):
         return ()
     options: tuple[str, ...] = ()
     with suppress(ConfigurationError):  # the repeat reports it
-        if reading is not None:
-            header = Rows(names=list(reading.frame_names), columns=[], separator="", notes=[])
-            _leave_out_unused(data, header, reading)
-        if is_public and os.path.isfile(table):  # a pipe can be read only once
-            options = _compare_with_table(data, reading, knew_second_header=minor > 11)
-        elif reading is not None:
-            options = tuple(_options_without_table(reading))
+        _leave_out_stored_lists(data)
+        if minor < 14:
+            options = _options_up_to_0_13(data, reading, is_public=is_public, knew_second_header=minor > 11)
+    if reading is not None:
+        options += tuple(_options_for_other_forms(reading))
     own = _choices_in(data).read
-    added = tuple(option for option in options if option not in own)
+    added = tuple(option for option in dict.fromkeys(options) if option not in own)
     if added:
         data["read"] = [*added, *own]
     return added
 
 
+def misread_lists(saved: TableReading, version: str, today: TableReading) -> list[str]:
+    """Returns the columns in which a run of version 0.14.0 has other features, because it has misread their cells.
+
+    It took many categories for lists because of a few commas, and did not know some forms of lists.
+    """
+    if not version.startswith("0.14."):
+        return []
+    columns = {column.name: column for column in today.columns}
+    return [then.name for then in saved.columns if _is_misread(then, columns.get(then.name))]
+
+
+def _is_misread(then: ColumnReading, now: ColumnReading | None) -> bool:
+    if not isinstance(then, ListColumn) or not isinstance(now, ListColumn):
+        return {type(then), type(now)} == {ListColumn, ManyCategoryColumn}
+    has_stray_signs = any(choice != OTHER and choice.startswith(_STRAY_SIGNS) for choice in then.choices)
+    return then.choices != now.choices and (has_stray_signs or then.separator != now.separator)
+
+
+def _leave_out_stored_lists(data: dict[str, Any]) -> None:
+    """The types of the columns decide, so this also suits a protected table."""
+    if not os.path.isfile(data["csv"]):  # a pipe can be read only once
+        return
+    choices = _choices_in(data)
+    content = file_kinds.content(data["csv"], member=choices.sheet)
+    if content.kind in ("parquet", "feather") and (names := read_statistics_file(content).stored_lists):
+        data["leave_out"] = [*choices.leave_out, *names]
+
+
+def _options_for_other_forms(reading: TableReading) -> Iterator[str]:
+    """Yields a ``--read`` for each column whose categories are printed lists, or those of SharePoint."""
+    for saved in reading.columns:
+        if isinstance(saved, CategoryColumn) and any(";#" in text or items_of(text) for text in saved.answers):
+            yield f"{saved.name}:category"
+
+
+def _options_up_to_0_13(
+    data: dict[str, Any], reading: TableReading | None, *, is_public: bool, knew_second_header: bool
+) -> tuple[str, ...]:
+    """Adds the rows and columns that need an option, and returns the ``--read`` options."""
+    if reading is not None:
+        _leave_out_unused(data, Rows.of_header(reading.frame_names), reading)
+    if is_public and os.path.isfile(data["csv"]):  # a pipe can be read only once
+        return _compare_with_table(data, reading, knew_second_header=knew_second_header)
+    return () if reading is None else tuple(_options_without_table(reading))
+
+
 def _compare_with_table(
     data: dict[str, Any], reading: TableReading | None, *, knew_second_header: bool
 ) -> tuple[str, ...]:
-    """Adds the rows and columns that need an option, and returns the ``--read`` options."""
     choices = _choices_in(data)
     all_rows = table_files.read(data["csv"], choices=choices, label=data.get("label"))
     rows, notes = without_second_header(all_rows, choices, has_label=True)

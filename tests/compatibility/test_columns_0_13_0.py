@@ -50,6 +50,16 @@ def test_the_column_is_published_once_the_user_asks_again():
     assert columns_in("again") == ["age", "state", *PUBLIC[1:]]
 
 
+def test_a_configuration_that_was_copied_from_the_run_warns_that_it_publishes_the_column(capsys):
+    shutil.copy("run/config.json", "copy.json")
+    assert main(["run", "copy.json", "--engine", "population", "--read", "trust:category", "--out", "copied"]) == 0
+    warnings = " ".join(capsys.readouterr().err.split())
+    assert "'copy.json' is used like a configuration file" in warnings
+    assert "publishes the values of 'state', 'fuel', 'zip', even if" in warnings
+    assert "the saved run 'copy.json'" not in warnings
+    assert "state" in columns_in("copied")
+
+
 def test_a_repeat_of_private_updates_names_no_value_of_the_column():
     assert main(["federate", "federated", "--out", "same"]) == 0
     assert "age" in columns_in("same")

@@ -21,4 +21,4 @@ from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.measuring.saved_rows import SavedRows
 from p2p_labeldp.api.measuring.settings import MeasureSettings, planned_flip
 
-__all__ = ["SavedRows", "MeasureSettings", "Row", "check", "finished", "measure", "planned_flip", "sweep"]
+__all__ = ["MeasureSettings", "Row", "SavedRows", "check", "finished", "measure", "planned_flip", "sweep"]

@@ -6,6 +6,7 @@ The file is read as text, a conversion is chosen for each column, and the column
 - ``choices``: the user's options for reading; ``findings``: notes and questions
 - ``second_header``: leaves out a further line of the header that looks like a row of texts
 - ``columns/`` decides how each column is read; ``table_reading`` records that, to be saved and applied to new rows
+- ``unnamed_values``: notices new rows of which far more are empty or count as ``(other)`` than in the training
 - ``column_description`` and ``own_row``: that record as a learner sends it, and one person's values converted by it;
   ``own_separators`` decides what that person means by 45.000
 - ``disclosure/``: what the table may reveal

@@ -174,5 +174,7 @@ def plain(value: object) -> str:
 
 def cell_text(value: object) -> str:
     """Converts a value to the text of a cell. None, NaN, and the NA and NaT of pandas become an empty text."""
+    if isinstance(value, np.ndarray) and value.ndim == 1 and value.dtype.kind in "OUTiu":
+        value = value.tolist()  # ticked boxes, which NumPy would print slowly, and perhaps not completely
     text = str(value).strip()
     return "" if text == "<NA>" or (text in ("None", "nan", "NaN", "NaT") and not isinstance(value, str)) else text

@@ -89,6 +89,8 @@ def check_column(name: str, rows: Rows, key: str, *, hint: str = "") -> str:
     """
     if (column := rows.find(name)) is not None:
         return column
+    if name in rows.unreadable:
+        raise ConfigurationError(f"column {name!r} is always left out: {rows.unreadable[name]}", field=key)
     folded_name = folded(name)[:100]
     names = {folded(other)[:100]: other for other in rows.names}
     close_matches = difflib.get_close_matches(folded_name, names, n=1, cutoff=0.75)
@@ -105,7 +107,8 @@ def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
     matches: set[str] = set()
     for name in names:
         means_rows = name in (HIDDEN_ROWS, UNLABELLED_ROWS if key == "data.leave_out" else SECOND_HEADER)
-        if means_rows and name not in rows.names:
+        is_left_out_anyway = key == "data.leave_out" and name in rows.unreadable
+        if (means_rows or is_left_out_anyway) and name not in rows.names:
             continue
         alike = _matching(name, rows) if "*" in name and not rows.find(name) else []
         matches.update(alike or [check_column(name, rows, key)])

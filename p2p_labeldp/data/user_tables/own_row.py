@@ -39,6 +39,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
     is_missing,
 )
 from p2p_labeldp.data.user_tables.columns.number_formats import number
+from p2p_labeldp.data.user_tables.columns.printed_lists import items_of
 from p2p_labeldp.data.user_tables.own_separators import Habits, chosen_sign
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table_reading import TableReading
@@ -70,11 +71,15 @@ class Value:
     def of(cls, given: Any) -> Value:
         """Reads a string, a number, a boolean, a date, or any of the ways to say that a value is missing."""
         try:
-            found = float(given)
+            found = math.nan if _has_several(given) else float(given)
         except (TypeError, ValueError, OverflowError):
             found = math.nan
         is_typed = isinstance(given, Real | Decimal) and not isinstance(given, bool) and math.isfinite(found)
         return cls(cleaned(cell_text(given)), found if math.isfinite(found) else None, is_typed)
+
+
+def _has_several(given: Any) -> bool:
+    return hasattr(given, "__len__") and not isinstance(given, str) and getattr(given, "shape", None) != ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -100,8 +105,8 @@ class OwnRow:
         values = list(values)
         names = tuple(names)
         for name, value in zip(names, values, strict=False):
-            if hasattr(value, "__len__") and not isinstance(value, str) and getattr(value, "shape", None) != ():
-                problem = f"{quote(name)} has several values; give one, and for a list one text such as 'a;b'"
+            if _has_several(value) and items_of(cell_text(value)) is None:
+                problem = f"{quote(name)} has several values; give one, or for ticked boxes a list such as ['a', 'b']"
                 raise ConfigurationError(problem, field="features")
         row = cls(values=tuple(map(Value.of, values)), names=names, is_raw=is_raw, keep=tuple(keep))
         if blank := [name for name, one in zip(names, row.values, strict=False) if one.text.upper() == BLANK]:

@@ -25,16 +25,19 @@ from p2p_labeldp.data.user_tables.choices import (
     columns_named,
 )
 from p2p_labeldp.data.user_tables.columns.column_readings import (
+    OTHER,
     UNKNOWN,
     CategoryColumn,
     ColumnReading,
     Floats,
     ListColumn,
+    ManyCategoryColumn,
     NumberColumn,
 )
 from p2p_labeldp.data.user_tables.columns.dates import same_dates
 from p2p_labeldp.data.user_tables.columns.label_column import FIELD, MAX_MISSING, checked_name, labelled_rows
 from p2p_labeldp.data.user_tables.columns.number_columns import like_an_identifier
+from p2p_labeldp.data.user_tables.columns.replacements import with_replacements
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
 from p2p_labeldp.data.user_tables.disclosure import repeated_people
 from p2p_labeldp.data.user_tables.files.records import check_features
@@ -141,6 +144,8 @@ def _with_texts(column: ColumnReading, texts: Mapping[str, str]) -> ColumnReadin
     further = {text: meant for text, meant in texts.items() if text not in column.texts}
     if not further:
         return column
+    if isinstance(column, ManyCategoryColumn) or (isinstance(column, ListColumn) and OTHER in column.choices):
+        return with_replacements(column, further)
     if not isinstance(column, NumberColumn):
         return msgspec.structs.replace(column, texts={**column.texts, **further})
     numbers = dict(column.texts)

@@ -33,6 +33,8 @@ class Rows:
         frame_names: By column, its name in a data frame that pandas reads from the file, if that is known.
         index: The index of a data frame, by which messages name its rows.
         categorical: Names of the columns that have the type of categories in a data frame.
+        stored_lists: Names of the columns that have the type of lists in a Parquet or Feather file.
+        unreadable: By name, why a column of the file has no cells here.
     """
 
     names: list[str]
@@ -47,6 +49,8 @@ class Rows:
     frame_names: Mapping[str, str] = field(default_factory=dict)
     index: Sequence[object] | None = None
     categorical: tuple[str, ...] = ()
+    stored_lists: tuple[str, ...] = ()
+    unreadable: Mapping[str, str] = field(default_factory=dict)
     _exact: dict[str, int] = field(init=False, repr=False, compare=False, default_factory=dict)
     _loose: dict[str, str | None] = field(init=False, repr=False, compare=False, default_factory=dict)
     _alike: dict[str, str | None] = field(init=False, repr=False, compare=False, default_factory=dict)

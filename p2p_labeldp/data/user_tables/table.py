@@ -237,13 +237,14 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: S
     )
     if result.questions or space is None:
         return result
+    reading = TableReading.of(rows, label=label, classes=space.classes, columns=features.readings)
     table = UserTable(
         features=features.matrix(),
         labels=about_labels.indices[kept].astype(np.uint8),
         label_space=space,
         names=tuple(features.names),
         notes=saved_notes(findings),
-        reading=TableReading.of(rows, label=label, classes=space.classes, columns=features.readings),
+        reading=reading.with_shares_of(features.columns),
         columns=result.columns,
         findings=result.findings,
     )

@@ -16,6 +16,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.data.user_tables import unnamed_values
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import ColumnChoice
 from p2p_labeldp.data.user_tables.columns.column_readings import (
@@ -25,6 +26,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
     ColumnReading,
     Floats,
     ListColumn,
+    ManyCategoryColumn,
     NumberColumn,
 )
 from p2p_labeldp.data.user_tables.columns.dates import same_dates
@@ -35,6 +37,7 @@ from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.files.records import check_features
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, table_error
 from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.data.user_tables.unnamed_values import UnnamedShares
 from p2p_labeldp.user_io.brief_repr import brief_repr
 from p2p_labeldp.user_io.remedies import plainly
 
@@ -66,7 +69,9 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
 
     ``classes`` are in the order of the model's outputs. New rows need no ``label`` column. ``header`` has all other
     columns of the training table in their order, also those that are left out, each with its name in a data frame. It
-    is set only if it says more than ``columns``.
+    is set only if it says more than ``columns``. ``unnamed_shares`` has, for each column of many categories or of
+    lists, the shares of the training rows with which new rows are compared. A learner's table is often invented, so it
+    sets none.
     """
 
     label: str
@@ -74,6 +79,7 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
     columns: tuple[ColumnReading, ...]
     version: int = 1
     header: dict[str, str] | msgspec.UnsetType = msgspec.UNSET
+    unnamed_shares: dict[str, UnnamedShares] | msgspec.UnsetType = msgspec.UNSET
 
     def __repr__(self) -> str:
         return brief_repr(self)
@@ -85,6 +91,11 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
         used = reading.frame_names
         header = {name: rows.frame_names.get(name, name) for name in rows.names if name != label or name in used}
         return reading if header == used else msgspec.structs.replace(reading, header=header)
+
+    def with_shares_of(self, features: Sequence[Floats]) -> TableReading:
+        """Returns the reading with the ``unnamed_shares`` of the training table, which has these ``features``."""
+        shares = unnamed_values.shares_in(self.columns, features)
+        return msgspec.structs.replace(self, unnamed_shares=shares) if shares else self
 
     @property
     def frame_names(self) -> dict[str, str]:
@@ -150,6 +161,8 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
                     text = f"{rules.name!r} has none of the known categories in {rows.places(unseen)}"
                     text += f"; {ambiguous[0]!r} {_AMBIGUOUS}" if ambiguous else ""
                     findings.append(Finding(text=text, column=rules.name, kind="other category"))
+            if isinstance(rules, ManyCategoryColumn | ListColumn):
+                findings += unnamed_values.notes(rules, cells, values, (self.unnamed_shares or {}).get(rules.name))
             unknown = values[0] == UNKNOWN
             for code in np.unique(cells.codes[unknown])[:MAX_NAMED].tolist():
                 why = _why(cells.texts[code], rules)

@@ -1,23 +1,32 @@
 """Warns of ``--read`` and ``--keep`` options that have no effect, because the user would otherwise rely on them.
 
+That includes ``--keep`` for codes in digits. It does not make them categories, as it does with words, because no rule
+can tell the numbers of clinics from ages.
+
 The warnings quote the options, and so cells of the table. They go to the screen or the caller, and are never saved.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
 from p2p_labeldp.data.user_tables.columns.category_columns import GROUP_THE_VALUES, NONE_IS_COMMON
+from p2p_labeldp.data.user_tables.columns.column_readings import missing_texts
+from p2p_labeldp.data.user_tables.columns.common_values import fewest_rows
 from p2p_labeldp.data.user_tables.columns.number_formats import number
-from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding
+from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, quoted
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import warn_caller
+from p2p_labeldp.user_io.remedies import remedy
 
 
 def warn(choices: Choices, rows: Rows, columns: Iterable[ColumnSummary], findings: Iterable[Finding]) -> None:
     """Warns of each option that did not change how ``rows`` were read, as ``columns`` describe that."""
     unsettled = {finding.column for finding in findings if finding.open}
     summaries = {column.name: column for column in columns if column.name not in unsettled}
-    warn_caller([*_about_read(choices.read, rows, summaries), *_about_keep(choices, rows, summaries)], UserWarning)
+    about_read = _about_read(choices.read, rows, summaries)
+    about_keep = [*_about_keep(choices, rows, summaries), *_about_kept_numbers(choices, rows, summaries)]
+    warn_caller([*about_read, *about_keep], UserWarning)
 
 
 def _about_keep(choices: Choices, rows: Rows, summaries: Mapping[str, ColumnSummary]) -> Iterator[str]:
@@ -32,6 +41,25 @@ def _about_keep(choices: Choices, rows: Rows, summaries: Mapping[str, ColumnSumm
                 yield f"keeping {column.name!r} has no effect, because it is the label, which is never a feature"
             elif column.kind == "left out" and not is_excepted:
                 yield f"keeping {column.name!r} has no effect, because {_why_left_out(column)}"
+
+
+def _about_kept_numbers(choices: Choices, rows: Rows, summaries: Mapping[str, ColumnSummary]) -> Iterator[str]:
+    """A pattern such as ``*`` is not meant for one column, and ``--read COLUMN:number`` has settled the question."""
+    said = column_choices(choices.read, rows, absent=True)
+    for name in dict.fromkeys(filter(None, map(rows.find, choices.keep))):
+        is_number = name in summaries and summaries[name].kind == "number"
+        if is_number and said.get(name, ColumnChoice()).kind is None and can_be_codes(rows.column(name)):
+            as_codes = quoted(["--read", f"{name}:category"])
+            as_number = quoted(["--read", f"{name}:number"])
+            options = f"; for codes, use {as_codes}, and to confirm the number, {as_number}"
+            python = "; for codes, use the type 'category', or " + f"{name + ':category'!r} in data.read"
+            yield f"{name!r} is kept as one number, and not as categories" + remedy(options, python=python)
+
+
+def can_be_codes(cells: Cells) -> bool:
+    """Returns whether categories would be another reading: the values repeat, and there are more than two."""
+    counts = cells.counts()[~missing_texts(cells)]
+    return len(counts) > 2 and 2 * len(counts) <= counts.sum() and counts.max() >= fewest_rows(len(cells))
 
 
 def _why_left_out(column: ColumnSummary) -> str:

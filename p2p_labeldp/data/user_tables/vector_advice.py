@@ -45,7 +45,9 @@ def about_form(features: Any) -> str | None:
 def _is_vector(cell: object) -> bool:
     if isinstance(cell, str):
         return is_printed_vector(cell)
-    return isinstance(cell, list | tuple) or getattr(cell, "ndim", 0) > 0
+    if isinstance(cell, list | tuple | np.ndarray) and getattr(cell, "ndim", 1) == 1:
+        return not all(isinstance(item, str) for item in cell)  # words are ticked boxes
+    return getattr(cell, "ndim", 0) > 0
 
 
 def _first_cells(features: Any) -> list[object]:

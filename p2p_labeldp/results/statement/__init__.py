@@ -25,4 +25,4 @@ from p2p_labeldp.results.statement.content import Engine
 from p2p_labeldp.results.statement.creation import StatementInputs, files
 from p2p_labeldp.results.statement.verification import Verification, verify
 
-__all__ = ["StatementInputs", "Check", "Engine", "Status", "Verification", "files", "verify"]
+__all__ = ["Check", "Engine", "StatementInputs", "Status", "Verification", "files", "verify"]

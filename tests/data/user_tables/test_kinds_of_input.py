@@ -221,7 +221,8 @@ def test_a_statistics_file_is_read_without_pandas(look, tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("kind", "x", "options"),
     [
-        ("parquet", cells(["a"], ["b", "c"]), {}),
+        ("parquet", cells([0.5], [1.5, 2.5]), {}),
+        ("parquet", cells([["a"]], [["b", "c"]]), {}),
         ("feather", cells({"a": 1}, {"a": 2}), {}),
         ("parquet", np.array(cells(0, 10**7), dtype="datetime64[D]"), {}),
         ("sav", cells(1.3e10, 1e15), {"variable_format": {"x": "DATE11"}}),

@@ -185,7 +185,7 @@ def test_other_names_are_refused_without_a_value_which_could_be_the_label():
         raw(RIGHT | {"Age": 36})
 
 
-@pytest.mark.parametrize("values", [RIGHT | {"age": BLANK}, RIGHT | {"age": [63]}, {}])
+@pytest.mark.parametrize("values", [RIGHT | {"age": BLANK}, RIGHT | {"age": [63.5]}, {}])
 def test_what_no_learner_could_use_is_refused_at_once(values):
     with pytest.raises(ConfigurationError):
         OwnRow.of(values.values(), values, is_raw=True)

@@ -1,17 +1,20 @@
 """A table gives the same numbers in any format and spelling. Any bytes give a table or one line, in linear time."""
 
+import json
 import time
 import zipfile
 from random import Random
 
 import msgspec
 import numpy as np
+import pandas as pd
 import pytest
 from support.inputs.table_formats import FORMATS, saved
 from support.inputs.workbooks import Percent
 
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.data.user_tables import Choices, TableReading, ready_command
+from p2p_labeldp.data.user_tables import Choices, TableReading, own_row, ready_command
+from p2p_labeldp.data.user_tables.table import rows_of
 from p2p_labeldp.errors import ConfigurationError
 
 pytestmark = pytest.mark.slow
@@ -76,6 +79,72 @@ def test_any_format_and_spelling_gives_run_and_predict_the_same_numbers(tmp_path
         assert_true_values(reading.apply(rows).features, reading.features, columns)
 
 
+BOXES = [
+    ["Back pain", "Chest rash", "Back rash", "Chest pain", "Back"],
+    ["Books, films or music", "Parents' evening", 'The "Times"', "C#", "Käse 🧀", "a\\b"],
+    ["bus", "car"],
+    [1, 2, 5, 12, 101],
+]
+IN_FILES = {
+    "semicolons": lambda ticks: ";".join(map(str, ticks)),
+    "bars": lambda ticks: " | ".join(map(str, ticks)),
+    "SharePoint": lambda ticks: ";#".join(map(str, ticks)),
+    "printed list": str,
+    "printed array": lambda ticks: str(np.array(ticks)),
+    "JSON": json.dumps,
+}
+IN_FRAMES = {
+    "lists": list,
+    "lists or None": lambda ticks: list(ticks) or None,
+    "tuples": tuple,
+    "arrays": np.array,
+    "arrays of objects": lambda ticks: np.array(ticks, dtype=object),
+    "lists of NumPy's items": lambda ticks: list(np.array(ticks)),
+}
+LIST_FORMS = [*IN_FILES, *IN_FRAMES, "parquet", "feather"]
+
+
+def in_form(form, ticks, folder):
+    """Returns a table with the ticks in this form: a data frame, or the path of a file."""
+    write = {**IN_FILES, **IN_FRAMES}.get(form, list)
+    frame = pd.DataFrame({"x": pd.Series(list(map(write, ticks)), dtype=object), "age": np.resize(AGES, len(ticks))})
+    if form in IN_FRAMES:
+        return frame
+    kind = "csv" if form in IN_FILES else form
+    frame["state"] = np.resize(["ill", "well"], len(ticks))
+    getattr(frame, f"to_{kind}")(folder / f"t.{kind}", **{"index": False} if kind == "csv" else {})
+    return folder / f"t.{kind}"
+
+
+@pytest.mark.parametrize("boxes", BOXES, ids=lambda boxes: str(boxes[0]))
+@pytest.mark.parametrize("trained", LIST_FORMS)
+def test_the_same_ticks_give_the_same_features_in_every_form(tmp_path, trained, boxes):
+    pytest.importorskip("pyarrow")
+    random = Random(f"{trained}{boxes}")
+    share = random.uniform(0.2, 0.6)
+    ticks = [[box for box in random.sample(boxes, len(boxes)) if random.random() < share] for _ in range(300)]
+    expected = {f"x={box}": [float(box in row) for row in ticks] for box in boxes}
+
+    def ticked(features, names):
+        return {name: values for name, values in zip(names, features.T.tolist(), strict=True) if name != "age"}
+
+    given = in_form(trained, ticks, tmp_path)
+    if trained in IN_FRAMES:
+        table = user_tables.from_arrays(given, np.resize([0, 1], len(ticks)), keep=("x",))
+    else:
+        table = user_tables.load(given, label="state", choices=Choices(keep=("x",)))
+    assert ticked(table.features, table.names) == expected
+    assert table.columns[0].missing == ticks.count([])
+
+    for form in random.sample(LIST_FORMS, 4):
+        given = in_form(form, ticks, tmp_path)
+        rows = rows_of(given) if form in IN_FRAMES else user_tables.read(given, label="state")
+        assert ticked(table.reading.apply(rows).features, table.names) == expected, form
+    for form, write in {**IN_FILES, **IN_FRAMES}.items():
+        row = own_row.OwnRow.of([write(ticks[0]), AGES[0]], ["x", "age"], is_raw=True)
+        assert own_row.converted(row, table.reading.columns).features == tuple(table.features[0]), form
+
+
 def damaged(random, data):
     data = bytearray(data)
     for _ in range(random.randint(1, 3)):
@@ -130,6 +199,7 @@ def with_cell(text):
     [
         *(with_cell(f"1{filler * 30_000}x") for filler in (" ", "1", ",", "1 ", ".1", "\u00a0", "(", "a ")),
         with_cell("<" + " " * 30_000 + "x"),
+        *(with_cell(f"[{filler * 30_000}(]") for filler in (" ", "1", "1 ", "'", "a ", "a,", "\\", "np.a", "nan ")),
         {"a_" * 30_000: range(12)},
         {f"c{i}": [i, *[""] * 11] for i in range(5_000)},
         {f"c{i}": ["word", *range(11)] for i in range(1_000)},

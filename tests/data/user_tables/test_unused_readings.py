@@ -2,10 +2,13 @@
 
 from pathlib import Path
 
+import pandas as pd
 import pytest
 
+from p2p_labeldp.api import public_table
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.data import user_tables
+from p2p_labeldp.data.labels import LabelSpace
 
 LOOK = ["look", "t.csv", "--label", "ill"]
 TOO_MANY = "rows); group its values"
@@ -78,7 +81,12 @@ def test_every_command_says_that_no_value_is_common(capsys, line):
         ("--keep ill", "it is the label"),
         ("--keep age --leave-out age", "left out too"),
         ("--keep age --leave-out a*", "as asked"),
-        ("--keep *d --leave-out id --keep age", ""),
+        ("--keep *d --leave-out id --keep a*", ""),
+        ("--keep id", ""),
+        ("--keep ward", "'ward' is kept as one number, and not as categories; for codes, use --read ward:category"),
+        ("--keep AGE", "--read age:category"),
+        ("--keep age --read age:number", ""),
+        ("--keep age --read age:category", ""),
     ],
 )
 def test_a_column_that_is_not_kept_gets_a_warning(capsys, options, reason):
@@ -91,6 +99,13 @@ def test_a_caller_is_warned_and_the_column_stays_out():
     with pytest.warns(UserWarning, match="group its values"):
         table = user_tables.load("t.csv", label="ill", choices=user_tables.Choices(read=("region:category",)))
     assert table.names == ("age", "ward")
+
+
+@pytest.mark.medium
+def test_the_learner_of_a_frame_of_numbers_is_told_that_kept_codes_stay_a_number():
+    frame = pd.read_csv("t.csv")[["age", "ward"]]
+    [warning] = public_table.read(frame, LabelSpace(classes=("no", "yes")), keep=("ward",)).warnings
+    assert warning.startswith("'ward' is kept as one number")
 
 
 def test_look_suggests_no_reading_for_a_column_that_it_then_leaves_out(capsys):

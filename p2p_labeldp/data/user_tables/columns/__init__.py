@@ -6,8 +6,9 @@
   ``decimal_signs`` tells 1.5 from 1,5
 - ``scales`` reads the named steps of a scale, and ``refusals`` knows the texts that say "no value"
 - ``category_columns`` reads categories, and ``spellings`` finds those that mean the same; ``common_values`` chooses
-  among too many
-- ``list_columns`` reads ticked boxes, which ``digit_lists`` and ``word_lists`` find; ``list_cells`` divides one cell
+  among too many, and ``replacements`` keeps the rare ones out of the user's replacements
+- ``list_columns`` reads ticked boxes, which ``digit_lists`` and ``word_lists`` find; ``list_cells`` divides one cell,
+  and ``printed_lists`` one such as ``['a', 'b']``
 - ``kept_columns``: applies the rules with which a resumed round began
 - ``column_readings``: the rule for one column, which can be saved; ``dates`` recognises a known date in another format
 """

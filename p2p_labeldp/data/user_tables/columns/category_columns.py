@@ -6,13 +6,14 @@ asks for it, its common values are categories, and all others share one.
 
 import re
 from collections import Counter
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
-from p2p_labeldp.data.user_tables.columns.column_readings import OTHER, CategoryColumn, ManyCategoryColumn, is_missing
+from p2p_labeldp.data.user_tables.columns.column_readings import OTHER, CategoryColumn, ManyCategoryColumn
 from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES, common_values, fewest_rows
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
-from p2p_labeldp.data.user_tables.columns.spellings import abbreviated, is_slip, merged, mistyped, normalised
+from p2p_labeldp.data.user_tables.columns.replacements import with_replacements
+from p2p_labeldp.data.user_tables.columns.spellings import abbreviated, is_slip, merged, mistyped
 from p2p_labeldp.data.user_tables.disclosure.personal_columns import may_identify_people, names_people_clearly
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS, is_printed_vector
@@ -85,30 +86,15 @@ def _many_categories(column: Column, counts: Counter[str], *, different: int, hi
         use = f"its {counted(len(common), 'most common value')}" if common[1:] else "its most common value"
         return left_out_until_kept(column, common, why=why, use=use, hint=hint + _other_use(counts))
 
-    known = set(map(normalised, common))
-    reading = ManyCategoryColumn(
-        name=column.name,
-        categories=(*common, OTHER, "missing") if column.missing else (*common, OTHER),
-        texts=saved_replacements(column, is_common=lambda text: normalised(text) in known),
-        gaps=column.missing > 0,
-    )
+    categories = (*common, OTHER, "missing") if column.missing else (*common, OTHER)
+    reading = ManyCategoryColumn(name=column.name, categories=categories, gaps=column.missing > 0)
+    reading = with_replacements(reading, column.choice.texts)
     features = reading.columns(column.cells)
     others = int(features[reading.features.index(f"{column.name}={OTHER}")].sum())
     text = f"{column.name!r} keeps {counted(len(common), 'common value')}"
     text += f"; the others, in {counted(others, 'row')}, count as {OTHER!r}"
     summary = column.summary("category", categories=reading.answers)
     return Decision(summary=summary, reading=reading, features=features, findings=[column.note(text, kind="category")])
-
-
-def saved_replacements(column: Column, *, is_common: Callable[[str], bool]) -> dict[str, str]:
-    """Returns the user's replacements without the names of rare values, which must not be published."""
-    replacements = {}
-    for text, meant in column.choice.texts.items():
-        if not meant or is_common(meant):
-            replacements[text] = meant
-        elif is_common(text) or is_missing(text):
-            replacements[text] = OTHER
-    return replacements
 
 
 def left_out_until_kept(

@@ -16,6 +16,7 @@ import numpy.typing as npt
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.columns.list_cells import KnownChoices
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER, number, unit_of
+from p2p_labeldp.data.user_tables.columns.printed_lists import as_text
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
 from p2p_labeldp.user_io.wording import straightened
 
@@ -209,18 +210,15 @@ class CategoryColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind"
         positions = [
             place.get(text, missing if is_missing(text) else loose.get(normalised(text), -1)) for text in meant
         ]
-        alike = self._look_alikes()
-        positions = [
-            alike.get(normalised(straightened(text)), -1) if i < 0 else i
-            for text, i in zip(meant, positions, strict=True)
-        ]
+        alike = {"": missing, **self._look_alikes()}  # an empty list is an empty cell
+        positions = [alike.get(_look_of(text), -1) if i < 0 else i for text, i in zip(meant, positions, strict=True)]
         return np.array(positions, dtype=np.int64)
 
     def _look_alikes(self) -> dict[str, int]:
         """Maps each category without its typography to its index, or to -1 if another one looks the same."""
         places: dict[str, int] = {}
         for place, category in enumerate(self.categories):
-            key = normalised(straightened(category))
+            key = _look_of(category)
             places[key] = -1 if key in places else place
         return places
 
@@ -236,6 +234,11 @@ class CategoryColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind"
             np.where(places < 0, unseen, (places == i).astype(np.float64))[cells.codes]
             for i in range(first, len(self.categories))
         ]
+
+
+def _look_of(text: str) -> str:
+    """Returns a text without its typography, and without the form in which a list is printed."""
+    return normalised(straightened(as_text(text)))
 
 
 class ManyCategoryColumn(CategoryColumn, frozen=True, kw_only=True, tag="many categories"):

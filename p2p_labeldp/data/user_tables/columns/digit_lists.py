@@ -22,7 +22,7 @@ from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.user_io.remedies import remedy
 
 _CHOICE = r"(?:0|[1-9]\d{0,2})"
-_BETWEEN = r"(?:\s?[,;|]\s?|\s)"
+_BETWEEN = r"(?:\s?[,;|]\s?|\s|;#)"
 _LIST = re.compile(rf"(?:{_CHOICE}(?:{_BETWEEN}{_CHOICE}){{0,99}}|0\d(?:{_BETWEEN}\d\d){{0,99}})[,;|]?")
 """Choices can have leading zeros only if the first has one, because 1,05 is a number."""
 _SOME = 3  # different lists, or different last choices, that are no accident

@@ -5,7 +5,7 @@ column of a few texts becomes a 0/1 column for each text, or one column if there
 for each choice. Five kinds of columns are left out, each with a note: hidden ones, the index of a data frame, those
 that never change, identifiers, and those of too many texts, unless the user asks for them. A question is asked where
 only the owner of the table can know the answer: numbers mixed with strings, numbers that can be lists, and mostly empty
-columns.
+columns other than check boxes.
 """
 
 import re
@@ -216,14 +216,42 @@ def _decide_by_content(column: Column, *, digits: Meaning | None) -> Decision:
         return column.left_out("it never changes")
     is_list_of_answers = not column.has_label and is_short(len(column.cells))  # a question can have fewer than another
     if column.missing > MAX_MISSING * len(column.cells) and not (column.keep or is_list_of_answers):
-        why = f"empty in {_percent_above_limit(column.missing / len(column.cells))} of the rows"
-        question = column.note(why, "--leave-out", column.name, open=True, kind="mostly empty")
-        return Decision(summary=column.summary("left out", why=why), findings=[question])
+        return _unless_personal(column, _mostly_empty_column(column, digits=digits))
     if column.choice.kind == "category":
         return category_column(column)
-    if digits is not None:
-        return list_columns.of_digits(column) if digits is Meaning.LISTS else digit_lists.question_about_lists(column)
-    decision = number_column(column) or list_columns.of_words(column) or category_column(column)
+    if digits is Meaning.LISTS:
+        return list_columns.list_column(column, list_columns.of_digits(column))
+    if digits is Meaning.EITHER:
+        return digit_lists.question_about_lists(column)
+    return _unless_personal(column, number_column(column) or _column_of_texts(column))
+
+
+def _mostly_empty_column(column: Column, *, digits: Meaning | None) -> Decision:
+    """Asks about a column with many empty cells, unless it clearly has check boxes, where such a cell is an answer."""
+    if column.choice.kind is None and digits is not Meaning.EITHER:
+        lists = list_columns.of_digits(column) if digits is Meaning.LISTS else list_columns.of_words(column)
+        if lists is not None and list_columns.are_clear(column, lists):
+            decision = list_columns.list_column(column, lists)
+            if decision.summary.kind != "category":  # as a short ranking is, for which an empty cell is no answer
+                return decision
+    why = f"empty in {_percent_above_limit(column.missing / len(column.cells))} of the rows"
+    if column.name in column.rows.stored_lists:  # a released call that reads such a file has no answer to a question
+        return column.left_out(why, hint=_keep_with_gaps(column.name))
+    question = column.note(why, "--leave-out", column.name, open=True, kind="mostly empty")
+    return Decision(summary=column.summary("left out", why=why), findings=[question])
+
+
+def _keep_with_gaps(name: str) -> str:
+    return remedy("; " + Wording(quoted(["--keep", name]), python="data.keep") + " uses it with its gaps")
+
+
+def _column_of_texts(column: Column) -> Decision:
+    lists = list_columns.of_words(column)
+    return category_column(column) if lists is None else list_columns.list_column(column, lists)
+
+
+def _unless_personal(column: Column, decision: Decision) -> Decision:
+    """Leaves out a column that identifies people, unless the user has said how to read it. Adds doubts on numbers."""
     if decision.reading is None or column.keep or column.choice.kind is not None:
         return decision
     is_numeric = decision.summary.kind == "number"
@@ -258,6 +286,7 @@ def _merge_questions_on_empty_columns(findings: list[Finding], empty_shares: dic
         )
         text = f"{len(names)} columns are empty in more than {MAX_MISSING:.0%} of the rows: {listed}; fill them in, or "
     text += Wording(quoted(answer[: 2 * _MOST_NAMED]) + more, python=python)
+    text += _keep_with_gaps("COLUMN" if names[1:] else names[0])
     first = findings.index(empty[0])
     question = Finding(text=text, column=None if names[1:] else names[0], answer=answer, open=True, kind="mostly empty")
     return [*findings[:first], question, *(item for item in findings[first:] if item.kind != "mostly empty")]

@@ -5,16 +5,18 @@ at every separator, and neighbouring parts are joined again wherever they give a
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from functools import lru_cache
 
+from p2p_labeldp.data.user_tables.columns.printed_lists import items_of
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
 from p2p_labeldp.user_io.wording import straightened
 
 SEPARATORS = (";", "|", "\n", ",", " ")
 """In the order in which a column is tried with them, because the later ones also occur within choices."""
 _ANY_SEPARATOR = ""
-_PRINTED_LIST = re.compile(r"""\[(['"].*['"])?\]""", re.DOTALL)  # as Python and JSON write a list of texts
+_PRINTED_LIST = re.compile(r"""\[(['"].*['"])?\]""", re.DOTALL)
+"""Saved models can have choices that were cut from such a list with their escapes, and not read by ``items_of``."""
 
 
 def parts_of(text: str, separator: str) -> list[str]:
@@ -25,6 +27,16 @@ def parts_of(text: str, separator: str) -> list[str]:
         padding = " '\""
     parts = text.split(separator) if separator else re.split(r"[;|,\s]", text)
     return [stripped for part in parts if (stripped := part.strip(padding))]
+
+
+def has_own_hashes(texts: Iterable[str]) -> bool:
+    """Returns whether a choice begins with #, as a tag does. If none does, ``;#`` is the separator of SharePoint."""
+    return any(text.startswith("#") or ";##" in text for text in texts)
+
+
+def without_hashes(text: str) -> str:
+    """Writes a cell of SharePoint with plain semicolons."""
+    return text.replace(";#", ";")
 
 
 @lru_cache(maxsize=4096)  # many different cells consist of the same few parts
@@ -38,6 +50,7 @@ class KnownChoices:
 
     def __init__(self, choices: Sequence[str], separator: str) -> None:
         self._separator = separator
+        self._has_own_hashes = has_own_hashes(choices)
         self._place_of_keys = {
             sign: {_keys(choice, sign): place for place, choice in enumerate(choices)}
             for sign in (separator, _ANY_SEPARATOR)
@@ -48,7 +61,11 @@ class KnownChoices:
 
     def places_in(self, text: str) -> list[int]:
         """Returns the index of each choice that a cell names, in the cell's order. Any other part gives -1."""
+        if not self._has_own_hashes and items_of(text) is None:
+            text = without_hashes(text)
         places = self._places(text, self._separator)
+        if -1 in places and (items := items_of(text)) is not None:
+            return [place for item in items for place in self._places(item, self._separator)]
         if -1 in places and -1 not in (otherwise := self._places(text, _ANY_SEPARATOR)):
             return otherwise
         return places

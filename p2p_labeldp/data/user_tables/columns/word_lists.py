@@ -4,6 +4,9 @@ Many other texts have separators too: "Yes, often", "Graz, Austria" or "very goo
 because "often" never comes first. A ticked box is *free*: somebody has ticked it alone, or its place in a cell depends
 on the other ticks. So a column is a list if most parts of its cells are free. Spaces also stand between ordinary words,
 so they need more evidence.
+
+A printed list, such as ``['Headache', 'Fever']``, is judged by the same rule as "Headache;Fever". So the same ticks
+give the same features in every form.
 """
 
 import re
@@ -12,7 +15,8 @@ from collections.abc import Collection, Mapping, Sequence
 from itertools import combinations, pairwise
 
 from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES
-from p2p_labeldp.data.user_tables.columns.list_cells import SEPARATORS, key_of, parts_of
+from p2p_labeldp.data.user_tables.columns.list_cells import SEPARATORS, has_own_hashes, key_of, parts_of, without_hashes
+from p2p_labeldp.data.user_tables.columns.printed_lists import items_of
 
 Ticks = dict[str, tuple[str, ...]]
 """The choices in each text of a column."""
@@ -26,6 +30,11 @@ _WORD_OR_CODE = re.compile(r"[^\W\d_]|^\d\d?$")
 
 def separator_of(texts: Collection[str]) -> str | None:
     """Returns the separator with which these different texts are lists of choices; None if they are no lists."""
+    printed = [items for items in map(items_of, texts) if items is not None]
+    if 2 * len(printed) > len(texts):
+        has_only_codes = all(item.isdecimal() for items in printed for item in items)
+        are_lists = _are_lists_of_codes(printed) if has_only_codes else _are_lists(ticks_in(texts, ";").values(), ";")
+        return ";" if are_lists else None
     whole = "".join(texts)
     candidates = (separator for separator in SEPARATORS if separator in whole)
     return next((one for one in candidates if _are_lists(ticks_in(texts, one).values(), one)), None)
@@ -33,11 +42,15 @@ def separator_of(texts: Collection[str]) -> str | None:
 
 def ticks_in(texts: Collection[str], separator: str) -> Ticks:
     """Returns the choices in each text. Commas also stand within choices, so some parts are joined again."""
-    parts = {text: tuple(parts_of(text, separator)) for text in texts}
-    if separator != ",":
-        return parts
-    inseparable = _inseparable_pairs(parts.values())
-    return {text: _joined(own, inseparable) for text, own in parts.items()}
+    printed = {text: items for text in texts if (items := items_of(text)) is not None}
+    written = {text: text for text in texts if text not in printed}
+    if not has_own_hashes(written):
+        written = {text: without_hashes(text) for text in written}
+    parts = {text: tuple(parts_of(cell, separator)) for text, cell in written.items()}
+    if separator == ",":
+        inseparable = _inseparable_pairs(parts.values())
+        parts = {text: _joined(own, inseparable) for text, own in parts.items()}
+    return parts | printed
 
 
 def _inseparable_pairs(cells: Collection[Sequence[str]]) -> set[tuple[str, str]]:
@@ -64,6 +77,15 @@ def _joined(parts: Sequence[str], inseparable: Collection[tuple[str, str]]) -> t
         else:
             choices.append(following)
     return tuple(choices)
+
+
+def _are_lists_of_codes(cells: Collection[Sequence[str]]) -> bool:
+    """Tells the numbers of ticked boxes from vectors, which repeat numbers, or have many of them and one length."""
+    codes = {code for cell in cells for code in cell}
+    lengths = {len(cell) for cell in cells if cell}
+    if lengths <= {1} or any(len(set(cell)) < len(cell) for cell in cells):
+        return False
+    return len(lengths) > 1 or len(codes) <= MAX_CATEGORIES
 
 
 def _are_lists(ticks: Collection[Sequence[str]], separator: str) -> bool:

@@ -1,11 +1,13 @@
 """Tells an organiser which cells of the table its learner shows to other people.
 
-Everybody who has a learner's address can ask for its ``column_description``. That has every category, and the smallest,
-median and largest value of each number. So these are cells of people who may not even take part in the round.
+Everybody who has a learner's address can ask for its ``column_description``. That has every category, the smallest,
+median and largest value of each number, and the texts that are replaced. So these are cells of people who may not even
+take part in the round.
 """
 
 import re
 from collections.abc import Iterator
+from itertools import filterfalse
 
 import numpy as np
 
@@ -17,8 +19,10 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
     ListColumn,
     ManyCategoryColumn,
     NumberColumn,
+    is_missing,
 )
 from p2p_labeldp.data.user_tables.columns.identifier_columns import is_numbered
+from p2p_labeldp.data.user_tables.columns.spellings import normalised
 from p2p_labeldp.data.user_tables.disclosure.personal_columns import (
     is_contact,
     is_named_as_personal,
@@ -36,8 +40,11 @@ _DATE_OR_LINK = re.compile(r"\d[./-]\d\d?[./-]\d|://")
 
 
 def warnings(columns: Columns, features: Floats) -> list[str]:
-    """Returns a warning for each column that is probably personal. ``features`` has the rows, shape (n, d)."""
-    lines: list[str] = []
+    """Returns a warning for each column that is probably personal. ``features`` has the rows, shape (n, d).
+
+    It also returns that ``about_rare_texts``.
+    """
+    lines = about_rare_texts(columns)
     for column, single_texts in _with_single_texts(columns, features):
         if _is_personal(column, single_texts):
             cells = "its smallest, median and largest value" if isinstance(column, NumberColumn) else "all its texts"
@@ -46,8 +53,47 @@ def warnings(columns: Columns, features: Floats) -> list[str]:
     return lines
 
 
+def about_rare_texts(columns: Columns) -> list[str]:
+    """Returns a warning if a replacement names a value of a column whose other rare values stay unnamed."""
+    listed = _replaced_texts(tuple(filter(_hides_rare_values, columns)))
+    problem = f"rare values are not published, except those that are replaced: a saved model and the peers get {listed}"
+    return [f"{problem}; to keep one secret, change it in the table instead"] if listed else []
+
+
 def notes(columns: Columns, features: Floats) -> list[str]:
-    """Returns a note on the other columns with texts of single rows, because no rule knows names in every language."""
+    """Returns notes on the other cells that may be personal, because no rule knows names in every language."""
+    listed = _replaced_texts(tuple(filterfalse(_hides_rare_values, columns)))
+    about_replaced = [f"{_EVERYBODY} the texts that are replaced: {listed}"] if listed else []
+    return [*_about_single_texts(columns, features), *about_replaced]
+
+
+def _hides_rare_values(column: ColumnReading) -> bool:
+    return isinstance(column, ManyCategoryColumn) or (isinstance(column, ListColumn) and OTHER in column.choices)
+
+
+def _replaced_texts(columns: Columns) -> str:
+    """Lists the texts that are published only because they are replaced; empty if there are none."""
+    texts_of_columns = {column.name: sorted(_further_texts(column)) for column in columns}
+    listed = (f"{quote_list(texts, len(texts))} of {quote(name)}" for name, texts in texts_of_columns.items() if texts)
+    return ", and ".join(listed)
+
+
+def _further_texts(column: ColumnReading) -> Iterator[str]:
+    """Yields the replaced texts, except spellings of a published value, and the steps of a scale with their number."""
+    if isinstance(column, NumberColumn):
+        for text, value in column.texts.items():
+            is_step = value is not None and f"{abs(value):g}" in re.findall(r"\d+", text)
+            if not is_step:
+                yield text
+    elif isinstance(column, ListColumn):
+        known = column.known_choices()
+        yield from (text for text in column.texts if -1 in known.places_in(text) and not is_missing(text))
+    else:
+        published = set(map(normalised, column.categories))
+        yield from (text for text in column.texts if normalised(text) not in published and not is_missing(text))
+
+
+def _about_single_texts(columns: Columns, features: Floats) -> list[str]:
     names = [
         column.name
         for column, single_texts in _with_single_texts(columns, features)

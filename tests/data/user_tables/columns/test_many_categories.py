@@ -66,6 +66,11 @@ def test_a_value_of_a_few_rows_is_not_named_even_if_there_is_room():
     assert kept(cells).reading.columns[0].categories == (*COMMON[:3], OTHER, "missing")
 
 
+def test_the_value_of_a_single_person_is_never_common_however_small_the_table():
+    cells = [*COMMON[:3] * 10, *(f"seldom {number}" for number in range(30))]
+    assert kept(cells).reading.columns[0].categories == (*COMMON[:3], OTHER)
+
+
 def test_a_rare_value_in_an_option_is_not_published():
     rules = kept(read=("town:category", "town:seldom 1=seldom 2", "town:seldom 3=town 00")).reading.columns[0]
     assert rules.texts == {"seldom 3": "town 00"}
@@ -160,6 +165,6 @@ def test_a_frame_needs_the_key_because_its_type_does_not_ask_for_publication():
         assert simulate(frame, **options).result.columns.public == ["age"]
     done = simulate(frame, settings={"data.keep": ["town"]}, **options)
     assert done.result.columns.public == ["town", "age"]
-    assert np.isfinite(done.predict_proba(frame.assign(town="unseen"))).all()
+    assert np.isfinite(done.predict_proba(frame.head(1).assign(town="unseen"))).all()
     with pytest.warns(UserWarning, match="data.keep has no effect: no column 'city'"):
         simulate(frame.drop(columns="town"), settings={"data.keep": ["city"]}, **options)

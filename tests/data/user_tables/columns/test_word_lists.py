@@ -1,8 +1,10 @@
 """Ticked boxes in words give a feature for each choice, and other texts with separators stay categories."""
 
-from itertools import permutations
+import json
+from itertools import combinations, pairwise, permutations
 from random import Random
 
+import numpy as np
 import pytest
 
 from p2p_labeldp.data.user_tables import Choices, TableReading, own_row, protected_rows, ready_command
@@ -104,6 +106,78 @@ def test_a_persons_own_words_count_as_other_and_are_not_published():
     assert table.reading.columns[0].choices == (*WORDS, OTHER)
     assert "aunt" not in repr((table.names, table.notes, table.reading.columns))
     assert of_peer(table.reading.columns[0], "car;my uncle").features == (0, 1, 0, 0, 0, 1)
+
+
+def test_a_replacement_of_one_rare_text_by_another_publishes_neither():
+    cells = [";".join(row + [f"my aunt {number}"] * (number % 10 == 0)) for number, row in enumerate(ticks(WORDS))]
+    read = (f"x:{cells[0]}=car;my uncle", f"x:{cells[10]}=car")
+    rules = looked_at(cells, keep=("x",), read=read).table.reading.columns[0]
+    assert rules.texts == {cells[10]: "car"}
+
+
+CROPS = [f"crop {letter}" for letter in "abcdefghijklmnopqrstuvw"]
+WITH_A_COMMA = [f"{first}, {second}" for first, second in pairwise(CROPS)]
+
+
+@pytest.mark.parametrize("crops", [CROPS, CROPS[:20]])
+@pytest.mark.parametrize("strays", [WITH_A_COMMA[:1], WITH_A_COMMA[:9], WITH_A_COMMA[:2] * 20])
+def test_a_few_cells_with_a_comma_publish_no_column_of_many_categories(crops, strays):
+    first = looked_at(crops * 13 + strays)
+    assert first.table.names == ("age",)
+    assert "choices" not in first.columns[0].why
+    assert ready_command.previewed(first, Choices())[1] == Choices()
+    assert looked_at(crops * 13 + strays, keep=("x",)).columns[0].kind == "category"
+
+
+def test_a_list_stays_one_if_few_people_tick_several_boxes():
+    several = [";".join(row) for length in (2, 3) for row in combinations(WORDS, length)]
+    first = looked_at(WORDS * 400 + several)
+    assert ready_command.previewed(first, Choices())[1].keep == ("x",)
+
+
+def test_the_command_of_look_keeps_no_more_choices_than_categories():
+    first = looked_at(CROPS * 40 + WITH_A_COMMA * 3)
+    assert any("--keep x publishes a feature for each of 23 choices" in one.text for one in first.findings)
+    assert ready_command.previewed(first, Choices())[1] == Choices()
+
+
+@pytest.mark.parametrize(("choices", "between"), [(WORDS[:4], ";"), (WORDS[:2], ", "), ("1234", " "), ("1234", ",")])
+def test_check_boxes_that_most_people_leave_empty_are_a_list(choices, between):
+    table = looked_at([between.join(row) for row in ticks(choices)] + [""] * 2 * ROWS).table
+    assert table.names == (*(f"x={choice}" for choice in choices), "age")
+    assert not table.features[ROWS:, :-1].any()
+
+
+def test_many_combinations_that_most_people_leave_empty_need_keep_and_raise_no_question():
+    first = looked_at([";".join(row) for row in ticks(WORDS)] + [""] * ROWS)
+    assert first.table.names == ("age",)
+    assert ready_command.previewed(first, Choices())[1].keep == ("x",)
+
+
+@pytest.mark.parametrize(
+    "cells", [CROPS[:3] * 30 + WITH_A_COMMA[:2] * 2, [";".join(order) for order in permutations(WORDS[:3])] * 15]
+)
+def test_a_mostly_empty_column_with_no_clear_boxes_gets_a_question_that_names_keep(cells):
+    [question] = looked_at(cells + [""] * 100).questions
+    assert question.answer == ("--leave-out", "x")
+    assert "--keep x uses it" in question.text
+
+
+def test_tags_keep_their_hashes():
+    tags = [f"#{word}" for word in WORDS[:3]]
+    assert looked_at([";".join(row) for row in ticks(tags, is_shuffled=True)]).columns[0].categories == tuple(tags)
+
+
+@pytest.mark.parametrize(
+    ("choices", "separator", "cell", "features"),
+    [
+        (("#Blogs", "Blogs", "Radio"), ";", "Radio;#Blogs", [1, 0, 1]),
+        (("Back", "Chest", "pain"), " ", np.array(["Back pain"]), [1, 0, 1]),
+        (("K\\u00e4se", "Parents", "Wurst"), ",", json.dumps(["Käse", "Parents'"]), [1, 1, 0]),
+    ],
+)
+def test_saved_rules_that_have_divided_their_cells_wrongly_still_read_them_so(choices, separator, cell, features):
+    assert list(of_peer(ListColumn(name="x", choices=choices, separator=separator), cell).features) == features
 
 
 def test_an_unknown_choice_is_a_mistake_except_in_a_protected_row():
