@@ -100,4 +100,4 @@ def _advice(rules: ManyCategoryColumn | ListColumn, cells: Cells, is_other: _Mas
     if is_missing(commonest):
         return "an empty cell does so, because the training table had none"
     known = rules.choices if isinstance(rules, ListColumn) else rules.categories
-    return f"if {short(commonest, 40)!r} is a known value, write it like {short(known[0], 40)!r}"
+    return f"the commonest is {short(commonest, 40)!r}, whereas known values look like {short(known[0], 40)!r}"

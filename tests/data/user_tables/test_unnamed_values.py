@@ -34,7 +34,7 @@ def notes(reading, cells):
 @pytest.mark.parametrize(
     ("column", "cells", "note"),
     [
-        ("towns", ["t. 1"] * 40, "counts as '(other)' in 40 of 40 rows, against 24% of the training table; if 't. 1'"),
+        ("towns", ["t. 1"] * 40, "counts as '(other)' in 40 of 40 rows, against 24% of the training table"),
         ("towns", ["t. 1", "t. 2", "town 3"] * 20, "in 40 of 60 rows"),
         ("towns", [""] * 40, "an empty cell does so"),
         ("towns with gaps", [""] * 40, "is empty in 40 of 40 rows, against 10%"),
@@ -59,7 +59,7 @@ def test_usual_rows_and_single_unknown_values_get_none(column):
 def test_a_model_without_saved_shares_notices_that_nearly_all_rows_are_unknown():
     reading = msgspec.structs.replace(reading_of("towns"), unnamed_shares=msgspec.UNSET)
     assert notes(reading, TOWNS) == []
-    assert "in 20 of 20 rows; if" in notes(reading, ["t. 1"] * 20)[0]
+    assert "in 20 of 20 rows; the commonest is 't. 1'" in notes(reading, ["t. 1"] * 20)[0]
 
 
 @pytest.mark.slow

@@ -61,10 +61,11 @@ class KnownChoices:
 
     def places_in(self, text: str) -> list[int]:
         """Returns the index of each choice that a cell names, in the cell's order. Any other part gives -1."""
-        if not self._has_own_hashes and items_of(text) is None:
+        items = items_of(text)
+        if items is None and not self._has_own_hashes:
             text = without_hashes(text)
         places = self._places(text, self._separator)
-        if -1 in places and (items := items_of(text)) is not None:
+        if -1 in places and items is not None:
             return [place for item in items for place in self._places(item, self._separator)]
         if -1 in places and -1 not in (otherwise := self._places(text, _ANY_SEPARATOR)):
             return otherwise
