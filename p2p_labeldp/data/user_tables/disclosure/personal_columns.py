@@ -13,6 +13,7 @@ from itertools import compress
 from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES
 from p2p_labeldp.data.user_tables.columns.decisions import Column
 from p2p_labeldp.data.user_tables.columns.identifier_columns import PERSON_WORDS, PLACE, words
+from p2p_labeldp.data.user_tables.columns.printed_lists import as_text
 from p2p_labeldp.data.user_tables.columns.spellings import ABBREVIATIONS, folded
 
 _LONGEST_TEXT = 300  # of a cell, only this much is searched
@@ -53,7 +54,7 @@ _PERSONAL_NUMBER = re.compile(
 
 def is_contact(text: str) -> bool:
     """Returns whether a text has an e-mail address, or is a network address or a telephone number."""
-    return bool(_CONTACT.search(text[:_LONGEST_TEXT]))
+    return bool(_CONTACT.search(as_text(text)[:_LONGEST_TEXT]))
 
 
 def names_personal_number(name: str) -> bool:
@@ -77,7 +78,7 @@ def may_identify_people(name: str, texts: Sequence[str]) -> bool:
     """Like ``names_people_clearly``, but also for a doubtful column. Many places have the form of a full name too."""
     if names_people_clearly(name, texts) or is_named_as_personal(name) or _ROLES.search(words(name)):
         return True
-    return _most([bool(_FULL_NAME.fullmatch(text)) and text.istitle() for text in texts])
+    return _most([bool(_FULL_NAME.fullmatch(text)) and text.istitle() for text in map(as_text, texts)])
 
 
 def identifies_people(column: Column, *, is_numeric: bool) -> bool:
@@ -86,7 +87,7 @@ def identifies_people(column: Column, *, is_numeric: bool) -> bool:
     filled_rows = len(column.cells) - column.missing
     if distinct > MAX_CATEGORIES or 2 * distinct <= filled_rows:
         return False
-    texts = [column.choice.texts.get(text, text) for text in compress(column.cells.texts, column.present)]
+    texts = [as_text(column.choice.texts.get(text, text)) for text in compress(column.cells.texts, column.present)]
     if is_numeric:
         return names_personal_number(column.name) and all(map(_LONG_NUMBER.fullmatch, texts))
     if all(folded(text) in ABBREVIATIONS for text in texts):  # such as yes and no

@@ -58,6 +58,12 @@ def test_vectors_and_records_are_no_ticks(cells):
     assert "choices" not in column.why
 
 
+@pytest.mark.parametrize("form", [str, lambda text: [text]], ids=["texts", "lists"])
+@pytest.mark.parametrize("pattern", ["0171 23456{:02}", "5f0c1d2e3a4b5c6d7e8f9a{:02}"])
+def test_cells_that_identify_people_are_left_out_in_each_form(form, pattern):
+    assert looked_at([form(pattern.format(row)) for row in range(12)]).columns[0].why == "it identifies people"
+
+
 def test_whole_cells_are_recognised_in_another_form():
     orders = list(permutations(["Back pain", "Rash", "Fever"]))
     table = looked_at([*map(list, orders), None] * 3).table
