@@ -23,6 +23,7 @@ Before a round:
 - ``stronger_noise``: lets the prepared round decide between a given flip probability and a given epsilon
 - ``release_check``: the check before any label is released; ``repeat_check`` compares a repeat with its saved run
 - ``early_warnings``: the warnings of a result that are known before its round
+- ``smallest_roster``: the size that decides delta, also where chance decides the sizes
 - ``mixed_columns``: names the columns whose effect the model will understate
 - ``quicker_engine``: says that arrays are quicker, before long rounds of real peers that only leave
 - ``suggested_clusters``: chooses the number of clusters for a table; ``default_count`` says when a configuration gets

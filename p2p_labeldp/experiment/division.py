@@ -18,6 +18,7 @@ from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.copies import Division
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.experiment import suggested_clusters
+from p2p_labeldp.experiment.smallest_roster import SmallestRoster
 from p2p_labeldp.mechanisms import masked_counts
 from p2p_labeldp.protocol import letters, manifest_size, roster
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
@@ -42,6 +43,26 @@ class Limit(NamedTuple):
 
     members: int
     purpose: str
+
+
+class Forced(NamedTuple):
+    """A division into copies of a ``size``, because the ``largest`` cluster was above the ``limit``."""
+
+    largest: int
+    limit: Limit
+    size: int
+
+    def note(self, config: Config, smallest: SmallestRoster) -> str:
+        """Tells the user of it, and of the delta that follows."""
+        option = Wording("--cluster-size", python="clusters.size", plain="clusters.size")
+        problem = f"a cluster of {self.largest:,} is too large for {self.limit.purpose}"
+        outcome = f"so the clusters are divided into ones of about {self.size:,}"
+        if config.resamples and smallest.is_by_chance:
+            return f"{problem}, {outcome}; " + option + f" chooses another size. {smallest.forecast(config)}"
+        if config.resamples:
+            where = f" in the smallest, which has {smallest.members:,} members" if smallest.members != self.size else ""
+            outcome += f", with a delta of about {smallest.delta_text}{where}"
+        return f"{problem}, {outcome}; " + option + " chooses another size"
 
 
 def of_given_size(config: Config, *, rows: int, origin: Peers, seed: int | None) -> Division | None:
@@ -100,29 +121,25 @@ def usual_size(config: Config, split: Split, *, peers: int) -> int:
 
 def within_limit(
     fitted: Clustered, config: Config, split: Split, *, origin: Peers, seed: int | None
-) -> tuple[Clustered, str]:
+) -> tuple[Clustered, Forced | None]:
     """Divides the clusters if one is too large and the user has chosen neither their size nor the groups.
 
-    Also returns a note that says so, which is empty if the clusters stay as they are.
+    Also returns why and how they were divided, or None if they stay as they are.
     """
     limit = limit_of(config, origin)
     if limit is None or config.clusters.size is not None or split.train_groups is not None:
-        return fitted, ""
+        return fitted, None
     rows = len(fitted.clusters)
     expected = (config.exchange.quorum or rows) if config.exchange.mail else rows  # as in ``check_largest_cluster``
     largest = int(copies.expected_sizes(fitted, expected).max())
     size = usual_size(config, split, peers=config.exchange.quorum or rows)
     division = _of_size(config, size, rows=rows, origin=origin, seed=seed)
     if largest <= limit.members or division is None:
-        return fitted, ""
+        return fitted, None
 
     most_centres = manifest_size.max_clusters(fitted.clustering.dimension, split.label_space.classes)
     divided = division.applied(fitted, most_centres=most_centres)
-    option = Wording("--cluster-size", python="clusters.size", plain="clusters.size")
-    problem = f"a cluster of {largest:,} is too large for {limit.purpose}"
-    outcome = f"so the clusters are divided into ones of about {division.size:,}"
-    delta = f", with a delta of about 1/{division.size**2:,}" if config.resamples else ""
-    return divided, f"{problem}, {outcome}{delta}; " + option + " chooses another size"
+    return divided, Forced(largest, limit, division.size)
 
 
 def remedy_for_large_cluster(config: Config, split: Split, *, rows: int) -> str:

@@ -10,13 +10,13 @@ from p2p_labeldp.data import copies
 from p2p_labeldp.data.clustering import Clustered, Ids
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.engines import table as engine_table
-from p2p_labeldp.experiment import config_checks, division, fitted_clusters, shared_work
+from p2p_labeldp.experiment import config_checks, division, fitted_clusters, shared_work, smallest_roster
 from p2p_labeldp.experiment.division import Peers
 from p2p_labeldp.protocol import manifest_size
 
 
 class RoundClusters(NamedTuple):
-    """The clusters of a round, the number of members of each, and the note of ``division.within_limit``."""
+    """The clusters of a round, the number of members of each, and the note on a division that nobody asked for."""
 
     clustered: Clustered
     sizes: Ids
@@ -32,8 +32,11 @@ def form(
     engine: str,
     seed: int | None,
     public_seed: int,
+    table_rows: int | None,
 ) -> RoundClusters:
     """Returns the clusters of the training rows, which are fitted unless they are ``known``.
+
+    ``table_rows`` is as in ``PreparedRun``.
 
     Raises:
         ConfigurationError: There are too many for a manifest, or one is too large.
@@ -42,7 +45,7 @@ def form(
         known = _fit(split, config, origin=origin, engine=engine, seed=seed, public_seed=public_seed)
     else:
         config_checks.check_manifest(len(known.clustering.centroids), split, engine)
-    clustered, note = division.within_limit(known, config, split, origin=origin, seed=seed)
+    clustered, forced = division.within_limit(known, config, split, origin=origin, seed=seed)
 
     rows = len(clustered.clusters)
     sizes = np.bincount(clustered.clusters, minlength=clustered.clustering.count).astype(np.int64)
@@ -51,7 +54,10 @@ def form(
     remedy = division.remedy_for_large_cluster(config, split, rows=rows)
     has_peers = engine_table.named(engine).has_peers
     config_checks.check_largest_cluster(config, sizes.tolist(), has_peers=has_peers, remedy=remedy)
-    return RoundClusters(clustered, sizes, note)
+    if forced is None:
+        return RoundClusters(clustered, sizes, "")
+    smallest = smallest_roster.of_clusters(config, clustered.clustering, sizes, table_rows=table_rows)
+    return RoundClusters(clustered, sizes, forced.note(config, smallest))
 
 
 def _fit(split: Split, config: Config, *, origin: Peers, engine: str, seed: int | None, public_seed: int) -> Clustered:

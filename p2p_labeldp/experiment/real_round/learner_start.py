@@ -22,7 +22,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.user_tables import kept_reading
 from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.experiment import default_count, stronger_noise
-from p2p_labeldp.experiment.preparation import PreparedRun, SignedTimes
+from p2p_labeldp.experiment.preparation import PreparedRun, SignedTimes, smallest_roster_of
 from p2p_labeldp.experiment.real_round import signed_columns
 from p2p_labeldp.experiment.real_round.public_round import PublicRound, prepare_deployed
 from p2p_labeldp.experiment.real_round.signed_columns import SignedRound
@@ -132,7 +132,9 @@ def plan_or_resume(source: RoundSource, planned: _Labels, signed: Manifest | Non
     has_size = prepared.config.clusters.size is not None
     if has_size and signed is not None and signed.clustering == prepared.parameters.clustering:
         clusters = counted(len(prepared.sizes), "cluster")
-        say(f"note: the round keeps the {clusters} of {prepared.sizes.min():,} or more that it was signed with")
+        size = prepared.sizes.min()
+        members = f"about {size:,}" if smallest_roster_of(prepared).is_by_chance else f"{size:,}"
+        say(f"note: the round keeps the {clusters} of {members} or more that it was signed with")
     return prepared
 
 

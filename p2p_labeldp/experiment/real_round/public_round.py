@@ -40,6 +40,7 @@ from p2p_labeldp.experiment import (
     fitted_clusters,
     mixed_columns,
     preparation,
+    smallest_roster,
     suggested_clusters,
 )
 from p2p_labeldp.experiment.division import Peers
@@ -69,6 +70,8 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         sizes: Number of rows in each cluster. The default lengths of the phases follow from them.
         version: Format version of the file.
         notes: The warning that the peers' table has several rows of one person, for the result. It is set only then.
+        table_rows: Number of rows of a learner's own table, for which ``sizes`` has the expected peers. It is not set
+            in a file of ``deploy``, whose rows are its peers.
     """
 
     config: Config
@@ -77,6 +80,7 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
     sizes: list[Annotated[int, msgspec.Meta(ge=0, le=_MAX_CLUSTER_ROWS)]]
     version: Literal[1] = 1
     notes: list[str] | msgspec.UnsetType = msgspec.UNSET
+    table_rows: Annotated[int, msgspec.Meta(ge=1)] | msgspec.UnsetType = msgspec.UNSET
 
     def to_json(self) -> str:
         """Returns the content of the file that ``read`` reads. Its name must end in ``SUFFIX``."""
@@ -113,9 +117,18 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         if name in SOURCES and self.config.data.test_share:  # the learner can then test its model
             split = configured_data.split_of(self.config, seed=None)
         config = preparation.with_deployed_adversary(self.config)
+        table_rows = self.table_rows or None
         local = preparation.prepare_for(
-            Peers.INDEPENDENT, config, engine="processes", seed=None, split=split, clustered=known
+            Peers.INDEPENDENT,
+            config,
+            engine="processes",
+            seed=None,
+            split=split,
+            clustered=known,
+            table_rows=table_rows,
         )
+        if table_rows is None and config.policy.enrolment_key is not None:  # only the peers of ``deploy`` can join
+            local = replace(local, table_rows=None)
         unset = [phase for phase in _MIN_PHASE_SECONDS if getattr(self.config.exchange.deadlines, phase) is None]
         longer: dict[str, Any] = {phase: max(getattr(local.pace, phase), _MIN_PHASE_SECONDS[phase]) for phase in unset}
         pace = replace(local.pace, **longer)
@@ -211,10 +224,13 @@ def of_table(
     sizes = public_round.sizes
     notes = []
     is_divided = size is not None and copies.exist(fitted)
-    if size is not None and is_divided:
-        notes.append(cluster_remarks.about_copies(size, sizes, minimum_size=minimum_size))
-    elif size is not None and rows_are_sample:
-        notes.append(cluster_remarks.about_sample(size, sizes, rows=len(rows), peers=expected_peers))
+    if size is not None and (is_divided or rows_are_sample):
+        if is_divided:
+            about_mean = cluster_remarks.about_copies(size, sizes, minimum_size=minimum_size)
+        else:
+            about_mean = cluster_remarks.about_sample(size, sizes, rows=len(rows), peers=expected_peers)
+        smallest = smallest_roster.of_clusters(config, fitted, np.array(sizes), table_rows=len(rows))
+        notes.append(f"{about_mean}. {smallest.forecast(config)}")
     else:
         notes.append(cluster_remarks.remark(config, sizes, rows, count_is_given=not suggest))
     if not rows_are_sample and not is_divided:  # copies have a margin, and are merged
@@ -386,6 +402,7 @@ def of_features(
         reading=reading,
         clustering=clustered.clustering.to_payload(),
         sizes=sizes.tolist(),
+        table_rows=len(rows),
     )
 
 
