@@ -65,6 +65,8 @@ print(json.dumps({"version": sys.version_info[:2], "base": base, "package": pack
 FOLDER_OF_PYTHON = rb"""(?:#!|'exec' )["']?((?:/|[A-Za-z]:\\)[^\n"']*)[/\\]python[\w.]*["'\s]"""
 # What venv and this file put into an environment, apart from the project's requirements and the stamps.
 OWN_PACKAGES = ("p2p-labeldp", "pip", "setuptools", "absl-py", "dp-accounting")
+# From Python 3.15 on, systems such as Fedora have the compiled packages in a real folder lib64.
+PLACES_OF_PACKAGES = ("lib/python*/site-packages", "lib64/python*/site-packages", "Lib/site-packages")
 FILES_OF_VENV = (
     r"pyvenv\.cfg|\.gitignore|(bin|Scripts)/(python[\w.]*|[Aa]ctivate(\.\w+)?|deactivate\.bat)"
     r"|bin/\U0001d70bthon"  # Python 3.14 also spells its name with the letter pi
@@ -274,18 +276,20 @@ def requirements(packages, extra):
 
 def users_addition():
     """Returns a package or file in the environment that no installation of this file has put there, or None."""
-    folders = [*VENV.glob("lib/python*/site-packages/*.dist-info"), *VENV.glob("Lib/site-packages/*.dist-info")]
-    packages = {canonical(folder.name.partition("-")[0]): folder for folder in folders}
-    required = requirements(packages, extra=INSTALLATIONS[stamps()[-1]].strip(".[]"))
+    folders = [folder for place in PLACES_OF_PACKAGES for folder in VENV.glob(f"{place}/*.dist-info")]
+    packages = sorted((canonical(folder.name.partition("-")[0]), folder) for folder in folders)
+    required = requirements(dict(packages), extra=INSTALLATIONS[stamps()[-1]].strip(".[]"))
     known = {os.path.normpath(BIN / name) for name in INSTALLATIONS}
-    for name, folder in sorted(packages.items()):
+    if (VENV / "lib").is_dir() and is_same(VENV / "lib64", VENV / "lib"):  # the link that venv makes up to Python 3.14
+        known.add(os.path.normpath(VENV / "lib64"))
+    for name, folder in packages:
         was_asked_for = (folder / "REQUESTED").exists() and name not in OWN_PACKAGES
         if name not in required or was_asked_for:
             return f"the package {name}"
         with (folder / "RECORD").open(encoding="utf-8", newline="") as record:
             known.update(os.path.normpath(folder.parent / row[0]) for row in csv.reader(record) if row)
     for parent, children, files in os.walk(VENV):
-        children[:] = [name for name in children if name not in ("__pycache__", "lib64")]
+        children[:] = [name for name in children if name != "__pycache__"]
         links = [name for name in children if Path(parent, name).is_symlink()]
         for file in (Path(parent, name) for name in files + links):
             is_of_venv = re.fullmatch(FILES_OF_VENV, file.relative_to(VENV).as_posix())

@@ -150,11 +150,62 @@ def link_from_elsewhere():
     os.symlink("../shared", ".venv")
 
 
+def without_lib64():
+    """Removes what venv has made at that path, which depends on the system, and returns the path."""
+    lib64 = Path(".venv/lib64")
+    if lib64.is_symlink():
+        lib64.unlink()
+    shutil.rmtree(lib64, ignore_errors=True)
+    return lib64
+
+
+def move_to_lib64(package):
+    """Moves a package to where Python 3.15 has the compiled ones on Fedora, and returns that folder."""
+    compiled = without_lib64() / "python3.15/site-packages"
+    compiled.mkdir(parents=True)
+    (site_packages() / f"{package}-1.0.dist-info").rename(compiled / f"{package}-1.0.dist-info")
+    return compiled
+
+
+def add_compiled_package():
+    add_package("torch", is_requested=True)
+    move_to_lib64("torch")
+
+
+def add_folder_named_lib64():
+    Path(".venv/data/lib64").mkdir(parents=True)
+    Path(".venv/data/lib64/mine.so").touch()
+
+
+def link_lib64_elsewhere():
+    without_lib64().symlink_to(Path("tests").resolve(), target_is_directory=True)
+
+
+def copy_lib_to_lib64():
+    """A copy that follows links makes a folder of the link lib64."""
+    shutil.copytree(".venv/lib", without_lib64())
+
+
+@pytest.mark.skipif(os.name == "nt", reason="Windows has no lib64")
+@pytest.mark.parametrize("layout", [lambda: move_to_lib64("dask"), copy_lib_to_lib64], ids=["Fedora", "a copy"])
+def test_its_own_environment_is_made_again_if_lib64_is_a_folder(make, layout):
+    make.set_up(".tests")
+    layout()
+    move()
+    make.steps.clear()
+    make.package()
+    assert [step for step, _ in make.steps] == ["venv", "install"]
+
+
 SIGNS_OF_A_USER = [
     pytest.param(lambda: add_package("torch", is_requested=True), "the package torch", id="a package"),
     pytest.param(lambda: add_package("numpy", is_requested=True), "the package numpy", id="a chosen version"),
     pytest.param(lambda: add_package("dask", DASK), "the package dask", id="an extra"),
     pytest.param(lambda: (site_packages() / "mine.py").touch(), "mine.py", id="a file"),
+    pytest.param(add_compiled_package, "the package torch", id="a package in lib64"),
+    pytest.param(lambda: (move_to_lib64("numpy") / "mine.py").touch(), "mine.py", id="a file in lib64"),
+    pytest.param(add_folder_named_lib64, "mine.so", id="another lib64"),
+    pytest.param(link_lib64_elsewhere, "lib64, which", id="lib64 as another link", marks=needs("symbolic links")),
     pytest.param(lambda: replace_setting("command =", "uv ="), "make.py has not made it", id="uv"),
     pytest.param(lambda: replace_setting("-m venv", "-m venv --without-pip"), "has not made it", id="without pip"),
     pytest.param(lambda: next(Path(".venv").glob("*/.package")).unlink(), "has not made it", id="installed by hand"),
