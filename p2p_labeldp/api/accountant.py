@@ -307,7 +307,7 @@ class Accountant:
 
     def frame(self) -> pd.DataFrame:
         """Returns a data frame with a row for each release: what it was, and its own epsilon against the learner."""
-        delta = self._history.default_delta or USUAL_DELTA
+        delta = self._shown_delta()
         return frame_of(
             {
                 "release": release.describe(),
@@ -376,7 +376,7 @@ class Accountant:
         text = f"Accountant: {counted(count, 'release')}"
         if most < count:
             text += f", each label in at most {most}"
-        delta = self._history.default_delta or USUAL_DELTA
+        delta = self._shown_delta()
         text += f"; epsilon {places_up(self.epsilon(delta))} at delta {digits_up(delta)} against the learner"
         if any(isinstance(release, PureRelease) and release.curator for release in self.parts):
             text += "; no local epsilon: a trusted curator sees the true labels"
@@ -388,6 +388,12 @@ class Accountant:
         if self._process != os.getpid():
             text += "\nThis copy from another process records nothing."
         return text
+
+    def _shown_delta(self) -> float:
+        """Returns the delta at which a summary states epsilon. It is 0 if all releases are pure."""
+        if all(isinstance(release, PureRelease) for release in self.parts):
+            return 0.0
+        return self._history.default_delta or USUAL_DELTA
 
     def __sklearn_clone__(self) -> Accountant:
         return self

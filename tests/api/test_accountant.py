@@ -13,6 +13,7 @@ from support.features import needs
 
 import p2p_labeldp
 from p2p_labeldp import Accountant
+from p2p_labeldp.accounting.ledger.releases import PureRelease
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, PrivacyError, UnsupportedComposition
 
 
@@ -165,6 +166,23 @@ def test_a_frame_and_a_plot_show_the_releases():
     axes = Figure().subplots()
     assert spent.plot(ax=axes) is axes
     assert [line.get_label() for line in axes.lines] == ["learner", "learner+all"]
+
+
+@pytest.mark.medium
+@needs("dp-accounting")
+def test_pure_releases_are_stated_at_delta_0_until_another_kind_follows():
+    pytest.importorskip("pandas")
+    spent = Accountant()
+    spent.record(PureRelease(mechanism="uniform_rr", level=1.0))
+    assert "epsilon 1.000 at delta 0 against" in repr(spent)
+
+    spent.record(PureRelease(mechanism="uniform_rr", level=0.25, times=2))
+    restored = Accountant.from_json(spent.to_json())
+    assert "epsilon 1.500 at delta 0 against" in repr(restored)
+    assert restored.frame()[["epsilon", "delta"]].to_numpy().tolist() == [[1.0, 0.0], [0.5, 0.0]]
+
+    restored.dp_sgd(noise_multiplier=5.0, sampling_probability=1.0, steps=1)
+    assert restored.frame()["delta"].tolist() == [1e-5] * 3
 
 
 @pytest.mark.parametrize(
