@@ -3,6 +3,7 @@
 import re
 import warnings
 from collections import Counter
+from functools import partial
 
 import numpy as np
 import pytest
@@ -13,10 +14,12 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.config import from_mapping
 from p2p_labeldp.data import copies
 from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.deployment import shard
 from p2p_labeldp.deployment.plan import id_of
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.experiment import prepare
 from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.protocol import letters, roster
 
@@ -25,6 +28,7 @@ pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 BANDS = np.arange(4.0)[:, None]
 ALL_ROWS = {"data.test_share": 0}
 RELAYING = "exchange.mail=60"
+YES_OR_NO = LabelSpace(classes=("no", "yes"))
 
 
 def survey(people):
@@ -45,7 +49,7 @@ def write_survey(file, people):
 def learner_for(*settings, rows=BANDS, signed=None):
     """Prepares the round of a learner that has only these rows."""
     config = from_mapping({"data": {"name": "iris"}, "mechanism": {"target_epsilon": 1.0}}, settings, deployed=True)
-    reading = public_round.numbers(rows.shape[1], LabelSpace(classes=("no", "yes")))
+    reading = public_round.numbers(rows.shape[1], YES_OR_NO)
     suggest = not any(setting.startswith(("clusters.size", "clusters.count")) for setting in settings)
     return public_round.of_features(config, rows, reading, suggest=suggest, signed=signed).prepared()
 
@@ -99,6 +103,37 @@ def test_release_labels_divides_equal_rows_too():
     rows, labels = survey(400)
     released = release_labels(rows, labels, cluster_size=25, epsilon=1.0)
     assert np.bincount(released.cluster).tolist() == [25] * 16
+
+
+def copies_of_a_release(seed):
+    rows, labels = survey(400)
+    return release_labels(rows, labels, cluster_size=25, epsilon=1.0, seed=seed).cluster
+
+
+def copies_of_a_run(seed, settings):
+    """The rows are given as a split, because a table's rows get a secret order of their own."""
+    rows, labels = survey(400)
+    config = from_mapping({"data": {"name": "iris"}, "mechanism": {"target_epsilon": 1.0}}, settings)
+    no_rows = {"test_features": rows[:0], "test_labels": labels[:0]}
+    split = Split(train_features=rows, train_labels=labels, label_space=YES_OR_NO, name="survey", **no_rows)
+    return prepare(config, engine="virtual", seed=seed, split=split).clusters
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(
+    "deal",
+    [
+        copies_of_a_release,
+        partial(copies_of_a_run, settings=["clusters.size=25"]),
+        partial(copies_of_a_run, settings=["clusters.count=1", RELAYING]),
+    ],
+    ids=["release_labels", "a run with a size", "a run above the limit"],
+)
+def test_without_a_seed_each_call_deals_other_copies(deal, monkeypatch):
+    """Two secret orders give 400 rows the same copies with a probability below 1e-100."""
+    monkeypatch.setattr(letters, "MAX_MEMBERS", 200)
+    assert np.array_equal(deal(1), deal(1))
+    assert not np.array_equal(deal(None), deal(None))
 
 
 @pytest.mark.medium

@@ -9,6 +9,7 @@ from p2p_labeldp.data import copies
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol.gossip.directory import Directory
 from p2p_labeldp.protocol.messages import Push, Topic
+from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.joining import own_cluster
 from p2p_labeldp.protocol.stored_events import CommittedTo, JoinedAs, Rostered
 
@@ -43,6 +44,14 @@ def test_small_copies_are_merged_with_each_other_as_far_as_their_members_agree(h
         if played.ids[peer] not in played.learner.reports:
             assert not played.has_spent_label(peer)
             assert played.reason(peer) is Reason.CLUSTER_TOO_SMALL
+
+
+def test_the_copy_of_a_peer_with_a_port_and_a_label_budget_is_not_merged(monkeypatch):
+    played = DividedRound("000022223", join=30.0, **WITH_PORTS)
+    monkeypatch.setattr(played.stores[0], "ledger", lambda: Ledger(budget=9.0))
+    played.play(400)
+    assert played.roster_homes == ["0000", "22223"]  # without the budget, they are "00003" and "2222"
+    assert len(played.learner.reports) == 9
 
 
 def test_outbound_only_peers_of_an_earlier_version_are_merged_with_copies_too(monkeypatch):
