@@ -6,6 +6,7 @@
 - ``clustering``: the public rule that gives each peer its cluster; ``feature_scaling`` chooses its mean and scale
 - ``kmeans_clusters``: a given number of clusters; ``given_clusters`` expresses those of a user in the same form
 - ``sized_clusters``: clusters of a given size, whose ``centre_search`` uses ``equal_parts`` and ``borders``
+- ``joined_rows``: the points of that search, and which rows count as equal
 - ``thread_limit``: lets the numerical libraries compute with one thread, so that a seed gives one result
 - ``copies``: divides a cluster of equal rows among several clusters with the same centre
 - ``row_order``: sorts the rows, so that their position reveals no label

@@ -21,6 +21,7 @@ import math
 import os
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -54,10 +55,9 @@ class Division:
     peers: int
     seed: int | None
 
-    def is_needed_for(self, rows: Floats) -> bool:
-        """Returns whether the peers behind some equal rows fill two clusters or more."""
-        _, repeats = distinct_rows(rows)
-        return bool(repeats.max() * self.peers >= 2 * self.size * len(rows))
+    def is_needed_for(self, repeats: Ids) -> bool:
+        """Returns whether the peers behind some equal rows fill two clusters. ``repeats`` has the rows of each set."""
+        return bool(repeats.max() * self.peers >= 2 * self.size * repeats.sum())
 
     def applied(self, fitted: Clustered, *, most_centres: int | None = None) -> Clustered:
         """Divides every cluster that fills two or more. ``most_centres`` is as for ``added``."""
@@ -68,13 +68,18 @@ class Division:
 
 
 def distinct_rows(rows: Floats) -> tuple[Ids, Ids]:
-    """Returns the index of one of each set of equal rows, and how many rows each set has.
-
-    Sorting whole rows is slow, so each gets one number as a key. The order of the result is that of these keys.
-    """
-    keys = np.einsum("ij,j->i", rows, np.cos(np.arange(1, rows.shape[1] + 1)))
-    _, first, repeats = np.unique(keys, return_index=True, return_counts=True)
+    """Returns the index of one of each set of equal rows, and how many rows each set has, sorted by ``keys_of``."""
+    _, first, repeats = np.unique(keys_of(rows), return_index=True, return_counts=True)
     return first, repeats
+
+
+def keys_of(rows: npt.NDArray[np.floating[Any]]) -> Floats:
+    """Returns one number for each row, which equal rows share. Sorting these is much quicker than sorting whole rows.
+
+    A huge column would hide the others in it, so the rows should be standardised.
+    """
+    keys: Floats = np.einsum("ij,j->i", rows, np.cos(np.arange(1, rows.shape[1] + 1)))
+    return keys
 
 
 def of_row(clustering: Clustering, features: npt.ArrayLike) -> list[int]:

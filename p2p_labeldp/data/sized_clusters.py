@@ -6,8 +6,8 @@ tells a peer its cluster: it takes that of the nearest centre in the manifest. S
 rows that are nearest to them, have the right sizes. ``centre_search`` finds them from the public features alone.
 
 No cluster ends below the size. Equal rows always lie in the same cell, so many of them force a larger one. If they fill
-two clusters or more, the large cells are divided into ``copies``. Every centre begins as the mean of several rows, so
-the manifest lists no single row.
+two clusters or more, the large cells are divided into ``copies``. ``joined_rows`` says which rows count as equal. Every
+centre begins as the mean of several rows, so the manifest lists no single row.
 
 The centres are not random, and depend on the order of the rows only by rounding. But another processor can round
 differently and then end with other centres, so whoever needs the same clusters must be given the centres.
@@ -18,15 +18,13 @@ from __future__ import annotations
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data import centre_search, clustering, copies, feature_scaling
-from p2p_labeldp.data.centre_search import Table
+from p2p_labeldp.data import centre_search, clustering, feature_scaling, joined_rows
 from p2p_labeldp.data.clustering import Clustered, Clustering, Floats
 from p2p_labeldp.data.copies import Division
+from p2p_labeldp.data.joined_rows import JoinedRows
 from p2p_labeldp.data.thread_limit import one_thread
 from p2p_labeldp.errors import ConfigurationError
 
-_TYPICAL_ROWS = 500  # that give the origin and the unit of the search
-_FARTHEST = 1e4  # in this unit; a row beyond it is searched as if it were there
 _KEPT_CLUSTERS = 0.75
 """Earlier clusters count as those of a size only if they are at least this fraction of the possible number."""
 
@@ -52,26 +50,26 @@ def clustered(
         raise ConfigurationError(
             f"{size} given; it must be from 1 to {len(rows)}, the number of rows", field="clusters.size"
         )
-    if division is None or not division.is_needed_for(rows):
-        return _cells(rows, size=size, most_centres=most_centres, rescale=rescale, separates_full_points=False)
-    cells = _cells(rows, size=size, most_centres=most_centres, rescale=rescale, separates_full_points=True)
+    points = joined_rows.joined(rows, size=size, rescale=rescale)
+    if division is None or not division.is_needed_for(points.repeats):
+        return _cells(rows, points, most_centres=most_centres, separates_full_points=False)
+    cells = _cells(rows, points, most_centres=most_centres, separates_full_points=True)
     return division.applied(cells, most_centres=most_centres)
 
 
-def _cells(
-    rows: Floats, *, size: int, most_centres: int | None, rescale: bool, separates_full_points: bool
-) -> Clustered:
-    mean, scale = feature_scaling.mean_and_scale(rows, rescale=rescale)
-    table, origin, unit = _joined_rows(clustering.standardise(rows, mean, scale), size)
+def _cells(rows: Floats, points: JoinedRows, *, most_centres: int | None, separates_full_points: bool) -> Clustered:
+    table = points.table
     with one_thread():  # the number of threads could change the rounding
         centres = centre_search.search(table, most_centres or len(rows), separates_full_points=separates_full_points)
 
     # The search has only estimated the distances. A peer computes them exactly, and that decides.
     while True:
-        positions = origin + unit * centres.positions.astype(np.float64)
-        fitted = Clustering(mean=mean, scale=scale, centroids=positions, cluster_of_centroid=centres.cluster)
+        positions = points.origin + points.unit * centres.positions.astype(np.float64)
+        fitted = Clustering(
+            mean=points.mean, scale=points.scale, centroids=positions, cluster_of_centroid=centres.cluster
+        )
         clusters = fitted.assign(rows)
-        too_small = np.flatnonzero(np.bincount(clusters, minlength=fitted.count) < size)
+        too_small = np.flatnonzero(np.bincount(clusters, minlength=fitted.count) < table.size)
         if len(too_small) == 0:
             return Clustered(clustering=fitted, clusters=clusters)
         centres = centres.without(too_small)
@@ -83,24 +81,8 @@ def kept(earlier: Clustering, features: Floats, *, size: int, rescale: bool = Tr
         return None
     clusters = earlier.assign(features)
     has_size = np.bincount(clusters, minlength=earlier.count).min() >= size
-    table, _, _ = _joined_rows(clustering.standardise(features, earlier.mean, earlier.scale), size)
-    are_enough = earlier.count >= _KEPT_CLUSTERS * centre_search.count_without_dividing(table)
-    return Clustered(clustering=earlier, clusters=clusters) if has_size and are_enough else None
-
-
-def _joined_rows(rows: Floats, size: int) -> tuple[Table, Floats, float]:
-    """Joins equal rows. They count for at most one cluster, because no centres can divide them among several.
-
-    Also returns the origin and the unit of the points, which follow the typical rows. One extreme value squeezes all
-    other standardised values together, and single precision could otherwise not tell them apart.
-    """
-    first, repeats = copies.distinct_rows(rows)
-    sample = rows[first[:: 1 + len(first) // _TYPICAL_ROWS]]
-    origin = np.median(sample, axis=0)
-    unit = max(float(np.median(np.linalg.norm(sample - origin, axis=1))), 1e-30)
-    shifted = np.empty(rows.shape, dtype=np.float32)
-    np.subtract(rows, origin, out=shifted)
-    points = shifted.take(first, axis=0)
-    points /= unit
-    points.clip(-_FARTHEST, _FARTHEST, out=points)
-    return Table(points, np.minimum(repeats, size).astype(np.float64), size), origin, unit
+    points = joined_rows.joined(features, size=size, rescale=rescale)
+    are_enough = earlier.count >= _KEPT_CLUSTERS * centre_search.count_without_dividing(points.table)
+    # Up to 0.14.0, rounding errors could leave any number of clusters, and a new search would not find these again.
+    is_as_fitted = are_enough or joined_rows.has_rounding_errors(features, size=size, rescale=rescale)
+    return Clustered(clustering=earlier, clusters=clusters) if has_size and is_as_fitted else None

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from p2p_labeldp.config import Config
-from p2p_labeldp.data import copies
+from p2p_labeldp.data import joined_rows
 from p2p_labeldp.data.clustering import Floats
 from p2p_labeldp.experiment.division import CHANCE_MARGIN, sums_in_one_group
 from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
@@ -25,7 +25,10 @@ def remark(config: Config, sizes: Sequence[int], features: Floats, *, count_is_g
     A number of clusters counts as asked for only if the user gave it, and not if it is a default or a suggestion.
     """
     if config.clusters.size is not None:
-        return about_size(config.clusters.size, sizes, features, is_one_sum=sums_in_one_group(config, sum(sizes)))
+        is_one_sum = sums_in_one_group(config, sum(sizes))
+        return about_size(
+            config.clusters.size, sizes, features, is_one_sum=is_one_sum, rescale=not config.clusters.pixels
+        )
     return about_merging(config, sizes) if count_is_given else ""
 
 
@@ -39,7 +42,9 @@ def about_merging(config: Config, sizes: Sequence[int]) -> str:
     return f"{problem}; for clusters of equal size, use " + option + " instead"
 
 
-def about_size(size: int, sizes: Sequence[int], features: Floats, *, is_one_sum: bool = False) -> str:
+def about_size(
+    size: int, sizes: Sequence[int], features: Floats, *, is_one_sum: bool = False, rescale: bool = True
+) -> str:
     """Returns a clause if a peer's cluster is on average much larger than equal parts of at least ``size`` would be."""
     peers = sum(sizes)
     equal_size = peers / max(peers // size, 1)
@@ -47,7 +52,7 @@ def about_size(size: int, sizes: Sequence[int], features: Floats, *, is_one_sum:
     if mean_size <= _MUCH_LARGER * equal_size:
         return ""
     problem = f"a peer's cluster has {mean_size:,.0f} members on average instead of {size:,}"
-    _, repeats = copies.distinct_rows(features)
+    repeats = joined_rows.joined(features, size=size, rescale=rescale).repeats
     if is_one_sum and repeats.max() >= 2 * size:
         return f"{problem}, because dividing equal rows would only add noise to a single masked sum"
     most_rows_repeat = len(repeats) <= len(features) / 2

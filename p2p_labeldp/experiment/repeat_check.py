@@ -13,6 +13,7 @@ from p2p_labeldp._version import __version__
 from p2p_labeldp.config import Config, from_mapping
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.saved_runs import SavedResult, SavedSettings
+from p2p_labeldp.data import joined_rows
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.column_description import quote_list
 from p2p_labeldp.errors import ConfigurationError, warn_caller
@@ -22,8 +23,10 @@ from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.result import Result
 
-_SAME_RESULTS = ("0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0", __version__)
-"""The versions that compute the same from a table, apart from the division of equal rows."""
+_MISLED_BY_ROUNDING = ("0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0")
+_SAME_RESULTS = (*_MISLED_BY_ROUNDING, __version__)
+"""The versions that compute the same from a table, apart from which rows are equal, and how these are divided."""
+_OF_ROUNDING = "the clusters differ from those of the saved run, because its version was misled by rounding errors"
 
 
 def _read_labels(config: Config) -> tuple[int, TableReading | None]:
@@ -98,6 +101,8 @@ def before_round(resolved: Resolved, prepared: PreparedRun) -> None:
         difference = "the clusters differ from those of the saved run"
         if _has_undivided_clusters(saved, prepared):
             warn_caller([f"{difference}, because its version did not divide equal rows"], UserWarning)
+        elif _was_misled_by_rounding(resolved, saved):
+            warn_caller([_OF_ROUNDING], UserWarning)
         else:
             _warn(resolved, saved, difference)
 
@@ -112,17 +117,29 @@ def _has_undivided_clusters(saved: SavedResult, prepared: PreparedRun) -> bool:
     return not _has_other_clusters(saved, np.bincount(undivided.clusters).tolist())
 
 
+def _was_misled_by_rounding(resolved: Resolved, saved: SavedResult) -> bool:
+    """Returns whether the saved run's version gave today's rows other clusters, because some differ by rounding."""
+    config = resolved.config
+    if _version_of(saved) not in _MISLED_BY_ROUNDING or config.clusters.size is None or config.data.csv is None:
+        return False
+    features = split_of(config, seed=resolved.seed).train_features
+    return joined_rows.has_rounding_errors(features, size=config.clusters.size, rescale=not config.clusters.pixels)
+
+
 def after_round(resolved: Resolved, result: Result) -> None:
     """Compares the accuracy of a seeded run, unless ``before_round`` has named a cause that would explain it too."""
     saved = _comparable(resolved)
     if saved is None or saved.seed is None or saved.peers != result.peers:
         return
     if not _has_other_clusters(saved, [one.size for one in result.clusters]):
-        if saved.private_accuracy not in (None, result.accuracy.private):
+        if saved.private_accuracy in (None, result.accuracy.private):
+            return
+        if not _was_misled_by_rounding(resolved, saved):
             difference = f"the saved run had an accuracy of {saved.private_accuracy:.3f} with the same seed"
             _warn(resolved, saved, difference, depends_on_timing=resolved.config.conditions.affect_round)
-        return
-    # With such a seed and version, only the division of equal rows leads here. The model without privacy ignores that.
+            return
+        warn_caller([_OF_ROUNDING], UserWarning)  # they have the same sizes, but other members
+    # With such a seed and version, only the treatment of equal rows leads here. The model without privacy ignores that.
     is_comparable = resolved.has_saved_seed and _version_of(saved) in _SAME_RESULTS
     if is_comparable and saved.non_private_accuracy not in (None, result.accuracy.non_private):
         _warn(resolved, saved, f"the saved run had an accuracy of {saved.non_private_accuracy:.3f} without privacy")

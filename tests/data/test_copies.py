@@ -8,7 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from scipy import stats
 
-from p2p_labeldp.data import copies, given_clusters, kmeans_clusters, sized_clusters
+from p2p_labeldp.data import copies, given_clusters, joined_rows, kmeans_clusters, sized_clusters
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.copies import Division
 
@@ -86,6 +86,41 @@ def test_rows_that_do_not_fill_two_clusters_keep_their_clusters():
     found = divided(rows, 10)
     assert found.clustering.to_payload() == sized_clusters.clustered(rows, size=10).clustering.to_payload()
     assert not copies.exist(found.clustering)
+
+
+def with_rounding_errors(values, steps):
+    """Returns a column with 400 of each value, each of which is off by up to so many steps of double precision."""
+    exact = np.repeat(values, 400)
+    return (exact + np.spacing(exact) * (np.arange(len(exact)) % (steps + 1)))[:, None]
+
+
+@pytest.mark.parametrize(
+    "rows",
+    [
+        pytest.param(with_rounding_errors([0.3, 0.7], 1), id="two values"),
+        pytest.param(with_rounding_errors([0.3, 0.5, 0.7], 19), id="none fills a cluster, and one is the origin"),
+        pytest.param(np.vstack([with_rounding_errors([0.3], 5), with_rounding_errors([0.7, 0.9], 0)]), id="only one"),
+        pytest.param(np.append(np.arange(400) * 1e-30, np.ones(400))[:, None], id="lost in scaling"),
+    ],
+)
+def test_rows_that_differ_only_by_rounding_are_divided_like_equal_rows(rows):
+    found = divided(rows, 40)
+    originals = copies.originals(found.clustering)[found.clusters]
+    assert np.bincount(found.clusters).tolist() == [40] * (len(rows) // 40)
+    assert np.bincount(originals).tolist() == [400] * (len(rows) // 400)
+    assert not np.ptp(originals.reshape(-1, 400), axis=1).any()
+    assert all(found.clusters[row] in copies.of_row(found.clustering, rows[row]) for row in range(0, len(rows), 37))
+
+
+def test_a_huge_constant_column_does_not_make_rows_equal():
+    rows = np.column_stack([np.full(100, 1.7e18), np.arange(100.0)])
+    assert joined_rows.joined(rows, size=10).repeats.tolist() == [1] * 100
+
+
+def test_a_few_rows_that_the_search_cannot_tell_apart_stay_points_of_their_own():
+    """Any large table has such rows, and joining them would change its clusters."""
+    rows = np.append(np.arange(100.0), 90 + 1e-12)[:, None]
+    assert joined_rows.joined(rows, size=10).repeats.tolist() == [1] * 101
 
 
 def test_no_two_answers_share_a_cluster_if_each_fills_one():

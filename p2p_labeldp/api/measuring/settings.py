@@ -22,7 +22,7 @@ from p2p_labeldp.auditing.epsilon_estimates.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE
 from p2p_labeldp.config import Config, tolerated_loss, unused_keys
 from p2p_labeldp.config.uses import Use
-from p2p_labeldp.data import datasets
+from p2p_labeldp.data import datasets, joined_rows
 from p2p_labeldp.data.copies import Division
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import table as engine_table
@@ -232,14 +232,25 @@ class MeasureSettings:
         """Returns whether the accuracy of a saved row comes from the rounds that its suggested run plays."""
         if row.version not in _DIVIDING_VERSIONS and self.divides_equal_rows(row.cluster_size):
             return False
+        if row.version != __version__ and self.has_rounding_errors(row.cluster_size):
+            return False
         if row.runs_without_model is None:  # versions before 0.12.0 trained with the flips and the pool of the audit
             return self.fixed_epsilon is None and not self.config.conditions.leaving
         return row.tolerated_loss == self.tolerated_loss_at(row.cluster_size)
 
     def divides_equal_rows(self, size: int) -> bool:
         """Returns whether the table has enough equal rows for two clusters of this size."""
-        table = self.table
-        return table is not None and Division(size=size, peers=len(table), seed=self.seed).is_needed_for(table.features)
+        if self.table is None:
+            return False
+        repeats = joined_rows.joined(self.table.features, size=size, rescale=not self.config.clusters.pixels).repeats
+        return Division(size=size, peers=len(self.table), seed=self.seed).is_needed_for(repeats)
+
+    def has_rounding_errors(self, size: int) -> bool:
+        """Returns whether earlier versions gave the table other clusters of this size, because of rounding errors."""
+        rescale = not self.config.clusters.pixels
+        return self.table is not None and joined_rows.has_rounding_errors(
+            self.table.features, size=size, rescale=rescale
+        )
 
     def small_clusters_at(self, size: int) -> int:
         """Returns how many small clusters of real peers run after the trials of this size."""
