@@ -6,6 +6,7 @@ examples. Peers with different owners run ``peer``, each with its own key.
 
 from __future__ import annotations
 
+import dataclasses
 import math
 import random
 from collections import Counter, defaultdict
@@ -271,7 +272,9 @@ def _trust_settings(colluders: int, enrolment_key: bytes) -> list[str]:
 
 def _warnings(prepared: PreparedRun, resolved: Resolved, sizes: Sequence[int], colluders: int) -> tuple[str, ...]:
     about_noise = protection.noise_warnings(resolved, prepared.config)
-    warnings = [*about_noise, *peer_limits.refusal_warnings(prepared, sizes, colluders), *release_check.check(prepared)]
+    with_real_sizes = dataclasses.replace(prepared, sizes=np.array(sizes))  # those of given examples can differ
+    early = release_check.check(with_real_sizes)
+    warnings = [*about_noise, *peer_limits.refusal_warnings(prepared, sizes, colluders), *early]
     return tuple(map(str, warnings))
 
 
