@@ -10,6 +10,7 @@ import re
 import unicodedata
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 from decimal import Decimal
 from itertools import compress, count
@@ -21,6 +22,8 @@ import numpy.typing as npt
 Codes = npt.NDArray[np.int32]
 _OTHER = re.compile(r"[^0-9.\-\n]")
 _UNSEEN = dict.fromkeys((0x0, 0xAD, 0x200B, 0x200E, 0x200F, 0x2060, 0xFEFF))
+_UNSTEADY = (np.ndarray, set, frozenset)  # their texts depend on options of NumPy, or on the process
+_MOST_TICKS = 1000  # NumPy's default, which users often lower
 
 
 @dataclass(frozen=True, slots=True)
@@ -174,7 +177,15 @@ def plain(value: object) -> str:
 
 def cell_text(value: object) -> str:
     """Converts a value to the text of a cell. None, NaN, and the NA and NaT of pandas become an empty text."""
-    if isinstance(value, np.ndarray) and value.ndim == 1 and value.dtype.kind in "OUTiu":
-        value = value.tolist()  # ticked boxes, which NumPy would print slowly, and perhaps not completely
-    text = str(value).strip()
+    text = _printed_ticks(value) if isinstance(value, _UNSTEADY) else str(value).strip()
     return "" if text == "<NA>" or (text in ("None", "nan", "NaN", "NaT") and not isinstance(value, str)) else text
+
+
+def _printed_ticks(ticks: npt.NDArray[Any] | AbstractSet[Any]) -> str:
+    """Prints an array or a set as ``str`` does, but with all its ticks, and in the same order in every process."""
+    if isinstance(ticks, np.ndarray):
+        are_ticks = ticks.ndim == 1 and ticks.dtype.kind in "OUTiu"
+        return np.array2string(ticks, threshold=_MOST_TICKS) if are_ticks else str(ticks).strip()
+    if ticks and all(isinstance(tick, str) for tick in ticks):
+        return "{" + ", ".join(map(repr, sorted(ticks))) + "}"
+    return str(set(ticks))

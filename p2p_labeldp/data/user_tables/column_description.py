@@ -124,7 +124,7 @@ def describe_allowed_values(column: ColumnReading) -> str:
     if isinstance(column, ListColumn):
         order = ", in your order" if column.is_ranking else ""
         choices = quote_list(column.choices, _MAX_QUOTED_CHOICES)
-        return f"one text that lists any of {choices}{order}, with ';' between them, or null for none"
+        return f"any of {choices}{order}, as a list or as one text with ';' between them, or null for none"
     if isinstance(column, ManyCategoryColumn):
         common = quote_list(column.common_values)
         return f"one of {common}, any other text, which counts as {OTHER!r}, or null if unknown"

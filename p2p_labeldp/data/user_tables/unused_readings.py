@@ -12,7 +12,7 @@ from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
 from p2p_labeldp.data.user_tables.columns.category_columns import GROUP_THE_VALUES, NONE_IS_COMMON
 from p2p_labeldp.data.user_tables.columns.column_readings import missing_texts
-from p2p_labeldp.data.user_tables.columns.common_values import fewest_rows
+from p2p_labeldp.data.user_tables.columns.feature_columns import MAX_MISSING
 from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, quoted
 from p2p_labeldp.data.user_tables.rows import Rows
@@ -52,14 +52,23 @@ def _about_kept_numbers(choices: Choices, rows: Rows, summaries: Mapping[str, Co
             as_codes = quoted(["--read", f"{name}:category"])
             as_number = quoted(["--read", f"{name}:number"])
             options = f"; for codes, use {as_codes}, and to confirm the number, {as_number}"
-            python = "; for codes, use the type 'category', or " + f"{name + ':category'!r} in data.read"
+            python = (
+                f"; for codes, use the type 'category' in a frame, or {name + ':category'!r} in data.read for a file"
+            )
             yield f"{name!r} is kept as one number, and not as categories" + remedy(options, python=python)
 
 
 def can_be_codes(cells: Cells) -> bool:
-    """Returns whether categories would be another reading: the values repeat, and there are more than two."""
+    """Returns whether a user may have kept these numbers in order to get categories.
+
+    A column with many gaps needs ``--keep`` in any case, so there only a leading zero suggests that.
+    """
     counts = cells.counts()[~missing_texts(cells)]
-    return len(counts) > 2 and 2 * len(counts) <= counts.sum() and counts.max() >= fewest_rows(len(cells))
+    values_repeat = 3 * counts[counts > 1].sum() > counts.sum()
+    if len(counts) <= 2 or not values_repeat:
+        return False
+    has_many_gaps = len(cells) - counts.sum() > MAX_MISSING * len(cells)
+    return not has_many_gaps or any(text.startswith("0") and text[1:].isdecimal() for text in cells.texts)
 
 
 def _why_left_out(column: ColumnSummary) -> str:

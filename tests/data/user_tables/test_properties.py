@@ -97,6 +97,7 @@ IN_FRAMES = {
     "lists": list,
     "lists or None": lambda ticks: list(ticks) or None,
     "tuples": tuple,
+    "sets": set,
     "arrays": np.array,
     "arrays of objects": lambda ticks: np.array(ticks, dtype=object),
     "lists of NumPy's items": lambda ticks: list(np.array(ticks)),

@@ -108,6 +108,20 @@ def test_the_learner_of_a_frame_of_numbers_is_told_that_kept_codes_stay_a_number
     assert warning.startswith("'ward' is kept as one number")
 
 
+@pytest.mark.parametrize(
+    ("cells", "is_warned"),
+    [
+        ([f"0{2800 + i % 30}" for i in range(45)], True),
+        ([f"0{2800 + i % 30}" for i in range(90)] + [""] * 90, True),
+        ([str(36 + i % 5) for i in range(90)] + [""] * 90, False),
+    ],
+)
+def test_kept_codes_get_the_warning_but_a_measurement_that_is_kept_for_its_gaps_does_not(recwarn, cells, is_warned):
+    Path("t.csv").write_text("x,ill\n" + "".join(f"{cell},{i % 2}\n" for i, cell in enumerate(cells)))
+    user_tables.load("t.csv", label="ill", choices=user_tables.Choices(keep=("x",)))
+    assert any("kept as one number" in str(one.message) for one in recwarn) == is_warned
+
+
 def test_look_suggests_no_reading_for_a_column_that_it_then_leaves_out(capsys):
     rows = [f"{20 + i * 11 % 47},{'refused' if i % 5 < 2 else i % 41},{i // 5 % 2}\n" for i in range(300)]
     Path("t.csv").write_text("age,dose,ill\n" + "".join(rows))

@@ -26,7 +26,7 @@ from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.columns.digit_lists import Meaning
 from p2p_labeldp.data.user_tables.columns.kept_columns import kept_column
 from p2p_labeldp.data.user_tables.columns.number_columns import number_column
-from p2p_labeldp.data.user_tables.disclosure.personal_columns import identifies_people
+from p2p_labeldp.data.user_tables.disclosure.personal_columns import identifies_people, may_identify_people
 from p2p_labeldp.data.user_tables.files.header_evidence import is_short
 from p2p_labeldp.data.user_tables.files.records import check_features
 from p2p_labeldp.data.user_tables.files.table_layout import ROW_NAMES
@@ -228,17 +228,26 @@ def _decide_by_content(column: Column, *, digits: Meaning | None) -> Decision:
 
 def _mostly_empty_column(column: Column, *, digits: Meaning | None) -> Decision:
     """Asks about a column with many empty cells, unless it clearly has check boxes, where such a cell is an answer."""
-    if column.choice.kind is None and digits is not Meaning.EITHER:
-        lists = list_columns.of_digits(column) if digits is Meaning.LISTS else list_columns.of_words(column)
-        if lists is not None and list_columns.are_clear(column, lists):
-            decision = list_columns.list_column(column, lists)
-            if decision.summary.kind != "category":  # as a short ranking is, for which an empty cell is no answer
-                return decision
+    if (boxes := _as_check_boxes(column, digits=digits)) is not None:
+        return boxes
     why = f"empty in {_percent_above_limit(column.missing / len(column.cells))} of the rows"
     if column.name in column.rows.stored_lists:  # a released call that reads such a file has no answer to a question
         return column.left_out(why, hint=_keep_with_gaps(column.name))
     question = column.note(why, "--leave-out", column.name, open=True, kind="mostly empty")
     return Decision(summary=column.summary("left out", why=why), findings=[question])
+
+
+def _as_check_boxes(column: Column, *, digits: Meaning | None) -> Decision | None:
+    if column.choice.kind is not None or digits is Meaning.EITHER:
+        return None
+    lists = list_columns.of_digits(column) if digits is Meaning.LISTS else list_columns.of_words(column)
+    if lists is None or list_columns.evidence_for(column, lists) is not list_columns.Evidence.CLEAR:
+        return None
+    decision = list_columns.list_column(column, lists)
+    if decision.reading is None:
+        return decision
+    is_list = decision.summary.kind == "list"  # a short ranking has categories, and an empty cell is no answer there
+    return decision if is_list and not may_identify_people(column.name, decision.summary.categories or ()) else None
 
 
 def _keep_with_gaps(name: str) -> str:

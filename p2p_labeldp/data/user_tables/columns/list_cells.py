@@ -51,6 +51,7 @@ class KnownChoices:
     def __init__(self, choices: Sequence[str], separator: str) -> None:
         self._separator = separator
         self._has_own_hashes = has_own_hashes(choices)
+        self._was_cut_within_arrays = any("' '" in choice for choice in choices)  # as a saved model can have been
         self._place_of_keys = {
             sign: {_keys(choice, sign): place for place, choice in enumerate(choices)}
             for sign in (separator, _ANY_SEPARATOR)
@@ -61,7 +62,7 @@ class KnownChoices:
 
     def places_in(self, text: str) -> list[int]:
         """Returns the index of each choice that a cell names, in the cell's order. Any other part gives -1."""
-        items = items_of(text)
+        items = None if self._was_cut_within_arrays else items_of(text)
         if items is None and not self._has_own_hashes:
             text = without_hashes(text)
         places = self._places(text, self._separator)

@@ -5,7 +5,7 @@ used without being asked for, and all its choices are features. With more, the c
 categories: it needs ``--keep``, and only its common choices are named, because people can add their own words.
 
 A few cells with a comma must not publish a column that would otherwise be left out. So wherever that depends on it, the
-lists must be *clear*, and the command of ``look`` keeps no more choices than a column may have categories.
+``Evidence`` must be clear, and the command of ``look`` keeps no more choices than a column may have categories.
 """
 
 import math
@@ -13,6 +13,7 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass
+from enum import Enum, auto
 
 from p2p_labeldp.data.user_tables.columns import digit_lists, word_lists
 from p2p_labeldp.data.user_tables.columns.category_columns import (
@@ -30,7 +31,10 @@ from p2p_labeldp.data.user_tables.columns.spellings import merged
 from p2p_labeldp.data.user_tables.columns.word_lists import Ticks
 from p2p_labeldp.user_io.remedies import remedy
 
-_FEWEST_ROWS_WITH_SEVERAL = 10
+_SOME_COMBINATIONS = 0.1  # for each common choice
+_MANY_COMBINATIONS = 0.5
+_MANY_ROWS = 10
+_MANY_ROWS_SHARE = 0.05  # of those with an answer
 _MOST_UNIQUE_ANSWERS = 0.1  # share of the rows, in a column that the command of ``look`` keeps
 _NAME_OF_A_RANKING = re.compile(r"rank|priorit|preference|reihenfolge|(^|_)(order|top\d*|rang)(_|$)")
 
@@ -63,28 +67,42 @@ def of_words(column: Column) -> Lists | None:
     return Lists({text: counts[text] for text in ticks}, ticks, separator)
 
 
-def are_clear(column: Column, lists: Lists) -> bool:
-    """Returns whether people combine the common choices, so that no few cells with a comma explain the lists.
+class Evidence(Enum):
+    """How far the cells that combine common choices show check boxes.
 
-    Check boxes give many combinations of few choices, whereas species or firms give a few among many. A share of the
-    rows would not tell them apart, because some questions get several ticks from only three people in a hundred.
+    Check boxes give many combinations of few choices, whereas species or firms give a few among many.
     """
+
+    SCANT = auto()
+    """Stray commas explain them. A column of many cells is then one of many categories."""
+    WEAK = auto()
+    """It is a list if the user asks for the column, but that is no reason to publish it."""
+    CLEAR = auto()
+
+
+def evidence_for(column: Column, lists: Lists) -> Evidence:
+    """Weighs the different cells that combine common choices, and their rows."""
     fewest = fewest_rows(len(column.cells))
     common = {key_of(choice) for choice, rows in _rows_of_choices(lists).items() if rows >= fewest}
     combinations = [text for text, choices in lists.ticks.items() if len(common.intersection(map(key_of, choices))) > 1]
+    if len(combinations) < _SOME_COMBINATIONS * len(common) or not combinations:
+        return Evidence.SCANT
     rows = sum(lists.counts[text] for text in combinations)
-    return rows >= _FEWEST_ROWS_WITH_SEVERAL and 2 * len(combinations) >= len(common)
+    has_many_rows = rows >= max(_MANY_ROWS, _MANY_ROWS_SHARE * sum(lists.counts.values()))
+    has_many_combinations = len(combinations) >= _MANY_COMBINATIONS * len(common)
+    return Evidence.CLEAR if has_many_rows and has_many_combinations else Evidence.WEAK
 
 
 def list_column(column: Column, lists: Lists) -> Decision:
-    """Reads a column as these ``lists``, or as categories if it has many cells and the lists are not clear."""
+    """Reads a column as these ``lists``, or as categories if it has many cells and scant evidence."""
     counts = lists.counts
     separator = lists.separator
     has_few_cells = len(counts) <= MOST_TEXTS and len(counts) - len(merged(counts)[0]) <= MAX_CATEGORIES
     is_ranking = _is_ranking(column.name, lists.ticks)
     if is_ranking and has_few_cells:
         return category_column(column)
-    if not has_few_cells and not are_clear(column, lists):
+    evidence = evidence_for(column, lists)
+    if not has_few_cells and evidence is Evidence.SCANT:
         return category_column(column)
     rows_of_choices = _rows_of_choices(lists)
     choices = sorted(rows_of_choices)
@@ -96,7 +114,8 @@ def list_column(column: Column, lists: Lists) -> Decision:
     if not (has_few_cells or column.is_asked_for):
         why = f"it {'ranks' if is_ranking else 'lists'} choices, in more than {MAX_CATEGORIES} combinations"
         use = f"a feature for each of {len(choices)} choices"
-        may_suggest = len(choices) <= MAX_CATEGORIES and not _singles_people_out(lists, is_ranking=is_ranking)
+        is_like_categories = evidence is Evidence.CLEAR and len(choices) <= MAX_CATEGORIES
+        may_suggest = is_like_categories and not _singles_people_out(lists, is_ranking=is_ranking)
         return left_out_until_kept(column, choices, why=why, use=use, may_suggest=may_suggest)
 
     choices.sort(key=_codes_first)

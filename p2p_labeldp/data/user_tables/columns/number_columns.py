@@ -18,6 +18,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import UNKNOWN, Floats
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, may_be_identifier
 from p2p_labeldp.data.user_tables.columns.number_formats import Number, number, unit_of
+from p2p_labeldp.data.user_tables.columns.printed_lists import items_of
 from p2p_labeldp.data.user_tables.columns.refusals import says_missing
 from p2p_labeldp.data.user_tables.columns.scales import named_steps, value_labels
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
@@ -46,7 +47,7 @@ MIN_VALUES = 5  # with fewer other values, the column itself probably consists o
 def number_column(column: Column) -> Decision | None:
     """Reads a column as numbers, or returns None if it holds something else."""
     reading = NumberColumn(name=column.name, decimal=column.decimal, texts=_replacements(column), unit="")
-    if column.choice.kind != "number" and _has_hardly_any_number(column, reading):
+    if column.choice.kind != "number" and (_has_hardly_any_number(column, reading) or _has_tuples(column)):
         return None
     reading, labelled = _with_steps(column, reading, named_steps(column, reading))
     values = reading.values(column.cells)
@@ -174,6 +175,11 @@ def _has_hardly_any_number(column: Column, reading: NumberColumn) -> bool:
     tried = column.cells.rows(np.random.default_rng(0).integers(len(column.cells), size=_TRIED_ROWS))
     values = reading.values(tried)[tried.codes]
     return not np.isfinite(values).any() and 2 * int((values == UNKNOWN).sum()) > _TRIED_ROWS
+
+
+def _has_tuples(column: Column) -> bool:
+    """Returns whether a cell is a tuple of one tick, such as (2,), which the parser would read as -2."""
+    return not column.cells.plain and any(text.endswith(",)") and items_of(text) for text in column.cells.texts)
 
 
 def _is_numeric(column: Column, values: Floats, unusual: _Forms) -> bool:

@@ -80,12 +80,18 @@ def _joined(parts: Sequence[str], inseparable: Collection[tuple[str, str]]) -> t
 
 
 def _are_lists_of_codes(cells: Collection[Sequence[str]]) -> bool:
-    """Tells the numbers of ticked boxes from vectors, which repeat numbers, or have many of them and one length."""
+    """Tells the numbers of ticked boxes from vectors, which repeat numbers or have one length, as intervals have.
+
+    Everybody can also have ticked equally many boxes. These are free, and give more different cells than boxes.
+    """
     codes = {code for cell in cells for code in cell}
     lengths = {len(cell) for cell in cells if cell}
     if lengths <= {1} or any(len(set(cell)) < len(cell) for cell in cells):
         return False
-    return len(lengths) > 1 or len(codes) <= MAX_CATEGORIES
+    if len(lengths) > 1:
+        return True
+    different = set(map(frozenset, cells)) if lengths == {2} else cells  # pairs in both orders are often coordinates
+    return len(different) > len(codes) and _are_lists(cells, ";")
 
 
 def _are_lists(ticks: Collection[Sequence[str]], separator: str) -> bool:

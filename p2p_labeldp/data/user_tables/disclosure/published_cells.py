@@ -54,9 +54,9 @@ def warnings(columns: Columns, features: Floats) -> list[str]:
 
 
 def about_rare_texts(columns: Columns) -> list[str]:
-    """Returns a warning if a replacement names a value of a column whose other rare values stay unnamed."""
+    """Returns a warning if a replacement names a value of a kind of column in which rare values can stay unnamed."""
     listed = _replaced_texts(tuple(filter(_hides_rare_values, columns)))
-    problem = f"rare values are not published, except those that are replaced: a saved model and the peers get {listed}"
+    problem = f"a text that is replaced is published, however rare it is: a saved model and the peers get {listed}"
     return [f"{problem}; to keep one secret, change it in the table instead"] if listed else []
 
 
@@ -68,7 +68,7 @@ def notes(columns: Columns, features: Floats) -> list[str]:
 
 
 def _hides_rare_values(column: ColumnReading) -> bool:
-    return isinstance(column, ManyCategoryColumn) or (isinstance(column, ListColumn) and OTHER in column.choices)
+    return isinstance(column, ManyCategoryColumn | ListColumn)
 
 
 def _replaced_texts(columns: Columns) -> str:

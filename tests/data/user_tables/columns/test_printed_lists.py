@@ -1,6 +1,6 @@
 """The items of a printed list are read exactly, and no other cell is taken for one."""
 
-from itertools import permutations
+from itertools import combinations, permutations
 from random import Random
 
 import numpy as np
@@ -10,6 +10,7 @@ import pytest
 from p2p_labeldp import release_labels
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices, own_row
+from p2p_labeldp.data.user_tables.cells import cell_text
 from p2p_labeldp.data.user_tables.columns.printed_lists import items_of
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import look_at, rows_of
@@ -49,6 +50,10 @@ def test_other_cells_with_brackets_are_no_lists(text):
     [
         np.eye(4, dtype=int).tolist() * 10,
         [[row, 100 + row, 200 + row] for row in range(40)],
+        [(1, 2), (2, 1), (1, 3), (3, 1)] * 10,
+        [(18, 29), (30, 44), (45, 64)] * 10,
+        [[0, 10], [10, 20], [20, 30], [30, 40]] * 10,
+        [(high, low) for high in range(110, 170, 10) for low in range(60, 110, 10)] * 5,
         [["Graz", "Austria"], ["Rome", "Italy"]] * 20,
     ],
 )
@@ -62,6 +67,22 @@ def test_vectors_and_records_are_no_ticks(cells):
 @pytest.mark.parametrize("pattern", ["0171 23456{:02}", "5f0c1d2e3a4b5c6d7e8f9a{:02}"])
 def test_cells_that_identify_people_are_left_out_in_each_form(form, pattern):
     assert looked_at([form(pattern.format(row)) for row in range(12)]).columns[0].why == "it identifies people"
+
+
+@pytest.mark.parametrize("cells", [[(1,), (2,), (3,)] * 10 + [(1, 2), ()], list(combinations(range(1, 7), 3)) * 2])
+def test_numbers_are_ticks_if_most_people_give_one_or_all_give_three(cells):
+    assert looked_at(cells).columns[0].kind == "list"
+
+
+def test_the_text_of_a_set_or_an_array_depends_on_no_setting():
+    letters = list("qwertzuiop")
+    assert items_of(cell_text(set(letters))) == items_of(cell_text(frozenset(letters))) == tuple(sorted(letters))
+    with np.printoptions(threshold=3):
+        assert items_of(cell_text(np.array(letters))) == tuple(letters)
+
+
+def test_postgresql_and_r_have_further_forms():
+    assert (items_of("{4G,18-24,7}"), items_of("character(0)"), items_of("{0.5,1}")) == (("4G", "18-24", "7"), (), None)
 
 
 def test_whole_cells_are_recognised_in_another_form():

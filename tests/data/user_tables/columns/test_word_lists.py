@@ -119,20 +119,38 @@ CROPS = [f"crop {letter}" for letter in "abcdefghijklmnopqrstuvw"]
 WITH_A_COMMA = [f"{first}, {second}" for first, second in pairwise(CROPS)]
 
 
-@pytest.mark.parametrize("crops", [CROPS, CROPS[:20]])
-@pytest.mark.parametrize("strays", [WITH_A_COMMA[:1], WITH_A_COMMA[:9], WITH_A_COMMA[:2] * 20])
-def test_a_few_cells_with_a_comma_publish_no_column_of_many_categories(crops, strays):
-    first = looked_at(crops * 13 + strays)
+@pytest.mark.parametrize(
+    "cells",
+    [
+        CROPS * 13 + WITH_A_COMMA[:1],
+        CROPS[:20] * 13 + WITH_A_COMMA[:1],
+        CROPS[:14] * 8 + WITH_A_COMMA[:9],  # too few rows
+        CROPS[:20] * 100 + WITH_A_COMMA[:12],  # too small a share of the rows
+        CROPS[:20] * 13 + WITH_A_COMMA[:2] * 20,  # too few combinations
+    ],
+)
+def test_a_few_cells_with_a_comma_publish_no_column_of_many_categories(cells):
+    first = looked_at(cells)
     assert first.table.names == ("age",)
-    assert "choices" not in first.columns[0].why
     assert ready_command.previewed(first, Choices())[1] == Choices()
-    assert looked_at(crops * 13 + strays, keep=("x",)).columns[0].kind == "category"
 
 
-def test_a_list_stays_one_if_few_people_tick_several_boxes():
-    several = [";".join(row) for length in (2, 3) for row in combinations(WORDS, length)]
-    first = looked_at(WORDS * 400 + several)
-    assert ready_command.previewed(first, Choices())[1].keep == ("x",)
+def test_stray_commas_make_no_list():
+    cells = CROPS * 13 + WITH_A_COMMA[:2] * 5
+    assert "choices" not in looked_at(cells).columns[0].why
+    assert looked_at(cells, keep=("x",)).columns[0].kind == "category"
+
+
+@pytest.mark.parametrize(
+    "cells",
+    [
+        WORDS * 400 + [";".join(row) for length in (2, 3) for row in combinations(WORDS, length)],
+        WORDS * 50 + ["bike;car"] * 3 + [f"car;my aunt {number}" for number in range(20)],
+        CROPS * 13 + [f"{CROPS[0]};{second}" for second in CROPS[1:9]] * 7,
+    ],
+)
+def test_a_kept_list_stays_one_if_few_people_tick_several_boxes(cells):
+    assert looked_at(cells, keep=("x",)).columns[0].kind == "list"
 
 
 def test_the_command_of_look_keeps_no_more_choices_than_categories():
@@ -155,7 +173,12 @@ def test_many_combinations_that_most_people_leave_empty_need_keep_and_raise_no_q
 
 
 @pytest.mark.parametrize(
-    "cells", [CROPS[:3] * 30 + WITH_A_COMMA[:2] * 2, [";".join(order) for order in permutations(WORDS[:3])] * 15]
+    "cells",
+    [
+        CROPS[:3] * 30 + WITH_A_COMMA[:2] * 2,
+        [";".join(order) for order in permutations(WORDS[:3])] * 15,
+        [";".join(row) for row in ticks([f"{word}@example.org" for word in WORDS[:3]])],
+    ],
 )
 def test_a_mostly_empty_column_with_no_clear_boxes_gets_a_question_that_names_keep(cells):
     [question] = looked_at(cells + [""] * 100).questions
@@ -173,6 +196,7 @@ def test_tags_keep_their_hashes():
     [
         (("#Blogs", "Blogs", "Radio"), ";", "Radio;#Blogs", [1, 0, 1]),
         (("Back", "Chest", "pain"), " ", np.array(["Back pain"]), [1, 0, 1]),
+        (("a' 'b", "b", OTHER), "\n", "['a' 'b'\n 'c' 'b']", [1, 0, 1]),
         (("K\\u00e4se", "Parents", "Wurst"), ",", json.dumps(["Käse", "Parents'"]), [1, 1, 0]),
     ],
 )
