@@ -3,7 +3,8 @@
     python -m p2p_labeldp.deployment.guard FOLDER [CHECK ...]
 
 The first guard gets the command of ``volume_check``. It holds its lock until the learner has ended, and the second
-guard until the first has.
+guard until the first has. If the learner stays away before the labels are spent, one of them goes on until the next
+``up`` or a stop: the second, or the first if there is no second.
 
 ``up`` shows only the first guard and the learner, because with ``--exit-code-from`` it stops the round as soon as any
 shown container ends. So this guard also says what happens before the learner starts: why the check has failed, or how
@@ -18,7 +19,7 @@ from functools import partial
 from pathlib import Path
 
 from p2p_labeldp.deployment import guard_locks
-from p2p_labeldp.deployment.guard_locks import FIRST, LEARNER, SECOND, is_held, wait_until
+from p2p_labeldp.deployment.guard_locks import ALONE, FIRST, LEARNER, SECOND, is_held, wait_until
 
 _START_SECONDS = 120  # within which the learner must start, plus ``_LINE_SECONDS`` for each shard
 _LINE_SECONDS = 10  # between two lines of progress; the usual number of shards starts sooner
@@ -28,28 +29,47 @@ _LOCK_SECONDS = 5  # within which the first guard has taken its lock, unless it 
 
 def run_first(folder: Path, check: Sequence[str]) -> int:
     """Runs the first guard, and returns its exit status. The working directory is that of the ``check``."""
+    if not is_held(folder, SECOND):
+        (folder / SECOND).unlink(missing_ok=True)  # an earlier stop has left it, and `up learner` would not renew it
     guard_locks.hold(folder, FIRST)
     if failure := subprocess.run(check, check=False).returncode:  # noqa: S603  # from the Compose file
         return failure
     learner_runs = partial(is_held, folder, LEARNER)
-    has_learner = _wait_for_first_start(folder)
+    has_learner = _wait_for_first_start(folder) or _wait_for_next_up(folder)
     while has_learner:
         wait_until(lambda: not learner_runs(), seconds=math.inf)
         if guard_locks.is_unguarded(folder) or not guard_locks.may_run(folder):  # the latter after a stop
             return 0
-        has_learner = wait_until(learner_runs, seconds=_RESTART_SECONDS)
-    _say("The learner does not run. 'up' starts it again.")
+        has_learner = wait_until(learner_runs, seconds=_RESTART_SECONDS) or _wait_for_next_up(folder)
     return 0
 
 
 def run_second(folder: Path) -> int:
     """Runs the second guard, and returns its exit status."""
-    guard_locks.hold(folder, SECOND)
     first_runs = partial(is_held, folder, FIRST)
-    wait_until(first_runs, seconds=_LOCK_SECONDS)
-    wait_until(lambda: not first_runs(), seconds=math.inf)
+    if not wait_until(first_runs, seconds=_LOCK_SECONDS):
+        return 0
+    guard_locks.hold(folder, SECOND)  # only now, because the first guard begins by removing this file
+    while first_runs():
+        if wait_until(lambda: is_held(folder, LEARNER) or not first_runs(), seconds=_RESTART_SECONDS):
+            wait_until(lambda: not (is_held(folder, LEARNER) and first_runs()), seconds=math.inf)
+        else:
+            guard_locks.hold(folder, ALONE)
+            wait_until(partial(guard_locks.is_unguarded, folder), seconds=math.inf)
+            break
     (folder / SECOND).unlink()  # it was not stopped, so a new first guard need not wait for it
     return 0
+
+
+def _wait_for_next_up(folder: Path) -> bool:
+    """Returns True when the learner runs, or False as soon as the first guard can end without ending the shards."""
+
+    def can_end() -> bool:
+        return is_held(folder, ALONE) or guard_locks.is_unguarded(folder) or not guard_locks.may_run(folder)
+
+    _say("The learner does not run. 'up' starts it; 'stop' ends the shards.")
+    wait_until(lambda: is_held(folder, LEARNER) or can_end(), seconds=math.inf)
+    return is_held(folder, LEARNER) or not can_end()
 
 
 def _wait_for_first_start(folder: Path) -> bool:

@@ -12,6 +12,11 @@ Compose starts containers in the order of their dependencies, and stops them in 
 - But the stop reaches it last, and a party that misses its signal can delay that for ten seconds. So nothing depends on
   ``SECOND``, which is stopped at once.
 
+**No guard ends the parties because time has passed.** ``up`` does not start a container that runs at that moment, so
+an ``up`` just before any such timeout would lose the guards and the shards. But ``up`` itself ends only with the first
+guard, whose output it shows. So if the learner stays away, the second guard takes the lock ``ALONE``, and the parties
+no longer need the first. That is safe, because every later stop reaches a guard that runs already.
+
 No container can notice a stop that is over before the first one starts. docs/reference/containers.md has the length
 of that gap. The parties look at the locks before their slow imports, so nothing here may import a slow module.
 """
@@ -26,6 +31,7 @@ from pathlib import Path
 FOLDER_VARIABLE = "P2P_LABELDP_GUARDS"  # where a party finds the locks; deployments of 0.13.0 and before lack it
 FIRST = "guard"
 SECOND = "second-guard"
+ALONE = "second-guard-alone"
 LEARNER = "learner"  # it holds a lock too, so that the guards can end with it
 UNGUARDED = "unguarded"
 """Once this file exists, the parties run without the guards. It is never removed."""
@@ -40,14 +46,16 @@ def hold(folder: Path, name: str) -> int:
         raise NotImplementedError(_ONLY_IN_CONTAINERS)
     import fcntl
 
-    descriptor = os.open(folder / name, os.O_RDONLY | os.O_CREAT)
+    new = folder / f"{name}.new"  # under its name, a file that is not locked yet would look like a stop
+    descriptor = os.open(new, os.O_RDWR | os.O_CREAT)  # NFS gives an exclusive lock only to a writer
     os.fchmod(descriptor, 0o644)  # the guards and the parties are different users
     fcntl.flock(descriptor, fcntl.LOCK_EX)
+    new.replace(folder / name)
     return descriptor
 
 
 def is_held(folder: Path, name: str) -> bool:
-    """Whether the container of this name runs."""
+    """Whether the container that takes this lock has done so, and still runs."""
     if sys.platform == "win32":  # never in a container; it tells mypy that fcntl exists below
         raise NotImplementedError(_ONLY_IN_CONTAINERS)
     import fcntl
@@ -75,7 +83,8 @@ def may_run(folder: Path) -> bool:
     """Whether a party may run now. ``up learner`` starts no second guard, so that counts only if it was stopped."""
     lacks_second = (folder / SECOND).exists() and not is_held(folder, SECOND)
     are_guards_running = is_held(folder, FIRST) and not lacks_second
-    return are_guards_running or is_unguarded(folder)
+    # The first guard ends only after one of the other two has become true, so they must be looked at last.
+    return are_guards_running or is_held(folder, ALONE) or is_unguarded(folder)
 
 
 def wait_until(condition: Callable[[], bool], *, seconds: float) -> bool:

@@ -11,8 +11,8 @@ from p2p_labeldp.deployment.compose import LEARNER
 from p2p_labeldp.deployment.guard_locks import FIRST, FOLDER_VARIABLE, SECOND
 
 DESCRIPTION = f"""\
-`{FIRST}` and `{SECOND}` run from `up` until the learner ends, or until they are stopped. Without them, no party runs
-before the labels are spent, because Compose can start parties even after Ctrl-C."""
+`{FIRST}` and `{SECOND}` run from `up` until the round needs them no longer, or until they are stopped. Without them, no
+party runs before the labels are spent, because Compose can start parties even after Ctrl-C."""
 
 _VOLUME = "guards"
 _FOLDER_OF_PARTIES = "/guards"

@@ -11,7 +11,7 @@ from support.features import needs
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.deployment import guard, guard_locks
-from p2p_labeldp.deployment.guard_locks import FIRST, LEARNER, SECOND
+from p2p_labeldp.deployment.guard_locks import ALONE, FIRST, LEARNER, SECOND
 
 pytestmark = needs("flock")
 
@@ -88,10 +88,49 @@ def test_the_first_guard_ends_with_a_learner_that_has_spent_the_labels(container
 
 
 def test_the_first_guard_outlasts_a_crash_of_the_learner_but_not_its_end(containers, capsys):
+    containers.toggle(ALONE, 30)
     containers.toggle(LEARNER, 5, 50, 55, 100)
     assert run_first(containers) == 0
     assert containers.now == 120
-    assert "'up' starts it again" in capsys.readouterr().err
+    assert "'up' starts it" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("learner_runs", [(), (5, 10), (5, 10, 400, 410)])
+def test_the_first_guard_waits_for_the_learner_until_the_second_can_do_that_alone(containers, learner_runs):
+    containers.toggle(LEARNER, *learner_runs)
+    containers.toggle(ALONE, 900)
+    assert (run_first(containers), containers.now) == (0, 900)
+    containers.end(FIRST)
+    assert guard_locks.may_run(containers.folder)
+
+
+def test_a_waiting_first_guard_ends_if_the_second_does(containers):
+    containers.toggle(LEARNER, 5, 10)
+    containers.toggle(SECOND, 1, 25.5)
+    assert (run_first(containers), containers.now) == (0, 30)
+
+
+def test_up_learner_continues_a_round_whose_guards_were_stopped(containers):
+    containers.start(SECOND)
+    containers.end(SECOND)
+    run_first(containers, check_status=2)  # it ends at once, but here its lock stays
+    assert guard_locks.may_run(containers.folder)
+
+
+def test_a_guard_that_is_taking_its_lock_does_not_look_stopped(containers, monkeypatch):
+    seen = []
+    containers.start(FIRST)
+    monkeypatch.setattr(os, "fchmod", lambda *_: seen.append(guard_locks.may_run(containers.folder)))
+    containers.start(SECOND)
+    assert seen == [True]
+
+
+def test_a_lock_can_be_taken_on_nfs(containers, monkeypatch):
+    import fcntl
+
+    monkeypatch.setattr(fcntl, "flock", fcntl.lockf)  # as NFS does, which then needs a file that is open for writing
+    containers.start(FIRST)
+    assert (containers.folder / FIRST).exists()
 
 
 def test_the_first_guard_ends_with_the_learner_if_a_stop_has_reached_only_the_second(containers):
@@ -119,13 +158,30 @@ def test_the_first_guard_counts_slow_shards_at_the_first_up_and_gives_up_without
     assert containers.now == 80 + 120 + 10 * SHARDS
 
 
-@pytest.mark.parametrize(("first_runs", "end"), [((3, 500), 500), ((), 5)])
+@pytest.mark.parametrize(("first_runs", "end"), [((3, 500), 500), ((3, 15), 15), ((), 5)])
 def test_the_second_guard_ends_with_the_first(containers, first_runs, end):
     containers.toggle(FIRST, *first_runs)
+    containers.toggle(LEARNER, 20, 100, 110)
     assert (guard.run_second(containers.folder), containers.now) == (0, end)
-    containers.end(SECOND)
-    containers.start(FIRST)
-    assert guard_locks.may_run(containers.folder)
+    assert not guard_locks.may_run(containers.folder)
+    assert not (containers.folder / SECOND).exists()
+
+
+def test_the_second_guard_keeps_the_parties_running_while_the_learner_stays_away_but_not_after_a_stop(containers):
+    def look():
+        seen.append(guard_locks.may_run(containers.folder))
+
+    def stop():
+        containers.end(SECOND)
+        containers.end(ALONE)
+
+    seen = []
+    containers.toggle(FIRST, 1, 30.25)
+    containers.toggle(LEARNER, 5, 10)
+    containers.plan |= {31: look, 900: look, 901: stop, 902: look}
+    containers.plan[903] = lambda: guard_locks.end_guarding(containers.folder)
+    assert (guard.run_second(containers.folder), containers.now) == (0, 903)
+    assert seen == [True, True, False]
 
 
 def test_compose_starts_the_first_guard_before_all_others_and_stops_the_second_at_once(tmp_path):

@@ -5,8 +5,8 @@
 The three images of configs/deploy/build-image must exist. The case ``seeded`` uses the study image, and its transcript
 must equal that of the virtual engine for the same seed. The other cases use the deployed image with the files that
 ``p2p-labeldp deploy compose`` writes: ``no-fault``, ``faults``, whose faults are drawn from the seed, the orderly
-restarts of ``restarts``, and the early stops of ``ctrl_c``. Each round must end, with one outcome for each peer, and
-nothing may be released twice. This is checked in the output and the state files of the containers.
+restarts of ``restarts``, and the early stops of ``late_up`` and ``ctrl_c``. Each round must end, with one outcome for
+each peer, and nothing may be released twice. This is checked in the output and the state files of the containers.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ PATIENCE_SECONDS = 600  # for any one step
 KINDS = ("kill", "pause", "cut")
 CASES = (
     *("seeded", "no-fault", "faults", "restart-learner", "restart-all", "stop-and-up", "end-and-up", "lost-volume"),
-    *("ctrl-c-terminal", "ctrl-c-pipe", "ctrl-c-gap"),
+    *("late-up", "ctrl-c-terminal", "ctrl-c-pipe", "ctrl-c-gap"),
 )
 
 
@@ -411,7 +411,7 @@ def deployed_round(*, peers: int, faults: Sequence[Fault], number: int) -> Count
 
 def _lines_of(case: str, given: argparse.Namespace) -> Iterator[str]:
     """Runs a case, and yields a line for each of its rounds."""
-    from support.soak import ctrl_c, restarts  # they import this module
+    from support.soak import ctrl_c, late_up, restarts  # they import this module
 
     if case == "seeded":
         yield f"the virtual engine's transcript, {study_round(peers=given.peers, seed=given.seed)} events"
@@ -424,6 +424,8 @@ def _lines_of(case: str, given: argparse.Namespace) -> Iterator[str]:
             what = "".join(f"{n} {kind}; " for kind, n in Counter(fault.kind for fault in faults).items())
             yield what + ", ".join(f"{n} {name}" for name, n in ended.most_common())
             assert number or ended == {"reported": given.peers}, "without faults every peer reports"
+    elif case == "late-up":
+        yield from late_up.up_after_all_delays()
     elif case == "ctrl-c-gap":
         yield from ctrl_c.measure_gap()
     elif case.startswith("ctrl-c"):
