@@ -24,9 +24,9 @@ from p2p_labeldp.cli.options import one_letter, paths, repeated
 from p2p_labeldp.cli.output import streams
 from p2p_labeldp.common_settings import SETTINGS
 from p2p_labeldp.deployment import guard_locks
-from p2p_labeldp.deployment.operator_commands import CONTINUE_VARIABLE
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, printing_warnings
 from p2p_labeldp.runtime.sockets import open_files
+from p2p_labeldp.user_io.operator_commands import CONTINUE_VARIABLE
 from p2p_labeldp.user_io.plain_values import plain
 
 NAME = "p2p-labeldp"

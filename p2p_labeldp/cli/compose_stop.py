@@ -10,6 +10,9 @@ signal. For the state file this is a crash, which it survives at any moment. Not
 
 In a pipe, and in some versions of Compose, ``up`` shows no output of a container after Ctrl-C. So the learner also says
 beforehand what Ctrl-C would mean.
+
+``up learner`` stops only the learner at Ctrl-C. Before that has started, the signal reaches no container at all, and
+Compose starts the learner all the same. So it says how to stop the round, and leaves time for that.
 """
 
 from __future__ import annotations
@@ -18,6 +21,7 @@ import os
 import signal
 import sqlite3
 import sys
+import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
@@ -27,8 +31,8 @@ from typing import TYPE_CHECKING, TypeVar
 import typer
 
 from p2p_labeldp.cli import guarded_party
-from p2p_labeldp.deployment.operator_commands import COMPOSE_VARIABLE, CONTINUE_VARIABLE
 from p2p_labeldp.network.exits import Exit
+from p2p_labeldp.user_io.operator_commands import COMPOSE_VARIABLE, CONTINUE_VARIABLE
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.store import Store
@@ -37,6 +41,7 @@ _SPENDING_EVENTS = frozenset({"Rostered", "Admitted"})
 """The learner stores one of them before any peer gets its roster, or the first model of private updates."""
 
 _LOOK_SECONDS = 0.5  # between two looks at the state file
+_PAUSE_SECONDS = 15  # for a person to read that a Ctrl-C may have been missed, and to stop the round
 
 # With the name that `up` puts before each line, these fit into 80 columns.
 _RUNNING_UNSPENT = """\
@@ -56,7 +61,16 @@ _STOPPED_SPENT = """\
 Stopped. The labels count as spent, so the round continues when
 Docker restarts. To continue it sooner, or to give it up:
 """
+_WITHOUT_GUARD = """\
+Stopped, because a guard has died or was stopped. No label is
+spent. To continue the round, or to give it up:
+"""
 _COMMANDS = "  {up}\n  {compose} down\n"
+_MISSED_CTRL_C = """\
+'up learner' misses a Ctrl-C that came before this line. To stop
+the round, press Ctrl-C now, or run:
+  {compose} stop
+"""
 
 T = TypeVar("T")
 
@@ -78,7 +92,7 @@ def from_the_start(words: Sequence[str]) -> Iterator[None]:
             signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGTERM])  # the image's program has blocked it
         with guarded_party.as_learner():
             if not _has_result(out):
-                _say(_RUNNING_SPENT if _is_spent_in_file(state, if_unreadable=True) else _RUNNING_UNSPENT)
+                _say_at_start(state)
             try:
                 yield
             finally:
@@ -117,7 +131,7 @@ async def with_reminder(work: Awaitable[T], store: Store | None, out: str | None
             await asyncio.sleep(_LOOK_SECONDS)
         guarded_party.end_guarding()
         if not _has_result(out):
-            _say(_RUNNING_SPENT)
+            _say(_RUNNING_SPENT + _COMMANDS)
         await asyncio.Future()  # the work ends by itself
 
     return await first_of(work, remind_when_spent())
@@ -166,13 +180,29 @@ def _is_spent_in_file(state: Path, *, if_unreadable: bool) -> bool:
         return if_unreadable
 
 
+def _say_at_start(state: Path) -> None:
+    """Says what a stop would mean. If the command may have been ``up learner``, it warns of a missed Ctrl-C."""
+    if _is_spent_in_file(state, if_unreadable=True):
+        _say(_RUNNING_SPENT + _COMMANDS)
+        return
+    _say(_RUNNING_UNSPENT + _COMMANDS)
+    if not guarded_party.is_guarded():
+        return
+    if not guarded_party.has_second_guard():
+        _say(f"{_MISSED_CTRL_C}The learner waits {_PAUSE_SECONDS} s for that.\n")
+        time.sleep(_PAUSE_SECONDS)
+    elif state.exists():  # an earlier `up` may have left that guard; but a pause would delay every restart
+        _say(_MISSED_CTRL_C)
+
+
 def _say_stopped(*, is_spent: bool) -> int:
     """Prints the last lines, and returns the exit status."""
-    _say(_STOPPED_SPENT if is_spent else _STOPPED_UNSPENT)
+    unspent = _WITHOUT_GUARD if guarded_party.has_lost_guard.is_set() else _STOPPED_UNSPENT
+    _say((_STOPPED_SPENT if is_spent else unspent) + _COMMANDS)
     return Exit.STOPPED.value if is_spent else 0
 
 
 def _say(template: str) -> None:
-    text = (template + _COMMANDS).format(up=os.environ[CONTINUE_VARIABLE], compose=os.environ[COMPOSE_VARIABLE])
+    text = template.format(up=os.environ[CONTINUE_VARIABLE], compose=os.environ[COMPOSE_VARIABLE])
     with suppress(OSError):
         os.write(2, os.fsencode(text))  # the signal can have interrupted a write to ``sys.stderr``

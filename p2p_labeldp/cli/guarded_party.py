@@ -14,7 +14,10 @@ from p2p_labeldp.cli.output.logs import JsonLines
 from p2p_labeldp.deployment import guard_locks
 
 _START_SECONDS = 2.0  # for a guard that has started, but has yet to take its lock
-_SHARD_STOPPED = "stopped, because the guards of this deployment do not run; `up` continues the round"
+_SHARD_STOPPED = "stopped, because a guard of this deployment has died or was stopped; `up` continues the round"
+
+has_lost_guard = threading.Event()
+"""Set if the learner's SIGTERM is its own. A guard that has died and one that was stopped look the same from here."""
 
 
 @contextmanager
@@ -23,9 +26,17 @@ def as_learner() -> Iterator[None]:
     if (folder := _folder()) is None:
         yield
         return
+
+    def stop() -> None:
+        has_lost_guard.set()
+        os.kill(os.getpid(), signal.SIGTERM)
+
     guard_locks.hold(folder, guard_locks.LEARNER)
-    with _watching(folder, stop=lambda: os.kill(os.getpid(), signal.SIGTERM)):
-        yield
+    try:
+        with _watching(folder, stop=stop):
+            yield
+    finally:
+        has_lost_guard.clear()
 
 
 @contextmanager
@@ -49,6 +60,18 @@ def end_guarding() -> None:
         guard_locks.end_guarding(folder)
 
 
+def is_guarded() -> bool:
+    """Whether the parties need the guards."""
+    folder = _folder()
+    return folder is not None and not guard_locks.is_unguarded(folder)
+
+
+def has_second_guard() -> bool:
+    """Whether the guard runs that ``up`` starts, but ``up learner`` does not."""
+    folder = _folder()
+    return folder is not None and guard_locks.is_held(folder, guard_locks.SECOND)
+
+
 def _folder() -> Path | None:
     name = os.environ.get(guard_locks.FOLDER_VARIABLE)
     return None if name is None else Path(name)
@@ -65,11 +88,14 @@ def _watching(folder: Path, *, stop: Callable[[], None]) -> Iterator[None]:
                 stop()
                 return
 
+    watcher = threading.Thread(target=watch, name="guards", daemon=True)
     if guard_locks.wait_until(lambda: guard_locks.may_run(folder), seconds=_START_SECONDS):
-        threading.Thread(target=watch, name="guards", daemon=True).start()
+        watcher.start()
     else:
         stop()
     try:
         yield
     finally:
         has_ended.set()
+        if watcher.is_alive():
+            watcher.join()  # its last look could otherwise send a signal whose handler is gone

@@ -48,6 +48,7 @@ from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.runtime.address import Address, parse_place
 from p2p_labeldp.runtime.sockets import event_loop
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
+from p2p_labeldp.user_io import operator_commands
 
 if TYPE_CHECKING:
     from p2p_labeldp.reports.dashboard import Dashboard
@@ -280,21 +281,25 @@ def _announce_round(
     address: Address,
 ) -> None:
     """Prints the warnings, what a signal does to the round, and how the owners of labels take part."""
-    lines = [f"warning: {warning}" for warning in warnings]
-    lines.append(signal_notice(options, "round"))
+    say = options.serving.say
+    for warning in warnings:
+        say(f"warning: {warning}")
+    say_signal_notice(options, "round")
     if options.source.has_owners(learner.plan):
-        has_tls = learner.setup.tls is not None
-        lines += owner_instructions.for_labels(prepared, address, has_tls=has_tls, least_flip=learner.setup.least_flip)
+        has_tls, least_flip = learner.setup.tls is not None, learner.setup.least_flip
+        for line in owner_instructions.for_labels(prepared, address, has_tls=has_tls, least_flip=least_flip):
+            say(line)
         if options.source.hurries_owners(prepared):
-            lines.append("note: to give people more time, start a new round with --peers N")
-    for line in lines:
-        options.serving.say(line)
+            say("note: to give people more time, start a new round with --peers N")
 
 
-def signal_notice(options: LearnerOptions, what: str) -> str:
-    """Returns the line that says what SIGTERM does. ``what`` is the word for the round."""
+def say_signal_notice(options: LearnerOptions, what: str) -> None:
+    """Says what SIGTERM does, unless ``compose_stop`` has said it. ``what`` is the word for the round."""
+    if operator_commands.compose_up():
+        return
     has_key, to_end = options.key is not None, options.how_to_end
-    return statuses.signal_notice(exit_status=options.exit_status, has_key=has_key, what=what, to_end=to_end)
+    notice = statuses.signal_notice(exit_status=options.exit_status, has_key=has_key, what=what, to_end=to_end)
+    options.serving.say(notice)
 
 
 def _show_result(options: LearnerOptions, found: result.Result) -> None:

@@ -16,6 +16,5 @@
 - ``guard_locks``: keeps the parties of Compose from running after a stop; ``guard`` is the program of the containers
   that hold these locks, and ``guard_services`` adds them to the files
 - ``kubernetes``: the Kubernetes files
-- ``operator_commands``: the commands that the containers print, for example to fetch the result
 - ``files``: writes all files, among them the rows that get no peer, with secrets readable by their owner only
 """

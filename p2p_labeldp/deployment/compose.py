@@ -7,6 +7,7 @@ from p2p_labeldp.deployment import build_context
 from p2p_labeldp.deployment.containers import IMAGE, LEARNER_PORT, OPERATOR_PORT, SHARD_IMAGE, Plan
 from p2p_labeldp.deployment.shard import encoded
 from p2p_labeldp.experiment.real_round.shard_hint import LOGS_VARIABLE, STATUS_VARIABLE
+from p2p_labeldp.user_io.wording import LINE_COLUMNS
 
 LEARNER = "learner"
 EVERYWHERE = "0.0.0.0"  # noqa: S104  # in a container, which others reach by its host name
@@ -16,7 +17,6 @@ END_ROUND = ("kill", "--signal", "SIGUSR1", LEARNER)
 """Arguments of ``docker compose`` that end a waiting round."""
 PROGRAM = "docker compose -p ${COMPOSE_PROJECT_NAME}"
 """The start of a command that a container prints. Compose fills in the name, with which it works in any folder."""
-_COLUMNS = 66  # of the learner's answer; with the name that `up` puts before each line, it fits into 80
 _INDEX_SETTINGS = ("PIP_INDEX_URL", "PIP_TRUSTED_HOST")  # Compose takes their values from its environment
 _AS_JSON = ("--json", "--log-json")
 _KEEP_ROUND = "--exit-status"  # a platform sends SIGTERM for a restart as well as for a final stop
@@ -115,7 +115,7 @@ def _learner(plan: Plan, *, image: str, user: str) -> dict[str, Any]:
     service["volumes"].append(f"./{learner_path(plan)}:/{plan.learner_file}:ro")
     service["secrets"] = ["learner-key"]
     service["environment"] = {
-        "COLUMNS": str(_COLUMNS),
+        "COLUMNS": str(LINE_COLUMNS),
         STATUS_VARIABLE: PROGRAM + ' ps --all --format "{{.Service}}: {{.Status}}"',
         LOGS_VARIABLE: f"{PROGRAM} logs --tail 1",
     }

@@ -14,8 +14,8 @@ from typing import Any
 
 from p2p_labeldp.deployment.compose import LEARNER, shard_host
 from p2p_labeldp.deployment.guard_locks import UNGUARDED
-from p2p_labeldp.deployment.operator_commands import CONTINUE_VARIABLE, FETCH_VARIABLE, NEW_ROUND_VARIABLE, escaped
 from p2p_labeldp.network.key_state import MARKER_NEEDED_VARIABLE, MARKER_VARIABLE, SECOND_ROUND, STAMP
+from p2p_labeldp.user_io.operator_commands import CONTINUE_VARIABLE, FETCH_VARIABLE, NEW_ROUND_VARIABLE, escaped
 
 FILE = "check.yaml"
 SERVICE = "check"

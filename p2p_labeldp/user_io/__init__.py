@@ -4,6 +4,7 @@
 - ``meanings``: the words that users try for our settings, from which all hints are made
 - ``unknown_arguments``: what to write in place of an argument that does not exist
 - ``wording``: counts and times as text; ``remedies``: sentences that name an option
+- ``operator_commands``: the commands that the containers of a deployment print, for example to fetch the result
 - ``long_names``: shortens the names in a list so that they stay different
 - ``hidden_warnings``: hides a library's warnings in one thread only
 - ``brief_repr``: how a result with large parts is printed

@@ -10,7 +10,10 @@ from typing import NamedTuple
 
 SECONDS_BETWEEN_LOOKS = 2.0
 """How often a learner looks at its progress, so that thousands of reports do not cause thousands of lines."""
+LEAST_SILENT_SECONDS = 10.0  # between two lines whose counts merely grow
 MOST_SILENT_SECONDS = 15.0
+LINE_COLUMNS = 66
+"""Width of a learner's lines in Compose. With the name that ``up`` puts before each, they fit into 80 columns."""
 
 # A byte order mark as Python sees it: decoded, undecodable in an argument, read as Latin-1, or replaced.
 _MARKS = "\ufeff|\udcff\udcfe|\udcfe\udcff|\udcef\udcbb\udcbf|\xff\xfe|\xfe\xff|\xef\xbb\xbf|\ufffd{2,3}"
@@ -168,16 +171,22 @@ def clock_time(seconds: float) -> str:
     return f"{in_utc(time.time() + seconds):%Y-%m-%d %H:%M} UTC"
 
 
+def stamped(seconds: float, text: str) -> str:
+    """Returns a learner's line with the time since its round opened, such as ``  45 s`` or ``2 days 3 h``."""
+    stamp = f"{seconds:4.0f} s" if unit_for(seconds) is SECONDS else duration(seconds)
+    return f"{stamp}  {text}"
+
+
 class StatusLine:
-    """Decides when a learner says how far it is: whenever that has changed, and again before it is silent too long."""
+    """Decides when a learner says how far it is: when that has changed, and again before it is silent too long."""
 
     def __init__(self) -> None:
         self.said = ""
         self._said_at = -math.inf
 
-    def is_due(self, state: str, now: float, most_silent: float = MOST_SILENT_SECONDS) -> bool:
-        """Returns whether to say ``state`` now. If so, it counts as said."""
-        has_changed = state != self.said
+    def is_due(self, state: str, now: float, most_silent: float = MOST_SILENT_SECONDS, *, urgent: bool = True) -> bool:
+        """Returns whether to say ``state`` now. If so, it counts as said. A change waits unless it is ``urgent``."""
+        has_changed = state != self.said and (urgent or now >= self._said_at + LEAST_SILENT_SECONDS)
         would_be_silent_too_long = now + SECONDS_BETWEEN_LOOKS >= self._said_at + most_silent
         if not (has_changed or would_be_silent_too_long):
             return False

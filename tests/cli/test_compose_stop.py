@@ -16,9 +16,9 @@ from support.network.free_ports import free_ports
 
 from p2p_labeldp.cli import compose_stop
 from p2p_labeldp.cli.app import main
-from p2p_labeldp.deployment.operator_commands import COMPOSE_VARIABLE, CONTINUE_VARIABLE
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.stored_events import Admitted, Heard, Rostered
+from p2p_labeldp.user_io.operator_commands import COMPOSE_VARIABLE, CONTINUE_VARIABLE
 
 pytestmark = needs("signals")
 

@@ -12,9 +12,9 @@ from support.commands.printed_output import next_commands, numbered_commands
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.output import after_round, last_screen
-from p2p_labeldp.deployment.operator_commands import COMPOSE_VARIABLE, CONTINUE_VARIABLE
 from p2p_labeldp.reports.terminal.layout import TextSection
 from p2p_labeldp.results.peer_guarantee import CLOSED
+from p2p_labeldp.user_io.operator_commands import COMPOSE_VARIABLE, CONTINUE_VARIABLE
 
 SETTINGS = "by-hand", "--peers", "3", "--shards=2", "--epsilon", "2", "--image", "ours"
 

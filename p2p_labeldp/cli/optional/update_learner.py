@@ -12,7 +12,7 @@ import typer
 
 from p2p_labeldp.cli import compose_stop
 from p2p_labeldp.cli.finished_learner import FinishedKind
-from p2p_labeldp.cli.learner import LearnerKind, first_plan, naming_listen, open_state, signal_notice
+from p2p_labeldp.cli.learner import LearnerKind, first_plan, naming_listen, open_state, say_signal_notice
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options.round_source import CommandSource
 from p2p_labeldp.cli.output import after_round, answers, last_screen, owner_instructions, owner_limits
@@ -45,7 +45,7 @@ class UpdateLearner(LearnerKind):
         unused = {"manifest": options.manifest, "dashboard": options.dashboard}
         answers.refuse_given(unused, "given, but private updates do not use it; leave it out")
         with naming_listen(), ExitStack() as until_exit, open_state(options, plan, finished, until_exit) as opened:
-            setup = replace(opened.setup, announce=lambda _address: options.serving.say(signal_notice(options, "run")))
+            setup = replace(opened.setup, announce=lambda _address: say_signal_notice(options, "run"))
             lead(opened.plan, setup, opened.stopping, opened.directory, options)
 
 

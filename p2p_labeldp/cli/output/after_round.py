@@ -2,9 +2,9 @@
 
 from collections.abc import Callable, Sequence
 
-from p2p_labeldp.deployment import operator_commands
-from p2p_labeldp.deployment.operator_commands import OperatorCommands
 from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.user_io import operator_commands
+from p2p_labeldp.user_io.operator_commands import OperatorCommands
 
 _FETCH = "Fetch the result:"
 _NEW_ROUND = "For a new round, which adds to epsilon, run where you deployed:"

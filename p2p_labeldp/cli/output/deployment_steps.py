@@ -24,14 +24,14 @@ from p2p_labeldp.deployment.kubernetes import (
     READER,
     result_path,
 )
-from p2p_labeldp.deployment.operator_commands import (
+from p2p_labeldp.experiment.real_round.shard_hint import LOGS_VARIABLE, STATUS_VARIABLE
+from p2p_labeldp.user_io.operator_commands import (
     COMPOSE_VARIABLE,
     CONTINUE_VARIABLE,
     FETCH_VARIABLE,
     NEW_ROUND_VARIABLE,
     escaped,
 )
-from p2p_labeldp.experiment.real_round.shard_hint import LOGS_VARIABLE, STATUS_VARIABLE
 
 _START_MINUTES = 30  # for Kubernetes to pull the image and start all pods
 
@@ -43,14 +43,15 @@ def with_compose(directory: str, *, table: str | None, builds: bool = False) -> 
     """
     program = _compose_program(directory)
     result = _result_of(directory)
+    running = "build images and run the round" if builds else "run the round"
     return [
-        NextCommand("build missing images and run the round" if builds else "run the round", [*program, "up"]),
+        # The learner says this too, but some versions of Compose show nothing of it after Ctrl-C.
+        NextCommand(f"{running} (`up learner` can miss Ctrl-C; use `stop`)", [*program, "up"]),
         # Without the dot, a second copy would go into a subdirectory of the first.
         NextCommand("fetch the result", [*program, "cp", f"{compose.LEARNER}:{compose.RESULT}/.", result]),
         *_with_result(result, table),
         NextCommand(
-            "only then remove the containers, which `cp` needs (the volumes stay, and keep the labels from being"
-            " released again)",
+            "only then remove the containers, which `cp` needs (the volumes prevent a second release)",
             [*program, "down"],
         ),
     ]

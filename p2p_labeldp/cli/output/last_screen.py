@@ -1,11 +1,11 @@
 """Prints the result of a real learner, so that its last screen has the reports, the model and the guarantee."""
 
 from p2p_labeldp.cli.output import after_round, next_commands
-from p2p_labeldp.deployment import operator_commands
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.reports.terminal.layout import Bullets, TextSection
 from p2p_labeldp.reports.terminal.result_table import ADVICE
 from p2p_labeldp.results.peer_guarantee import CLOSED
+from p2p_labeldp.user_io import operator_commands
 
 _CLOSED_BY_DEPLOY = "Only the peers that `deploy` wrote could join."
 

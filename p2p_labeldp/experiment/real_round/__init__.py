@@ -8,7 +8,7 @@
 - ``signed_columns``: lets a resumed learner read its table as it did
 - ``organiser``: shows who has joined, and starts the round early; ``low_turnout`` tells what absent peers would cost
 - ``learner_status``: its lines of progress; ``waiting_lines`` says what the waiting clusters will do, and
-  ``shard_hint`` how to find a shard that has died
+  ``shard_hint`` what to do about a missing shard
 - ``deployed_result``: makes a result of the reports; ``result_so_far`` saves one while some clusters still wait
 - ``tolerated_colluders``, ``needed_members``: how many malicious members a masked sum tolerates, and how many must come
 """

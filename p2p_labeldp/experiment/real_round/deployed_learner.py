@@ -34,7 +34,7 @@ from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
-from p2p_labeldp.user_io.wording import duration
+from p2p_labeldp.user_io.wording import duration, stamped
 
 _log = logging.getLogger("p2p_labeldp.experiment.deployed_learner")  # the name that programs have configured
 
@@ -107,7 +107,7 @@ async def lead(
         async with listener.collect_reports(stopped) as (collected, events):
             await so_far.wait_until_saved()
             status.report_merging()
-            say(f"the round is over; reports: {len(collected.reports):,}; training and computing the guarantee")
+            say(f"the round is over; reports: {len(collected.reports):,}; training the model")
             progress.learning()
             done = await asyncio.to_thread(train, collected, events)
             _warn_of_unlikely_rows(prepared, collected, done, say)
@@ -232,7 +232,7 @@ class _Listener:
         if self.setup.sink is not None:
             self.setup.sink(event)
         elif isinstance(event, SumEnded) and event.failure is not None:
-            self.say(f"{event.at:4.0f} s  group {event.group} has no sum: {event.failure}")
+            self.say(stamped(event.at, f"group {event.group} has no sum: {event.failure}"))
         elif isinstance(event, Rejected):
             refusals.say(f"refused: {event.about}")
 

@@ -2,7 +2,7 @@
 
 While clusters wait for missing members, the lines say for whom, and ``waiting_lines`` says what will happen. There is a
 line at least once a minute. Only after an hour without any change do they become rare, because such a wait can last
-days.
+days. A line of progress fits into one row of Compose's ``up``.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import NOWHERE, Address, authority
 from p2p_labeldp.user_io import wording
-from p2p_labeldp.user_io.wording import StatusLine, clock_time, counted, duration
+from p2p_labeldp.user_io.wording import StatusLine, clock_time, counted, duration, stamped
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.peer_context import HostWatcher
@@ -37,7 +37,7 @@ _number = partial(counted, separators=True)
 
 
 class LearnerStatus:
-    """Reports a round's progress on every change, and every 15 seconds unless the round has long been stalled.
+    """Reports progress every 10 to 15 seconds unless it has long been stalled, and joins and phases at once.
 
     Args:
         deadlines: Those of the manifest. Phases can end earlier.
@@ -74,7 +74,9 @@ class LearnerStatus:
         self._forecast = Forecast()
         self._said_forecast = Forecast()
         self._joining_ends_at: float | None = None
+        self._state = ""
         self._changed_at = 0.0
+        self._said_members = 0
         self._rosters: dict[int, Signed] = {}
         self._pooled: set[int] = set()
         self._reports = 0
@@ -143,8 +145,9 @@ class LearnerStatus:
         ``expected`` is 0 if the round does not know how many peers will come.
         """
         phase = self._phase(progress)
-        state = f"{phase}: {self._describe_phase(joined, expected, progress)}"
-        if state != self._line.said:
+        state = f"{phase}: {self._describe_phase(phase, joined, expected, progress)}"
+        if state != self._state:
+            self._state = state
             self._changed_at = now
         yet_to_join = max(expected - joined, 0) if phase == "join" else 0
         self._latest = RoundStatus(
@@ -156,12 +159,22 @@ class LearnerStatus:
             deadline=unix_time(self._next_deadline(now), now=now),
         )
         shard_hint.say_once(self._say, stalled_seconds=now - self._changed_at)
-        if not self._line.is_due(state, now, self._longest_silence(now - self._changed_at)):
+        is_news = state != self._line.said
+        is_urgent = phase == "join" or not self._line.said.startswith(phase)
+        if not self._line.is_due(state, now, self._longest_silence(now - self._changed_at), urgent=is_urgent):
             return
+        if self._members != self._said_members:
+            self._said_members = self._members
+            self._say(stamped(now, f"{_number(self._members, 'peer')} in {_number(len(self._rosters), 'roster')}"))
         if progress is not None and now < self._changed_at + waiting.SLOW_SECONDS:
-            self._say(f"{now:4.0f} s  {state}")  # a limit that is hours away would be taken for the time that is left
+            self._say(stamped(now, state))  # a limit that is hours away would be taken for the time that is left
             return
-        self._say(f"{now:4.0f} s  {state}; {self._describe_future(now)}")
+        future = self._describe_future(now)
+        line = stamped(now, f"{state}; {future}")
+        has_names = phase == "join" and self._joined_text() is not None  # for a person at a terminal
+        if len(line) > wording.LINE_COLUMNS and not has_names:
+            line = stamped(now, state if is_news else future)
+        self._say(line)
 
     def _is_joining(self, now: float) -> bool:
         return not self._rosters and now < self._deadlines.join
@@ -177,12 +190,12 @@ class LearnerStatus:
     def _describe_future(self, now: float) -> str:
         deadline = self._next_deadline(now)
         if self._delay is not None:
-            return f"the rosters wait for {_number(self._delay.peers, 'peer')}, for up to {duration(deadline - now)}"
+            return f"the rosters wait up to {duration(deadline - now)} for {_number(self._delay.peers, 'peer')}"
         if not self._is_joining(now):
             return self._forecast.summary(now) or f"the round ends within {duration(deadline - now)}"
         if deadline < self._deadlines.join:
-            return f"if nobody else joins, the round will go on {in_about(deadline - now)}"
-        return f"joining ends within {duration(deadline - now)}"
+            return f"without more peers, joining ends {in_about(deadline - now)}"
+        return f"time to join: {duration(deadline - now)}"
 
     def _longest_silence(self, unchanged_seconds: float) -> float:
         if not self._grace_period or unchanged_seconds <= waiting.SLOW_SECONDS:
@@ -203,18 +216,18 @@ class LearnerStatus:
         for cluster in changed[:_MAX_LISTED]:
             size = len(collector.rosters[cluster].members)
             places = _describe_members(collector, awaited[cluster])
-            self._warn(f"{now:4.0f} s  cluster {cluster} waits for {len(awaited[cluster])} of {size} members: {places}")
+            missing = f"{len(awaited[cluster])} of {size} members"
+            self._warn(stamped(now, f"cluster {cluster} waits for {missing}: {places}"))
         self._forecast = Forecast.of(collector, awaited, now)
         if changed or self._forecast.differs_from(self._said_forecast):
             self._said_forecast = self._forecast
             for line in self._forecast.lines(now, how_to_end=self._how_to_end):
-                self._warn(f"{now:4.0f} s  {line}")
+                self._warn(stamped(now, line))
         if (manifest := collector.opened.manifest).mail and (changed or not self._said_last_roster):
             self._said_last_roster = True
-            (self._warn if changed else self._say)(
-                f"{now:4.0f} s  a peer must have its roster by {clock_time(manifest.last_roster_at - now)}; after that"
-                " it refuses the round, and keeps its label"
-            )
+            last = clock_time(manifest.last_roster_at - now)
+            line = f"a peer must have its roster by {last}; after that it refuses the round, and keeps its label"
+            (self._warn if changed else self._say)(stamped(now, line))
         if awaited:
             self._meanwhile(collector, now)
 
@@ -223,11 +236,15 @@ class LearnerStatus:
         self._delay = collector.find_roster_delay(now)
         if self._delay is not None and is_new_delay(self._delay, self._said_delay):
             self._said_delay = self._delay
-            self._say(f"{now:4.0f} s  {describe_delay(self._delay, now)}")
+            self._say(stamped(now, describe_delay(self._delay, now)))
         if collector.left_out and not self._said_of_absence:
             self._said_of_absence = True
             peers = _number(collector.left_out, "peer")
-            self._say(f"{now:4.0f} s  the rosters leave out {peers} that had stopped coming or found no room")
+            self._say(stamped(now, f"the rosters leave out {peers} that had stopped coming or found no room"))
+
+    @property
+    def _members(self) -> int:
+        return sum(roster.size for roster in self._rosters.values())
 
     @property
     def _pools(self) -> int:
@@ -242,21 +259,20 @@ class LearnerStatus:
         exchanging = progress is not None or len(self._pooled) < self._pools or not (self._pooled or self._reports)
         return "exchange" if exchanging else "report"
 
-    def _describe_phase(self, joined: int, expected: int, progress: PhaseProgress | None) -> str:
-        peers = f"{joined:,} of {_number(expected, 'peer')}" if expected else _number(joined, "peer")
+    def _describe_phase(self, phase: str, joined: int, expected: int, progress: PhaseProgress | None) -> str:
         if progress is not None and progress.work == "gossip":
-            clusters = f"{progress.done:,} of {_number(progress.total, 'cluster')}"
-            return f"{peers} joined, and the members of {clusters} have found each other"
-        if not self._rosters:
+            return f"{_number(joined, 'peer')}, {progress.done:,} of {_number(progress.total, 'cluster')} complete"
+        if phase == "join":
+            peers = f"{joined:,} of {_number(expected, 'peer')}" if expected else _number(joined, "peer")
             return self._joined_text() or f"{peers} joined"
-        members = sum(roster.size for roster in self._rosters.values())
-        counts = [f"{_number(members, 'peer')} in {_number(len(self._rosters), 'roster')}"]
+        if phase == "report":
+            return f"{self._reports:,} of {_number(self._members, 'peer')}"
+        counts = []
         if progress is not None:
-            work = _number(progress.total, "call") if progress.work == "calls" else "the sums"
-            counts.append(f"{100 * progress.done // progress.total} % of {work} done")
+            counts.append(f"{progress.work} {100 * progress.done // progress.total} %")
         if self._pools:
-            counts.append(f"{len(self._pooled):,} of {_number(self._pools, 'pool')} fixed")
-        return f"{', '.join(counts)}, {_number(self._reports, 'report')}"
+            counts.append(f"pools {len(self._pooled):,} of {self._pools:,}")
+        return ", ".join([*counts, f"reports {self._reports:,}"])
 
 
 def _describe_members(collector: Collector, members: list[bytes]) -> str:

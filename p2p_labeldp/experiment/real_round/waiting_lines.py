@@ -1,7 +1,8 @@
 """Tells the operator why the rosters wait, and what waiting clusters will do if their missing members stay away.
 
 Ending a round loses the reports that have not arrived, although their labels are spent. So the lines name the command
-that ends it only if no cluster can report any more without missing members.
+that ends it only if no cluster can report any more without missing members. In Compose, the command that brings these
+back comes first.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from dataclasses import dataclass, field
 from p2p_labeldp.protocol.learner.agreement.outlook import Outlook, Prospect
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.learner.discovery.postponement import DelayCause, RosterDelay
+from p2p_labeldp.user_io import operator_commands
 from p2p_labeldp.user_io.wording import clock_time, counted, duration
 
 _MAX_NAMED = 10  # clusters in a line; more are only counted
@@ -94,9 +96,9 @@ class Forecast:
     def summary(self, now: float) -> str:
         """Returns a few words for the recurring line of progress; none if no cluster is known to go on or be stuck."""
         if clusters := self._clusters(Prospect.GOES_ON):
-            return f"{_named(clusters)} will go on {in_about(self._latest(clusters) - now)}"
+            return f"{_named(clusters, at_most=1)} will go on {in_about(self._latest(clusters) - now)}"
         if clusters := self._clusters(Prospect.STUCK):
-            return f"{_named(clusters)} cannot go on, and the round ends within {duration(self.limit - now)}"
+            return f"{_named(clusters, at_most=1)} cannot go on; time left: {duration(self.limit - now)}"
         return ""
 
     @property
@@ -118,10 +120,12 @@ class Forecast:
         return f"{in_about(seconds)}, at {clock_time(seconds)}"
 
     def _advice(self, how_to_end: str) -> str:
+        up = operator_commands.compose_up()
+        first = f"to start the missing shards, run `{up}`; if they cannot return, " if up else ""
         if self.can_others_report:
-            return "let the round run, because other clusters may still report"
+            return f"{first}let the round run, because other clusters may still report"
         result = "with the reports so far" if self.has_reports else "without any report, although labels may be spent"
-        return f"to end the round {result}, {how_to_end}"
+        return f"{first}to end the round {result}, {how_to_end}"
 
 
 def describe_delay(delay: RosterDelay, now: float) -> str:
@@ -146,7 +150,7 @@ def _roughly(seconds: float) -> str:
     return f"{math.ceil(seconds / 60)} min" if 120 <= seconds < 3600 else duration(seconds)
 
 
-def _named(clusters: list[int]) -> str:
-    if len(clusters) > _MAX_NAMED:
+def _named(clusters: list[int], *, at_most: int = _MAX_NAMED) -> str:
+    if len(clusters) > at_most:
         return counted(len(clusters), "cluster", separators=True)
     return f"cluster{'s' if clusters[1:] else ''} {', '.join(map(str, clusters))}"

@@ -29,7 +29,7 @@ from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.results.statement import Engine
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.host import Host
-from p2p_labeldp.user_io.wording import SECONDS_BETWEEN_LOOKS, StatusLine
+from p2p_labeldp.user_io.wording import SECONDS_BETWEEN_LOOKS, StatusLine, duration, stamped
 
 _log = logging.getLogger("p2p_labeldp.updates.deployed_learner")  # the name that programs have configured
 
@@ -174,7 +174,7 @@ def _signed_manifest(setup: LearnerSetup, log: list[Event]) -> FederationManifes
 
 
 class _Status:
-    """Says how far the run is whenever that has changed, and at least every 15 seconds."""
+    """Says how far the run is every 10 to 15 seconds, and at once if a peer joins before the first round."""
 
     def __init__(self, parameters: FederationTerms, say: Callable[[str], None], *, finished: int) -> None:
         self.finished = finished
@@ -196,7 +196,7 @@ class _Status:
     def hear(self, event: Event) -> None:
         if isinstance(event, Averaged):
             self.finished = event.round + 1
-            self._answers = f", {event.answers:,} answered the last round"
+            self._answers = f", {event.answers:,} answered"
 
     def admitted(self, peers: int) -> str:
         return f"{peers:,} of {self._parameters.population:,} peers joined"
@@ -207,14 +207,16 @@ class _Status:
             self.report_progress(host.now, joined=host.records)
 
     def report_progress(self, now: float, *, joined: int) -> None:
-        state = f"{self.finished:,} of {self._parameters.rounds:,} rounds; {self.admitted(joined)}{self._answers}"
+        rounds = f"{self.finished:,} of {self._parameters.rounds:,} rounds"
+        peers = f"{joined:,} peers joined{self._answers}" if self._answers else self.admitted(joined)
+        state = f"{rounds}; {peers}"
         if state != self._progress:
             self._progress = state
             self._progressed_at = now
         until = None if self._aggregator is None else self._aggregator.waits_until
         deadline = None
         if until is not None and until > now:
-            state += f"; no peer is heard, so the learner waits until {until:.0f} s"
+            state = f"no peer is heard; the learner waits until {duration(until)}"
             deadline = unix_time(until, now=now)
         missing = self._parameters.population - joined
         self._latest = RoundStatus(
@@ -227,5 +229,5 @@ class _Status:
         )
         if missing:
             shard_hint.say_once(self._say, stalled_seconds=now)
-        if self._line.is_due(state, now):
-            self._say(f"{now:4.0f} s  {state}")
+        if self._line.is_due(state, now, urgent=not self.finished):
+            self._say(stamped(now, state))

@@ -1,7 +1,7 @@
 """A real learner prints a line when its round has moved on, and never stays silent for long."""
 
 import re
-from itertools import pairwise
+from itertools import count, islice, pairwise
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -15,7 +15,10 @@ from p2p_labeldp.network.monitoring import Metrics
 from p2p_labeldp.protocol.learner.state import PhaseProgress
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.runtime.sockets.http.client import TrafficCount
+from p2p_labeldp.user_io.operator_commands import CONTINUE_VARIABLE
+from p2p_labeldp.user_io.wording import LINE_COLUMNS
 
+DAY = 86_400
 DEADLINES = Deadlines(join=300.0, exchange=360.0, closing=380.0, report=440.0)
 
 
@@ -24,7 +27,7 @@ def signed(cluster, adversary):
     return Signed(peer="learner", cluster=cluster, adversary=adversary, **roster)
 
 
-def test_each_change_gets_a_line():
+def test_each_phase_gets_a_line_at_once_and_other_changes_after_ten_seconds():
     said = []
     status = LearnerStatus(DEADLINES, said.append)
     status.report_progress(2.0, joined=1)
@@ -32,17 +35,19 @@ def test_each_change_gets_a_line():
     steps = [
         [signed(0, "malicious"), signed(1, "malicious"), signed(1, "malicious")],  # a restart repeats events
         [Pooled(peer="learner", cluster=1, pool=b"")],
+        [],
         [Pooled(peer="learner", cluster=0, pool=b""), Accepted(peer="a", cluster=0, label=1)],
     ]
-    for now, events in enumerate(steps, start=10):
+    for now, events in zip((10, 12, 20, 22), steps, strict=True):
         for event in events:
             status.count_event(event)
         status.report_progress(now, joined=40)
     assert said == [
-        "   2 s  join: 1 peer joined; joining ends within 298 s",
-        "  10 s  exchange: 40 peers in 2 rosters, 0 of 2 pools fixed, 0 reports; the round ends within 430 s",
-        "  11 s  exchange: 40 peers in 2 rosters, 1 of 2 pools fixed, 0 reports; the round ends within 429 s",
-        "  12 s  report: 40 peers in 2 rosters, 2 of 2 pools fixed, 1 report; the round ends within 428 s",
+        "   2 s  join: 1 peer joined; time to join: 298 s",
+        "  10 s  40 peers in 2 rosters",
+        "  10 s  exchange: pools 0 of 2, reports 0",
+        "  20 s  exchange: pools 1 of 2, reports 0",
+        "  22 s  report: 1 of 40 peers; the round ends within 418 s",
     ]
 
 
@@ -52,8 +57,8 @@ def test_a_round_without_changes_gets_a_line_at_least_every_15_seconds():
     status.count_event(signed(0, None))
     for now in range(2, 100, 2):
         status.report_progress(now, joined=20)
-    assert {later - earlier for earlier, later in pairwise(int(line.split()[0]) for line in said)} == {14}
-    assert "pool" not in said[0]
+    assert {later - earlier for earlier, later in pairwise(int(line.split()[0]) for line in said[1:])} == {14}
+    assert "pool" not in said[1]
 
 
 def test_gossip_calls_and_sums_show_how_far_they_are():
@@ -63,12 +68,37 @@ def test_gossip_calls_and_sums_show_how_far_they_are():
     status.count_event(signed(0, None))
     status.report_progress(4.0, joined=40, progress=PhaseProgress("sums", 20, 80))
     status.count_event(signed(0, "malicious"))
-    status.report_progress(6.0, joined=40, progress=PhaseProgress("calls", 379, 380))
+    status.report_progress(14.0, joined=40, progress=PhaseProgress("calls", 379, 380))
     assert said == [
-        "   2 s  gossip: 40 peers joined, and the members of 1 of 2 clusters have found each other",
-        "   4 s  exchange: 20 peers in 1 roster, 25 % of the sums done, 0 reports",
-        "   6 s  exchange: 20 peers in 1 roster, 99 % of 380 calls done, 0 of 1 pool fixed, 0 reports",
+        "   2 s  gossip: 40 peers, 1 of 2 clusters complete",
+        "   4 s  20 peers in 1 roster",
+        "   4 s  exchange: sums 25 %, reports 0",
+        "  14 s  exchange: calls 99 %, pools 0 of 1, reports 0",
     ]
+
+
+@pytest.mark.parametrize(("start", "stamp"), [(100, " 100 s"), (47 * 3600, "47 h 00 min"), (20 * DAY, "20 days")])
+def test_every_line_of_a_large_round_fits_one_row_of_compose(start, stamp):
+    said = []
+    status = LearnerStatus(Deadlines(join=30 * DAY, exchange=31 * DAY, closing=32 * DAY, report=33 * DAY), said.append)
+    times = count(start, 200)
+
+    def look_twice(progress=None):
+        for now in islice(times, 2):
+            status.report_progress(now, joined=10_000, expected=12_000, progress=progress)
+
+    look_twice()
+    look_twice(PhaseProgress("gossip", 199, 200))
+    for cluster in range(200):
+        status.count_event(signed(cluster, "malicious"))
+        status.count_event(Pooled(peer="learner", cluster=cluster, pool=b""))
+    for _ in range(3999):
+        status.count_event(Accepted(peer="a", cluster=0, label=1))
+    look_twice(PhaseProgress("calls", 99, 100))
+    look_twice()
+    assert said[0].startswith(f"{stamp}  join: 10,000 of 12,000 peers joined")
+    assert "time to join" in said[1]  # what has not fitted beside the counts comes when they stand still
+    assert max(map(len, said)) <= LINE_COLUMNS
 
 
 def test_a_patient_round_that_stands_still_gets_a_line_each_minute_for_an_hour():
@@ -100,6 +130,14 @@ def test_it_offers_no_reports_so_far_if_there_are_none():
     said = []
     LearnerStatus(DEADLINES, said.append, grace_period=86_400).report_waits(waiting_cluster().learner, 200.0)
     assert "to end the round without any report" in said[-1]
+
+
+def test_in_compose_it_advises_up_before_the_end_of_the_round(monkeypatch):
+    monkeypatch.setenv(CONTINUE_VARIABLE, "compose up")
+    said = []
+    status = LearnerStatus(DEADLINES, said.append, grace_period=86_400, how_to_end="run `compose kill`")
+    status.report_waits(waiting_cluster().learner, 200.0)
+    assert re.findall("`(.*?)`", said[-1]) == ["compose up", "compose kill"]
 
 
 def test_no_cluster_counts_as_waiting_while_members_still_take_their_rosters():
@@ -139,7 +177,7 @@ def test_the_log_and_the_metrics_show_that_peers_have_not_joined(monkeypatch):
         "last_progress": 1002,
         "next_deadline": 1300,
     }
-    assert said[-1] == " 100 s  join: 18 of 24 peers joined; joining ends within 200 s"
+    assert said[-1] == " 100 s  join: 18 of 24 peers joined; time to join: 200 s"
     assert metrics_at(102.0, status, monkeypatch, joined=19, expected=24)["last_progress"] == 1102
 
 

@@ -251,15 +251,17 @@ def test_the_recurring_line_repeats_the_forecast_instead_of_the_limit():
     operator = Operator(cluster_without(1, deadlines=LONG_EXCHANGE)).watch(100)
     for signed in operator.round.learner.rosters[0].facts(by="learner", at=0.0, name_of=bytes.hex):
         operator.status.count_event(signed)
-    operator.status.report_progress(operator.now, joined=SIZE)
-    assert operator.lines[-1].endswith("; cluster 0 will go on in about 6 min")
+    for now in operator.now, operator.now + 14:
+        operator.status.report_progress(now, joined=SIZE)
+    assert operator.lines[-1].endswith("  cluster 0 will go on in about 5 min")
 
 
 def test_joining_ends_when_the_learner_said_that_it_would():
     round_ = MailRound(8, without_port=0, clusters=2, mail=0, join=2.0 * HOUR, ends_joining=True)
     operator = Operator(round_.play(1, peers=range(7))).watch(200)
-    operator.status.report_progress(operator.now, joined=7)
-    assert operator.lines[-1].endswith("if nobody else joins, the round will go on in about 12 min")
+    for now in operator.now, operator.now + 14:
+        operator.status.report_progress(now, joined=7)
+    assert operator.lines[-1].endswith("without more peers, joining ends in about 12 min")
     assert not round_.wait_until(waiting.GONE_SECONDS - 10).learner.rosters
     assert round_.wait(120).learner.rosters
 

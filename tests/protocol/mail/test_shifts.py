@@ -1,5 +1,7 @@
 """People who close their laptops every evening finish a round, and more patience delays nothing."""
 
+import re
+
 import pytest
 from support.bugs import wasted_visits
 from support.rounds.mail_round import DAY, HOUR, MailRound
@@ -124,7 +126,8 @@ def lines_of_learner(played):
     status = LearnerStatus(played.terms.deadlines, lines.append, grace_period=played.terms.patience)
     for _ in range(2):
         status.report_waits(played.learner, played.network.now)
-    status.report_progress(played.network.now, joined=played.learner.records)
+    for later in 0, 14:  # the first line has only the counts
+        status.report_progress(played.network.now + later, joined=played.learner.records)
     return [line for line in lines if "the rosters wait" in line]
 
 
@@ -136,7 +139,7 @@ def test_the_learner_says_until_when_the_rosters_wait_for_silent_peers(monkeypat
     reason, progress = lines_of_learner(played)
     assert delay.cause is DelayCause.SILENCE
     assert f"2 missing peers until {clock_time(delay.until - played.network.now)}, because a roster with them" in reason
-    assert "the rosters wait for 2 peers, for up to" in progress
+    assert re.search("the rosters wait up to .* for 2 peers", progress)
 
     played.wait(HOUR)
     assert signed_at(played) == pytest.approx(delay.until, abs=30)

@@ -34,6 +34,11 @@ def of_this_container() -> OperatorCommands | None:
     return OperatorCommands(fetch=fetch.splitlines(), new_round=new_round.splitlines())
 
 
+def compose_up() -> str | None:
+    """Returns the command that starts the missing containers of this deployment; None outside Compose."""
+    return os.environ.get(CONTINUE_VARIABLE)
+
+
 def escaped(text: str) -> str:
     """Doubles each dollar sign, because Compose and Kubernetes would take it for the start of a variable."""
     return text.replace("$", "$$")
