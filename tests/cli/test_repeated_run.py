@@ -257,9 +257,22 @@ def test_configuration_with_an_ignored_keep_changes_only_in_how_its_columns_are_
     assert config.config_hash(replace(loaded, data=as_saved)) == saved(file.parent)["config_hash"]
 
 
+WITH_OTHER_LISTS = sorted(STORED.glob("stored-0.14.0/lists/*/config.json"))
+
+
+@pytest.mark.parametrize("file", WITH_OTHER_LISTS, ids=lambda f: f.parent.name)
+def test_configuration_with_lists_of_another_form_changes_only_in_how_its_columns_are_read(file):
+    stored = json.loads(file.read_text())["data"]
+    with warnings.catch_warnings(action="ignore", category=PrivacyWarning):
+        loaded = config.load(file.parent, [f"data.csv={stored['csv']}"])
+    as_saved = replace(loaded.data, **{key: tuple(stored.get(key, ())) for key in ("leave_out", "read")})
+    assert as_saved != loaded.data
+    assert config.config_hash(replace(loaded, data=as_saved)) == saved(file.parent)["config_hash"]
+
+
 @pytest.mark.parametrize(
     "file",
-    sorted(set(STORED.glob("stored-*/**/config.json")) - set(WITH_IGNORED_KEEP)),
+    sorted(set(STORED.glob("stored-*/**/config.json")) - {*WITH_IGNORED_KEEP, *WITH_OTHER_LISTS}),
     ids=lambda f: str(f.relative_to(STORED)),
 )
 def test_configuration_of_every_release_is_read_whole(file, tmp_path):

@@ -19,7 +19,7 @@ from p2p_labeldp.data import user_tables
 from p2p_labeldp.errors import PrivacyWarning
 from p2p_labeldp.experiment import release_check, run_round
 
-pytestmark = [pytest.mark.medium, pytest.mark.filterwarnings("ignore:the (saved run|suggestion)")]
+pytestmark = [pytest.mark.medium, pytest.mark.filterwarnings("ignore:the (saved run|run that saved|suggestion)")]
 
 TABLE = '[data]\ncsv = "t.csv"\nlabel = "ill"\n'
 RUN = "run t.csv --label ill --engine population"

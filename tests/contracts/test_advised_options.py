@@ -122,6 +122,7 @@ EXCEPTIONS = {
         ("runtime.sockets.http.connection._BIND_WIDELY", "--bind", "relay"),
         ("data.user_tables.second_header.", "--keep", "configs predict"),  # for the table of an earlier run
         ("config.hidden_columns._keep_option", "--keep", "audit configs examples invite predict verify"),
+        ("data.user_tables.unused_readings._about_kept_numbers", "--read", "examples"),  # it has no --keep either
         ("data.user_tables.columns.decimal_signs._by_separator", "--decimal", ANYONE),
         ("data.user_tables.columns.decimal_signs.", "--decimal", "peer shard"),
         ("data.user_tables.columns.number_columns._units", "--leave-out", "peer predict shard"),
