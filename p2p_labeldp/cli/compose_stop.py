@@ -41,7 +41,7 @@ _SPENDING_EVENTS = frozenset({"Rostered", "Admitted"})
 """The learner stores one of them before any peer gets its roster, or the first model of private updates."""
 
 _LOOK_SECONDS = 0.5  # between two looks at the state file
-_PAUSE_SECONDS = 15  # for a person to read that a Ctrl-C may have been missed, and to stop the round
+_PAUSE_SECONDS = 30  # for a person to read that a Ctrl-C may have been missed, and to stop the round
 
 # With the name that `up` puts before each line, these fit into 80 columns.
 _RUNNING_UNSPENT = """\
@@ -66,9 +66,10 @@ Stopped, because a guard has died or was stopped. No label is
 spent. To continue the round, or to give it up:
 """
 _COMMANDS = "  {up}\n  {compose} down\n"
+# In Compose 2, a second Ctrl-C only frees the terminal.
 _MISSED_CTRL_C = """\
 'up learner' misses a Ctrl-C that came before this line. To stop
-the round, press Ctrl-C now, or run:
+the round, press Ctrl-C again, and then run:
   {compose} stop
 """
 
