@@ -3,8 +3,8 @@
     python -m p2p_labeldp.deployment.guard FOLDER [CHECK ...]
 
 The first guard gets the command of ``volume_check``. It holds its lock until the learner has ended, and the second
-guard until the first has. If the learner stays away before the labels are spent, one of them goes on until the next
-``up`` or a stop: the second, or the first if there is no second.
+guard until the first has. If the learner leaves before the labels are spent, one of them goes on until the next ``up``
+or a stop: the second, or the first if there is no second. If it never starts, both end after some minutes.
 
 ``up`` shows only the first guard and the learner, because with ``--exit-code-from`` it stops the round as soon as any
 shown container ends. So this guard also says what happens before the learner starts: why the check has failed, or how
@@ -35,7 +35,9 @@ def run_first(folder: Path, check: Sequence[str]) -> int:
     if failure := subprocess.run(check, check=False).returncode:  # noqa: S603  # from the Compose file
         return failure
     learner_runs = partial(is_held, folder, LEARNER)
-    has_learner = _wait_for_first_start(folder) or _wait_for_next_up(folder)
+    has_learner = _wait_for_first_start(folder)
+    if not has_learner:
+        _say("The learner has not started. 'up' starts it.")
     while has_learner:
         wait_until(lambda: not learner_runs(), seconds=math.inf)
         if guard_locks.is_unguarded(folder) or not guard_locks.may_run(folder):  # the latter after a stop
@@ -47,13 +49,18 @@ def run_first(folder: Path, check: Sequence[str]) -> int:
 def run_second(folder: Path) -> int:
     """Runs the second guard, and returns its exit status."""
     first_runs = partial(is_held, folder, FIRST)
+    learner_runs = partial(is_held, folder, LEARNER)
+
+    def wait_for_learner(seconds: float) -> bool:
+        return wait_until(lambda: learner_runs() or not first_runs(), seconds=seconds)
+
     if not wait_until(first_runs, seconds=_LOCK_SECONDS):
         return 0
     guard_locks.hold(folder, SECOND)  # only now, because the first guard begins by removing this file
+    wait_for_learner(math.inf)
     while first_runs():
-        if wait_until(lambda: is_held(folder, LEARNER) or not first_runs(), seconds=_RESTART_SECONDS):
-            wait_until(lambda: not (is_held(folder, LEARNER) and first_runs()), seconds=math.inf)
-        else:
+        wait_until(lambda: not (learner_runs() and first_runs()), seconds=math.inf)
+        if not wait_for_learner(_RESTART_SECONDS):
             guard_locks.hold(folder, ALONE)
             wait_until(partial(guard_locks.is_unguarded, folder), seconds=math.inf)
             break

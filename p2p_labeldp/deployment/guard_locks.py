@@ -12,10 +12,12 @@ Compose starts containers in the order of their dependencies, and stops them in 
 - But the stop reaches it last, and a party that misses its signal can delay that for ten seconds. So nothing depends on
   ``SECOND``, which is stopped at once.
 
-**No guard ends the parties because time has passed.** ``up`` does not start a container that runs at that moment, so
-an ``up`` just before any such timeout would lose the guards and the shards. But ``up`` itself ends only with the first
-guard, whose output it shows. So if the learner stays away, the second guard takes the lock ``ALONE``, and the parties
-no longer need the first. That is safe, because every later stop reaches a guard that runs already.
+**Once the learner has started, no guard ends the parties because time has passed.** ``up`` does not start a container
+that runs at that moment, so an ``up`` just before any such timeout would lose the guards and the shards. But ``up``
+itself ends only with the first guard, whose output it shows. So if the learner stays away, the second guard takes the
+lock ``ALONE``, and the parties no longer need the first. That is safe, because every later stop reaches a guard that
+runs already. Only the wait for the learner's start has a timeout, because after Ctrl-C, Compose 2 can start the guards
+of a learner that it has not created.
 
 No container can notice a stop that is over before the first one starts. docs/reference/containers.md has the length
 of that gap. The parties look at the locks before their slow imports, so nothing here may import a slow module.

@@ -95,13 +95,23 @@ def test_the_first_guard_outlasts_a_crash_of_the_learner_but_not_its_end(contain
     assert "'up' starts it" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("learner_runs", [(), (5, 10), (5, 10, 400, 410)])
+@pytest.mark.parametrize("learner_runs", [(5, 10), (5, 10, 400, 410)])
 def test_the_first_guard_waits_for_the_learner_until_the_second_can_do_that_alone(containers, learner_runs):
     containers.toggle(LEARNER, *learner_runs)
     containers.toggle(ALONE, 900)
     assert (run_first(containers), containers.now) == (0, 900)
     containers.end(FIRST)
     assert guard_locks.may_run(containers.folder)
+
+
+def test_both_guards_end_if_the_learner_never_starts(containers, capsys):
+    """After a Ctrl-C, Compose 2 can start the guards of a learner that it has not created."""
+    assert (run_first(containers), containers.now) == (0, 120 + 10 * SHARDS)
+    assert "The learner has not started" in capsys.readouterr().err
+
+    containers.toggle(FIRST, 600)
+    assert (guard.run_second(containers.folder), containers.now) == (0, 600)
+    assert not guard_locks.may_run(containers.folder)
 
 
 def test_a_waiting_first_guard_ends_if_the_second_does(containers):

@@ -36,8 +36,8 @@ from support.soak.containers import PATIENCE_SECONDS, Deployment, docker, releas
 PEERS = 12
 ARGUMENTS = ("breast-cancer", f"--peers={PEERS}", "--shards=3", "--clusters=1", "--set=clusters.minimum_size=8")
 ENDING_SECONDS = 180
-"""Within which ``up``, and then all containers, must end after Ctrl-C. Compose 2 can instead start the containers that
-it has created so far. These never include the learner, but they wait for it, which counts as a fault here."""
+"""Within which ``up``, and then all containers, must end after Ctrl-C. Compose 2 can start the containers that it has
+created so far, which never include the learner. The guard then waits 150 s for it."""
 GAP_STEP_MILLISECONDS = 5
 PAST_THE_GAP = 10  # rounds in a row that must have started, and then stopped
 
