@@ -192,7 +192,9 @@ def _say_at_start(state: Path) -> None:
     if not guarded_party.has_second_guard():
         _say(f"{_MISSED_CTRL_C}The learner waits {_PAUSE_SECONDS} s for that.\n")
         time.sleep(_PAUSE_SECONDS)
-    elif state.exists():  # an earlier `up` may have left that guard; but a pause would delay every restart
+    elif state.exists():
+        # The second guard can be that of an earlier `up`, so this start may still be from `up learner`. We cannot tell
+        # it from an ordinary restart, which a pause would delay.
         _say(_MISSED_CTRL_C)
 
 

@@ -159,6 +159,15 @@ class LearnerStatus:
             deadline=unix_time(self._next_deadline(now), now=now),
         )
         shard_hint.say_once(self._say, stalled_seconds=now - self._changed_at)
+        self._say_progress(now, phase, is_working=progress is not None)
+
+    def _say_progress(self, now: float, phase: str, *, is_working: bool) -> None:
+        """Says the counts and what comes next, if a line is due.
+
+        If both do not fit into one row, the line has the counts while they change, and otherwise what comes next. The
+        names of people who have joined are never dropped, because they are for a terminal and not for Compose.
+        """
+        state = self._state
         is_news = state != self._line.said
         is_urgent = phase == "join" or not self._line.said.startswith(phase)
         if not self._line.is_due(state, now, self._longest_silence(now - self._changed_at), urgent=is_urgent):
@@ -166,12 +175,12 @@ class LearnerStatus:
         if self._members != self._said_members:
             self._said_members = self._members
             self._say(stamped(now, f"{_number(self._members, 'peer')} in {_number(len(self._rosters), 'roster')}"))
-        if progress is not None and now < self._changed_at + waiting.SLOW_SECONDS:
+        if is_working and now < self._changed_at + waiting.SLOW_SECONDS:
             self._say(stamped(now, state))  # a limit that is hours away would be taken for the time that is left
             return
         future = self._describe_future(now)
         line = stamped(now, f"{state}; {future}")
-        has_names = phase == "join" and self._joined_text() is not None  # for a person at a terminal
+        has_names = phase == "join" and self._joined_text() is not None
         if len(line) > wording.LINE_COLUMNS and not has_names:
             line = stamped(now, state if is_news else future)
         self._say(line)

@@ -121,11 +121,13 @@ class Forecast:
 
     def _advice(self, how_to_end: str) -> str:
         up = operator_commands.compose_up()
-        first = f"to start the missing shards, run `{up}`; if they cannot return, " if up else ""
+        about_up = f"to start the missing shards, run `{up}`; if they cannot return, " if up else ""
         if self.can_others_report:
-            return f"{first}let the round run, because other clusters may still report"
+            return f"{about_up}let the round run, because other clusters may still report"
         result = "with the reports so far" if self.has_reports else "without any report, although labels may be spent"
-        return f"{first}to end the round {result}, {how_to_end}"
+        if up:
+            return f"{about_up}{how_to_end} to end the round {result}"
+        return f"to end the round {result}, {how_to_end}"
 
 
 def describe_delay(delay: RosterDelay, now: float) -> str:
