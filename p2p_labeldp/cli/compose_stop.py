@@ -66,10 +66,10 @@ Stopped, because a guard has died or was stopped. No label is
 spent. To continue the round, or to give it up:
 """
 _COMMANDS = "  {up}\n  {compose} down\n"
-# In Compose 2, a second Ctrl-C only frees the terminal.
+# In Compose 2, a second Ctrl-C neither stops the learner nor frees the terminal.
 _MISSED_CTRL_C = """\
 'up learner' misses a Ctrl-C that came before this line. To stop
-the round, press Ctrl-C again, and then run:
+the round, run this in another terminal:
   {compose} stop
 """
 
