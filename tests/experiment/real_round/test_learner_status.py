@@ -7,6 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 from support.rounds.one_cluster import NEXT, SELF, SIZE, Cluster, crash_after_roster
+from support.soak.restarts import ADVICE_TO_END
 
 from p2p_labeldp.events import Accepted, Pooled, Signed
 from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
@@ -133,11 +134,12 @@ def test_it_offers_no_reports_so_far_if_there_are_none():
 
 
 def test_in_compose_it_advises_up_before_the_end_of_the_round(monkeypatch):
-    monkeypatch.setenv(CONTINUE_VARIABLE, "compose up")
+    monkeypatch.setenv(CONTINUE_VARIABLE, "docker compose up")
     said = []
-    status = LearnerStatus(DEADLINES, said.append, grace_period=86_400, how_to_end="run `compose kill`")
+    status = LearnerStatus(DEADLINES, said.append, grace_period=86_400, how_to_end="run `docker compose kill`")
     status.report_waits(waiting_cluster().learner, 200.0)
-    assert re.findall("`(.*?)`", said[-1]) == ["compose up", "compose kill"]
+    assert re.findall("`(.*?)`", said[-1]) == ["docker compose up", "docker compose kill"]
+    assert ADVICE_TO_END.findall(said[-1]) == ["kill"]  # the soak follows this advice
 
 
 def test_no_cluster_counts_as_waiting_while_members_still_take_their_rosters():

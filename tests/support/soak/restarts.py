@@ -24,6 +24,7 @@ from support.soak.kubernetes import write_table
 LEAST_SHARE = 0.97  # of the peers that must report
 STOPPED_SECONDS = 300
 ROUND_SECONDS = 900  # after the accident
+ADVICE_TO_END = re.compile("run `docker compose ([^`]*)` to end the round")
 
 
 def stop_and_up(deployment: Deployment) -> None:
@@ -101,8 +102,8 @@ def is_ended(case: str, table: Path | None, label: str) -> str:
     """Stops half of the shards, ends the round with the command that the learner prints, and starts all again."""
     with in_the_exchange(case, table, label) as (deployment, _):
         docker("stop", *map(deployment.container, deployment.services[::2]))
-        wait_until(lambda: "to end the round" in deployment.log(LEARNER), "the learner said that it was stuck")
-        advised = re.findall("to end the round .*, run `docker compose (.*)`", deployment.log(LEARNER))
+        wait_until(lambda: ADVICE_TO_END.search(deployment.log(LEARNER)), "the learner said how to end the round")
+        advised = ADVICE_TO_END.findall(deployment.log(LEARNER))
         words = shlex.split(advised[-1])
         subprocess.run([*deployment.program, *words], capture_output=True, check=True)
         wait_until(lambda: "the round is over; reports" in deployment.log(LEARNER), "the round was over")
