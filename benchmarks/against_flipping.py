@@ -33,7 +33,7 @@ from sklearn.metrics import roc_auc_score
 from sklearn.model_selection import KFold
 
 from p2p_labeldp import config, experiment
-from p2p_labeldp.api.comparing import flip_likelihood
+from p2p_labeldp.comparing.computing import flip_likelihood
 from p2p_labeldp.data.datasets.split import Split
 from p2p_labeldp.errors import PrivacyWarning
 from p2p_labeldp.experiment import PreparedRun, run_round, training

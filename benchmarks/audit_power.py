@@ -25,11 +25,11 @@ import numpy as np
 import numpy.typing as npt
 
 import p2p_labeldp
-from p2p_labeldp.api.measuring import small_clusters
-from p2p_labeldp.api.measuring.peer_plan import PeerPlan
 from p2p_labeldp.auditing.audit import labels_of_peers
 from p2p_labeldp.auditing.observations import Array
 from p2p_labeldp.engines.peer_source import NetworkSource
+from p2p_labeldp.measuring.computing import small_clusters
+from p2p_labeldp.measuring.computing.peer_plan import PeerPlan
 from p2p_labeldp.randomness import FLIP_WORD, MATE_WORD
 
 LEAST_POWER = 0.95

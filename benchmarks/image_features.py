@@ -41,7 +41,7 @@ from typing import NamedTuple
 import numpy as np
 
 from p2p_labeldp import config, experiment
-from p2p_labeldp.api.comparing import flip_likelihood, methods
+from p2p_labeldp.comparing.computing import flip_likelihood, methods
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.errors import ConfigurationError, PrivacyWarning

@@ -35,10 +35,10 @@ import numpy as np
 from scipy import stats
 
 import p2p_labeldp
-from p2p_labeldp.api.measuring.peer_plan import FEW_PEERS, PeerPlan
 from p2p_labeldp.auditing.epsilon_estimates.umbrella import by_umbrella_sampling
 from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
 from p2p_labeldp.engines.population_source import PopulationSource
+from p2p_labeldp.measuring.computing.peer_plan import FEW_PEERS, PeerPlan
 
 FAULTS = Path(__file__).parents[1] / "tests" / "support" / "bugs" / "planted_faults.py"
 TRUE_EPSILONS = (

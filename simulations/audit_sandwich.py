@@ -51,7 +51,6 @@ import numpy as np
 import p2p_labeldp
 from lib.frame import Simulation, legend_below
 from p2p_labeldp.accounting import cluster
-from p2p_labeldp.api.measuring.peer_plan import FEW_PEERS
 from p2p_labeldp.auditing.audit import SHOWN_LABELS, nobody_or_everybody, tally
 from p2p_labeldp.auditing.conformance import Conformance, conformance
 from p2p_labeldp.auditing.distinguisher import best_event
@@ -59,6 +58,7 @@ from p2p_labeldp.auditing.lower_bound import lower_bound, union_bound_alpha
 from p2p_labeldp.auditing.observations import OnesSample
 from p2p_labeldp.engines.peer_source import NetworkSource
 from p2p_labeldp.engines.population_source import PopulationSource
+from p2p_labeldp.measuring.computing.peer_plan import FEW_PEERS
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 SEED = 20

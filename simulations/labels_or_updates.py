@@ -57,7 +57,7 @@ real data sets are breast-cancer and digits (even or odd), with three tenths hel
 0.25 to 16. KMeans clusters are computed from the features of at most 4,000 rows. There are 10 trials, and 3 more to
 choose plans, or 2 more for n = 16,000. With --quick there are 4 and 1, and fewer cells and epsilons. Intervals are
 Student's, of paired differences for comparisons, and wider if trials share rows
-(``api.comparing.confidence_interval``). The seed is 93.
+(``series.confidence_interval``). The seed is 93.
 
 "Ahead" and "behind" mean that the 95 % interval of the paired difference is beyond 0.01. Each claim is about all cells.
 

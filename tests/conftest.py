@@ -196,7 +196,7 @@ def tiny(monkeypatch, tmp_path):
 @pytest.fixture
 def two_accuracy_runs(monkeypatch):
     """Lets ``measure`` train two models for each size instead of five. With one, it would give no interval."""
-    monkeypatch.setattr("p2p_labeldp.api.measuring.model_quality.ACCURACY_ROUNDS", 2)
+    monkeypatch.setattr("p2p_labeldp.measuring.computing.model_quality.ACCURACY_ROUNDS", 2)
 
 
 @pytest.fixture

@@ -12,8 +12,8 @@ import pytest
 import typer
 
 import p2p_labeldp as package
-from p2p_labeldp import ConfigurationError, LabelDPClassifier
-from p2p_labeldp.api import audits, comparing
+from p2p_labeldp import ConfigurationError, LabelDPClassifier, comparing
+from p2p_labeldp.api import audits
 from p2p_labeldp.cli import app, main
 from p2p_labeldp.common_settings import (
     ADVERSARY,

@@ -22,7 +22,7 @@ def test_plan_loads_only_the_accountant_and_the_layers_below_it():
     loaded = loaded_by("from p2p_labeldp import plan; plan(cluster_size=20, epsilon=1.0, adversary='malicious')")
     folders = {name.split(".")[1] for name in loaded if name.startswith(".") and name.count(".") > 1}
     assert folders <= {"accounting", "api", "config", "legacy", "mechanisms", "user_io"}
-    assert {name for name in loaded if name.startswith(".api.")} == {".api.arguments", ".api.frames", ".api.planning"}
+    assert {name for name in loaded if name.startswith(".api.")} == {".api.arguments", ".api.planning"}
     assert not loaded & {"aiohttp", "cryptography", "networkx", "pandas", "sklearn"}
 
 

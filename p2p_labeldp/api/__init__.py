@@ -1,4 +1,4 @@
-"""The Python interface (``simulate``, ``Accountant``, the classifier), and comparisons and measurements.
+"""The Python interface: the functions, ``Accountant`` and the classifier.
 
 - ``simulation``: the function ``simulate``, with ``groups`` for a user's own clusters; ``simulated``: its result
 - ``arguments``: checks of arguments, and errors that name them; ``chosen_data`` reads and names the data,
@@ -6,7 +6,7 @@
 - ``argument_hints``: the key that an unknown argument can mean; ``seeds`` reads ``seed`` and ``random_state``
 - ``array_warnings``: warns of features, groups and orders of rows that reveal labels; ``explained_groups`` finds out
   whether such groups reveal only what the public features do too
-- ``frames``: converts from and to pandas
+- ``frames``: converts the data frames that a model is to score
 - ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``; ``inner_classifier`` finds
   mistakes in the user's classifier before a label is released, and ``given_parameters`` which parameters were given
 - ``group_sizes``: what ``release_labels`` says about groups of one row, and groups that no real round accepts
@@ -14,13 +14,11 @@
 - ``sorted_view``: what a library sees of a result whose classes are not sorted
 - ``new_rows``: how every model reads the rows that it is to score
 - ``planning``: ``plan``; ``cluster_account``: ``account``; ``audits``: ``audit``; ``accountant``: ``Accountant``
-- ``measuring/``, ``comparing/`` and ``sweeping/``: ``measure``, ``compare`` and ``sweep``, each in its ``function.py``
-- ``row_file``: how ``measure`` and ``sweep`` save their rows; ``notebook``: a documented path that only exports names
+- ``measure``, ``compare`` and ``sweep``: these functions, whose work is in ``p2p_labeldp.measuring`` and its siblings
+- ``notebook``: a documented path that only exports names
 - ``learner_round`` and ``take_part``: a real learner and a real peer; ``public_table`` reads that learner's table,
   and ``peer_start`` sets up that peer, also for the command ``peer``
 - ``parties``: what those two functions share; ``peer_outcome``: how the round has ended for that peer
 - ``round_kinds``: the table of the kinds of round, which those two functions and the commands of real rounds ask
-- ``own_mechanism``: loads a user's own mechanism; ``own_files`` reads its files, and ``edited_code`` notices if a
-  given class or function is older than they are
 - ``optional/``: ``federate``, and the functions for a user's own protocol
 """

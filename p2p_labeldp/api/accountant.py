@@ -32,13 +32,13 @@ from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warns_w
 from p2p_labeldp.accounting.views import RESAMPLE
 from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.common_arguments import one_value
-from p2p_labeldp.api.frames import frame_of
 from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, LabelDPError, PrivacyError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.results.adversaries import rule_of, weakest
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.user_io.plain_values import plain_arguments
+from p2p_labeldp.user_io.tabular import frame_of
 from p2p_labeldp.user_io.wording import counted
 
 if TYPE_CHECKING:

@@ -10,12 +10,8 @@ from typing import Any, ParamSpec
 import numpy as np
 
 from p2p_labeldp import config, randomness
-from p2p_labeldp.api import own_mechanism
 from p2p_labeldp.api.arguments import Default, DefaultText, check_audited_rounds, own_errors, warn_of_unused
 from p2p_labeldp.api.common_arguments import changes_of, engine_for, one_value
-from p2p_labeldp.api.frames import Tabular
-from p2p_labeldp.api.measuring import peer_plan
-from p2p_labeldp.api.measuring.cluster_audit import RELEASES, ClusterAudit, silent, with_caveat
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.auditing import audit as audits
 from p2p_labeldp.auditing import caveats, contract, pools, ranges
@@ -33,12 +29,16 @@ from p2p_labeldp.engines.peer_source import NetworkSource
 from p2p_labeldp.errors import ConfigurationError, check_integer, warn_caller
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import check_engine
+from p2p_labeldp.measuring.computing import peer_plan
+from p2p_labeldp.measuring.computing.cluster_audit import RELEASES, ClusterAudit, silent, with_caveat
 from p2p_labeldp.mechanisms import kinds, masked_counts, resampling
 from p2p_labeldp.mechanisms.randomized_response import check_classes, check_flip_probability
+from p2p_labeldp.own_code import own_mechanism
 from p2p_labeldp.reports.terminal import answers, layout
 from p2p_labeldp.results import central_mechanisms
 from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.remedies import Wording
+from p2p_labeldp.user_io.tabular import Tabular
 
 P = ParamSpec("P")
 _TRIALS = Default(100_000)

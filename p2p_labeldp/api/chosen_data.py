@@ -8,12 +8,12 @@ import os
 import reprlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from pathlib import Path, PurePath
+from pathlib import Path
 from typing import Any, Protocol, TypeAlias
 
 from p2p_labeldp import config as configs
 from p2p_labeldp.api.arguments import dotted_settings, is_given, warn_of_unused
-from p2p_labeldp.config import Config, sources
+from p2p_labeldp.config import sources
 from p2p_labeldp.config.changes import Change
 from p2p_labeldp.config.column_lists import LABEL, as_list
 from p2p_labeldp.config.data import TABLE_SUFFIXES
@@ -21,20 +21,18 @@ from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.data.user_tables import NAME, UserTable
+from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.data.user_tables.choices import HIDDEN_ROWS, UNLABELLED_ROWS, columns_named
 from p2p_labeldp.data.user_tables.columns import label_column
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import rows_of
 from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
 from p2p_labeldp.user_io.plain_values import resolve_path
-from p2p_labeldp.user_io.wording import shortened
 
 _SOURCE_OF_DATA = ("data.name", "data.csv")
 _CONFIGURATION_SUFFIXES = (".toml", ".json")
 _LISTED_COLUMNS = 20
 _ROWS = sources.of_values({"data": {"name": user_tables.NAME}})
-_LONGEST = 40
 
 
 class Frame(Protocol):
@@ -268,11 +266,3 @@ def _listed(columns: Sequence[Any]) -> str:
 
 def _names(classes: Sequence[Any] | None) -> tuple[str, ...] | None:
     return None if classes is None else tuple(str(name) for name in classes)
-
-
-def data_name(config: Config) -> str:
-    """Returns the name of the data set, or that of a table's file. A figure gets shared, so it has no directory."""
-    data = config.data
-    if data.csv is not None:
-        return shortened(PurePath(data.csv).name, _LONGEST)
-    return "your data" if data.name in (None, NAME) else str(data.name)

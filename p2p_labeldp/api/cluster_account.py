@@ -16,11 +16,11 @@ from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api.accountant import Accountant, conditions_of_rounds
 from p2p_labeldp.api.arguments import own_errors, warn_of_unused
 from p2p_labeldp.api.common_arguments import one_value
-from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.user_io.added_fields import fills_added_fields
+from p2p_labeldp.user_io.tabular import Tabular
 
 DEFAULT_COALITION = (1,)
 

@@ -9,9 +9,9 @@ from p2p_labeldp.accounting import targets
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warns_without_rule
 from p2p_labeldp.api.arguments import own_errors, warn_of_unused
-from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
 from p2p_labeldp.events import Adversary
+from p2p_labeldp.user_io.tabular import Tabular
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -25,7 +25,7 @@ from p2p_labeldp.accounting.ranges import check_count, check_target, usual_delta
 from p2p_labeldp.accounting.roster_cases import equivalent_roster_rule
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warn_of_default
-from p2p_labeldp.api import array_warnings, class_values, given_parameters, group_sizes, own_mechanism
+from p2p_labeldp.api import array_warnings, class_values, given_parameters, group_sizes
 from p2p_labeldp.api.accountant import Accountant, about_known_seed, distinct_clusters
 from p2p_labeldp.api.arguments import Default, DefaultShare, is_given, own_errors, warn_of_unused
 from p2p_labeldp.api.common_arguments import ENCODE_FIRST, one_value
@@ -47,6 +47,7 @@ from p2p_labeldp.experiment.suggested_clusters import count_for
 from p2p_labeldp.mechanisms import kinds, masked_counts, no_privacy
 from p2p_labeldp.mechanisms.kinds import RESAMPLING, Kind
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
+from p2p_labeldp.own_code import own_mechanism
 from p2p_labeldp.results import central_mechanisms, epsilon_scale
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.user_io.remedies import for_python

@@ -12,7 +12,7 @@ import numpy.typing as npt
 from p2p_labeldp.api import array_warnings, class_values
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.fitted_classifier import ResultWithModel
-from p2p_labeldp.api.frames import Tabular, feature_matrix
+from p2p_labeldp.api.frames import feature_matrix
 from p2p_labeldp.data import column_roles
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
@@ -25,6 +25,7 @@ from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.result import NoisyReports, Result, ViewResult
 from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.remedies import for_python
+from p2p_labeldp.user_io.tabular import Tabular
 
 if TYPE_CHECKING:
     from p2p_labeldp.api.saved_classifier import SavedClassifier

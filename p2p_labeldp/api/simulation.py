@@ -15,7 +15,7 @@ import numpy.typing as npt
 from p2p_labeldp import experiment
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
-from p2p_labeldp.api import array_warnings, class_values, own_mechanism, python_defaults
+from p2p_labeldp.api import array_warnings, class_values, python_defaults
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
 from p2p_labeldp.api.arguments import DefaultText, check_keys, own_errors, warn, warn_of_unused
 from p2p_labeldp.api.chosen_data import Frame, data_arguments, left_out_of
@@ -34,6 +34,7 @@ from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import cluster_remarks, default_count, run_experiment
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
+from p2p_labeldp.own_code import own_mechanism
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import central_mechanisms
 from p2p_labeldp.user_io.remedies import for_python

@@ -117,8 +117,8 @@ def command(
         check_audited_rounds(cluster_size, 2 if trials is None else trials)
 
     from p2p_labeldp.api.audits import audit
-    from p2p_labeldp.api.measuring import peer_plan
     from p2p_labeldp.cli.output import progress
+    from p2p_labeldp.measuring.computing import peer_plan
     from p2p_labeldp.reports.terminal import answers, layout
 
     trial_options: dict[str, Any] = {} if trials is None else {"trials": trials}

@@ -10,13 +10,14 @@ from pathlib import Path
 
 import numpy as np
 
-from p2p_labeldp import experiment
-from p2p_labeldp.api import comparing
-from p2p_labeldp.api.comparing import curves_result
-from p2p_labeldp.api.comparing.trials import check_epsilons
+from p2p_labeldp import comparing, experiment
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.output import answers, next_commands, progress, run_command, table_notes
 from p2p_labeldp.cli.usage.compare import CompareOptions
+from p2p_labeldp.comparing import curves_result
+from p2p_labeldp.comparing.computing.trials import check_epsilons
+from p2p_labeldp.comparing.output import printed_curves as curves_table
+from p2p_labeldp.comparing.output import printed_tables as comparison_table
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.epsilon_list import with_epsilon
 from p2p_labeldp.config.origins import with_value
@@ -24,7 +25,7 @@ from p2p_labeldp.experiment import cluster_remarks, default_count, division, fit
 from p2p_labeldp.mechanisms import no_privacy
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.reports import plots
-from p2p_labeldp.reports.terminal import comparison_table, curves_table, layout
+from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.results.spreadsheet_text import as_csv
 from p2p_labeldp.user_io.wording import counted

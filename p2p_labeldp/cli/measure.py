@@ -10,22 +10,8 @@ from pathlib import Path
 
 import typer
 
+from p2p_labeldp import measuring
 from p2p_labeldp.accounting import remaining_pool
-from p2p_labeldp.api import measuring
-from p2p_labeldp.api.chosen_data import data_name
-from p2p_labeldp.api.measuring import (
-    MeasureSettings,
-    captions,
-    effort,
-    peer_plan,
-    printed_tables,
-    result_files,
-    saved_rows,
-    short_answer,
-    size_choice,
-    suggested_run,
-)
-from p2p_labeldp.api.measuring.row import Row, plain
 from p2p_labeldp.cli.options import data_source, size_sweep
 from p2p_labeldp.cli.output import answers, next_commands, progress, run_command, table_notes
 from p2p_labeldp.cli.usage.measure import MeasureOptions
@@ -34,9 +20,15 @@ from p2p_labeldp.config.changes import as_options
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.measuring import MeasureSettings
+from p2p_labeldp.measuring.computing import effort, peer_plan, saved_rows, suggested_run
+from p2p_labeldp.measuring.output import captions, printed_tables, result_files, size_choice
+from p2p_labeldp.measuring.output import printed_answer as short_answer
+from p2p_labeldp.measuring.row import Row, plain
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results.rounding import places_up
 from p2p_labeldp.runtime.processes import machine_limits
+from p2p_labeldp.series.data_names import data_name
 
 _MOST_SIZES_WITH_FULL_ENDING = 4
 

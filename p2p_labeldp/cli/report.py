@@ -16,8 +16,8 @@ from p2p_labeldp.user_io.long_names import told_apart
 from p2p_labeldp.user_io.wording import printable, shortened
 
 if TYPE_CHECKING:
+    from p2p_labeldp.measuring.output.bands import Band
     from p2p_labeldp.reports.result_warnings import Caution
-    from p2p_labeldp.reports.size_bands import Band
 
 HELP = """\
 DIR is a directory that `run --out`, `federate --out` or `learner --out` wrote. The report shows what was run, what each
@@ -131,8 +131,9 @@ def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, Cautio
 
 def _read_measurements(directory: Path, config_hash: str) -> Sequence[Band]:
     """Returns the epsilons that ``measure`` saved in a run's directory for the run's configuration."""
-    from p2p_labeldp.api.measuring import figures, saved_rows
-    from p2p_labeldp.api.measuring.row import from_line
+    from p2p_labeldp.measuring.computing import saved_rows
+    from p2p_labeldp.measuring.output import figures
+    from p2p_labeldp.measuring.row import from_line
 
     try:
         content = (directory / saved_rows.NAME).read_bytes()

@@ -3,16 +3,16 @@
 import time
 from pathlib import Path
 
-from p2p_labeldp.api.sweeping import runs, varied_tables
-from p2p_labeldp.api.sweeping.plan import Plan, plan_of
-from p2p_labeldp.api.sweeping.result import plain
 from p2p_labeldp.cli.output import answers, progress, table_notes
 from p2p_labeldp.cli.usage.sweep import SweepOptions
 from p2p_labeldp.config.saved_sweeps import SAVED
 from p2p_labeldp.data.user_tables.findings import quoted
 from p2p_labeldp.errors import LabelDPError, TransportError
-from p2p_labeldp.reports import sweep_answer
 from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.sweeping.computing import runs, varied_tables
+from p2p_labeldp.sweeping.computing.plan import Plan, plan_of
+from p2p_labeldp.sweeping.output import printed_answer as sweep_answer
+from p2p_labeldp.sweeping.result import plain
 from p2p_labeldp.user_io.wording import duration
 
 _CONTINUES = "note: the finished runs are saved, so the same command continues"

@@ -18,17 +18,13 @@ import msgspec
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.api import own_mechanism
 from p2p_labeldp.api.arguments import dotted_settings
 from p2p_labeldp.api.chosen_data import DataArguments
-from p2p_labeldp.api.comparing.methods import DP_SGD, MAJORITY, logits
-from p2p_labeldp.api.measuring.cluster_audit import silent
-from p2p_labeldp.api.measuring.one_size import Playing, _cluster_audit, _code_to_audit
-from p2p_labeldp.api.measuring.settings import MeasureSettings
 from p2p_labeldp.auditing.audit import Audit
 from p2p_labeldp.cli.options.data_source import Subject, TableOptions
 from p2p_labeldp.cli.options.round_source import CommandSource, RoundOptions
 from p2p_labeldp.cli.output import table_notes
+from p2p_labeldp.comparing.computing.methods import DP_SGD, MAJORITY, logits
 from p2p_labeldp.config import Clusters, Config, Learner, load
 from p2p_labeldp.config.changes import parsed
 from p2p_labeldp.config.origins import with_value
@@ -59,6 +55,9 @@ from p2p_labeldp.experiment.real_round.public_round import PublicRound
 from p2p_labeldp.experiment.suggested_clusters import Suggestion
 from p2p_labeldp.learning.dp_sgd import DPSGD
 from p2p_labeldp.legacy.stored_sentences import method_code
+from p2p_labeldp.measuring.computing.cluster_audit import silent
+from p2p_labeldp.measuring.computing.one_size import Playing, _cluster_audit, _code_to_audit
+from p2p_labeldp.measuring.computing.settings import MeasureSettings
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.network.collector_host import LearnerSetup, signed_manifest
@@ -66,6 +65,7 @@ from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms, TrainedModel, trained
 from p2p_labeldp.optional.updates.engines.learner import Order, _as_ordered
 from p2p_labeldp.optional.updates.learner import served
+from p2p_labeldp.own_code import own_mechanism
 from p2p_labeldp.randomness import RoundRandomness, Secret
 from p2p_labeldp.reports import explanations, losses, privacy_answer
 from p2p_labeldp.reports.html import markup

@@ -10,7 +10,7 @@ import logging
 import os
 import sys
 import textwrap
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -163,6 +163,14 @@ def _save_on_own_ground(figure: Any, *arguments: Any, **options: Any) -> None:
     """Like ``Figure.savefig``, but ignores the black ground that a dark style gives to saved files."""
     with _import_matplotlib().rc_context({"savefig.facecolor": "auto"}), _quiet_about_fonts():
         type(figure).savefig(figure, *arguments, **options)
+
+
+def shift(axes: Any, artists: Sequence[Any], *, points: float) -> None:
+    """Moves a line and its bars a little sideways, so that no bar hides another. Their data stay as they are."""
+    from matplotlib.transforms import ScaledTranslation
+
+    for artist in artists:
+        artist.set_transform(axes.transData + ScaledTranslation(points / 72, 0, axes.figure.dpi_scale_trans))
 
 
 def as_png(figure: Any, *, dpi: float | None = None) -> bytes:

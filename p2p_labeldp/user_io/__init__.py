@@ -9,4 +9,5 @@
 - ``hidden_warnings``: hides a library's warnings in one thread only
 - ``brief_repr``: how a result with large parts is printed
 - ``durable_files``: locks and flushes; ``user_state``: the state directory; ``added_fields``: new fields in old pickles
+- ``tabular``: the base of results that become a data frame, and that a notebook shows as a table
 """

@@ -81,7 +81,7 @@ class World:
     @property
     def overlap(self) -> float:
         """Returns how much shared rows add to the variance of a mean over trials
-        (``api.comparing.confidence_interval``)."""
+        (``series.confidence_interval``)."""
         return 0.0 if self.name == "synthetic" else 3 / 7
 
 

@@ -10,12 +10,11 @@ from sklearn.datasets import load_iris
 from support.commands.printed_output import next_commands
 from support.inputs.table_mistakes import NAMED, write_all
 
-from p2p_labeldp import config
-from p2p_labeldp.api import comparing
-from p2p_labeldp.api.comparing import READS
+from p2p_labeldp import comparing, config
 from p2p_labeldp.cli import main
-from p2p_labeldp.reports.terminal import comparison_table
-from p2p_labeldp.reports.terminal.comparison_table import name_of
+from p2p_labeldp.comparing import READS
+from p2p_labeldp.comparing.output import printed_tables as comparison_table
+from p2p_labeldp.comparing.output.printed_tables import name_of
 
 
 @pytest.fixture

@@ -10,7 +10,7 @@ import pytest
 from sklearn.datasets import make_classification
 from support.commands.screens import Screen
 
-from p2p_labeldp.api import comparing
+from p2p_labeldp import comparing
 from p2p_labeldp.cli import main
 
 QUICK = "compare iris --trials 2"

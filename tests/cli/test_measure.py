@@ -8,8 +8,8 @@ import pytest
 from support.commands.printed_output import replacing
 
 from p2p_labeldp import measure
-from p2p_labeldp.api.measuring import one_size
 from p2p_labeldp.cli import main
+from p2p_labeldp.measuring.computing import one_size
 
 QUICK = [
     "breast-cancer", "--set", "data.peers=100", "--set", "mechanism.flip_probability=0.1",
@@ -148,7 +148,7 @@ def test_only_the_quick_configuration_has_other_defaults(tmp_path, monkeypatch, 
     def sweep(settings, *, sizes, **_others):
         raise SweepBeganError(settings.config.mechanism.flip_probability, sizes, settings.trials, settings.steps)
 
-    monkeypatch.setattr("p2p_labeldp.api.measuring.sweep", sweep)
+    monkeypatch.setattr("p2p_labeldp.measuring.sweep", sweep)
     with pytest.raises(SweepBeganError) as began:
         main(["measure", *arguments, "--out", str(tmp_path)])
     assert began.value.args == expected
@@ -200,7 +200,7 @@ def test_the_answer_is_printed_if_no_figure_can_be_drawn(capsys, monkeypatch, tm
     def fail(*_, **__):
         raise RuntimeError("latex could\nnot be found")
 
-    monkeypatch.setattr("p2p_labeldp.reports.size_plots.bands_against_size", fail)
+    monkeypatch.setattr("p2p_labeldp.measuring.output.figure_layout.bands_against_size", fail)
     out, err = told(capsys, tmp_path, "--sizes", "8")
     assert "warning: the figures could not be drawn (latex could not be found)" in err
     assert "measure.csv has the numbers" in out

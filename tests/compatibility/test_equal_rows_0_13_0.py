@@ -115,7 +115,9 @@ def test_a_new_round_of_the_same_table_is_divided(name):
 @pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
 def test_a_measured_size_that_is_now_divided_keeps_its_audit_and_gets_a_new_accuracy_once(capsys, monkeypatch):
     saved_small, saved_large = map(json.loads, Path("measure/measure.jsonl").read_bytes().splitlines())
-    monkeypatch.setattr("p2p_labeldp.api.measuring.one_size._cluster_audit", lambda *_: pytest.fail("measured again"))
+    monkeypatch.setattr(
+        "p2p_labeldp.measuring.computing.one_size._cluster_audit", lambda *_: pytest.fail("measured again")
+    )
     small, large = json_output(capsys, MEASURE)["rows"]
     assert (saved_small["version"], small["version"]) == ("0.13.0", __version__)
     assert small["accuracy_cluster_size"] <= 1.5 * 16 < saved_small["accuracy_cluster_size"]
@@ -123,5 +125,5 @@ def test_a_measured_size_that_is_now_divided_keeps_its_audit_and_gets_a_new_accu
     kept = [*AUDIT, "version", "accuracy", "auc"]  # no answer fills two clusters of 64
     assert [large[key] for key in kept] == [saved_large[key] for key in kept]
 
-    monkeypatch.setattr("p2p_labeldp.api.measuring.one_size._of_models", lambda *_: pytest.fail("trained again"))
+    monkeypatch.setattr("p2p_labeldp.measuring.computing.one_size._of_models", lambda *_: pytest.fail("trained again"))
     assert json_output(capsys, MEASURE)["rows"] == [small, large]

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 import p2p_labeldp
-from p2p_labeldp.api.measuring.row import from_line
+from p2p_labeldp.measuring.row import from_line
 
 STORED = Path(__file__).parent / "stored-0.1.0.post3" / "measure" / "measure.jsonl"
 

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 import p2p_labeldp
-from p2p_labeldp.api.measuring.row import from_line
 from p2p_labeldp.auditing.many_classes import ATTACK
+from p2p_labeldp.measuring.row import from_line
 
 STORED = Path(__file__).parent / "stored-0.5.0" / "measure" / "measure.jsonl"
 

@@ -17,9 +17,9 @@ import pytest
 from support.rounds.stored_rounds import check_predictions, json_output, work_in_copy_of
 
 from p2p_labeldp import __version__, load
-from p2p_labeldp.api.measuring import MeasureSettings
-from p2p_labeldp.api.measuring.row import from_line, to_line
 from p2p_labeldp.auditing.caveats import FEW_FLIPS
+from p2p_labeldp.measuring import MeasureSettings
+from p2p_labeldp.measuring.row import from_line, to_line
 
 
 @pytest.fixture(autouse=True)
@@ -49,7 +49,9 @@ def test_saved_rows_keep_their_small_clusters_their_caveat_and_all_other_values(
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
 def test_the_default_command_reuses_the_audits_of_its_rows(capsys, monkeypatch):
-    monkeypatch.setattr("p2p_labeldp.api.measuring.one_size._cluster_audit", lambda *_: pytest.fail("measured again"))
+    monkeypatch.setattr(
+        "p2p_labeldp.measuring.computing.one_size._cluster_audit", lambda *_: pytest.fail("measured again")
+    )
     rows = json_output(capsys, "measure breast-cancer --out default-measure")["rows"]
     assert [(row["version"], row["trials"]) for row in rows] == [("0.10.0", 1_000_000)] * 8
 

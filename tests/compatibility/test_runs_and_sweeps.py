@@ -80,6 +80,8 @@ def test_a_continued_sweep_keeps_its_saved_runs_and_the_columns_of_its_table(cap
 @pytest.mark.medium
 @pytest.mark.usefixtures("without_figure_files")
 def test_a_measurement_reuses_its_rows(capsys, monkeypatch, version):
-    monkeypatch.setattr("p2p_labeldp.api.measuring.one_size._cluster_audit", lambda *_: pytest.fail("measured again"))
+    monkeypatch.setattr(
+        "p2p_labeldp.measuring.computing.one_size._cluster_audit", lambda *_: pytest.fail("measured again")
+    )
     rows = json_output(capsys, MEASURE)["rows"]
     assert [row["version"] for row in rows] == [version] * 2

@@ -71,7 +71,9 @@ def test_an_interrupted_learner_resumes_with_its_clusters_and_columns(name, clus
 @pytest.mark.usefixtures("without_figure_files")
 def test_a_measured_size_with_divided_rows_keeps_its_audit_and_its_accuracy(capsys, monkeypatch):
     saved = json.loads(Path("measure/measure.jsonl").read_bytes())
-    monkeypatch.setattr("p2p_labeldp.api.measuring.one_size._cluster_audit", lambda *_: pytest.fail("measured again"))
-    monkeypatch.setattr("p2p_labeldp.api.measuring.one_size._of_models", lambda *_: pytest.fail("trained again"))
+    monkeypatch.setattr(
+        "p2p_labeldp.measuring.computing.one_size._cluster_audit", lambda *_: pytest.fail("measured again")
+    )
+    monkeypatch.setattr("p2p_labeldp.measuring.computing.one_size._of_models", lambda *_: pytest.fail("trained again"))
     [row] = json_output(capsys, MEASURE)["rows"]
     assert (row["version"], row["accuracy"]) == ("0.14.0", saved["accuracy"])

@@ -16,7 +16,7 @@ import pytest
 from support.rounds.stored_rounds import json_output, verified_statuses, work_in_copy_of
 
 from p2p_labeldp import Accountant, open_round, take_part
-from p2p_labeldp.api.measuring.row import from_line
+from p2p_labeldp.measuring.row import from_line
 
 
 @pytest.fixture(autouse=True)

@@ -4,8 +4,8 @@ import pytest
 from support.commands.printed_output import words_of
 
 from p2p_labeldp.cli import main
+from p2p_labeldp.comparing.output import printed_tables as comparison_table
 from p2p_labeldp.config.tolerated_loss import MAJORITY_IN_REAL_ROUNDS
-from p2p_labeldp.reports.terminal import comparison_table
 
 pytestmark = [pytest.mark.medium, pytest.mark.usefixtures("coarse_accountant", "without_figure_files")]
 

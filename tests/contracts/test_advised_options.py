@@ -31,7 +31,6 @@ ANYONE = "*"
 DEPLOYING = "deploy learner manifest open_round()"
 EXCEPTIONS = {
     "it is no message, but SQL, markup, a pattern or the command line of a process": [
-        ("api.frames.Tabular", "style=", ANYONE),
         ("data.user_tables.files.csv_reader.parse", "sep=", ANYONE),
         ("data.user_tables.disclosure.revealing_columns._CHOICE", "choice=", ANYONE),
         ("deployment.compose.SHARD_OPTIONS", "--state", ANYONE),
@@ -41,6 +40,7 @@ EXCEPTIONS = {
         ("network.store.Store", "application_id= fullfsync= journal_mode= locking_mode=", ANYONE),
         ("network.store.Store", "secure_delete= synchronous= user_version=", ANYONE),
         ("runtime.processes.", "--orders --table", ANYONE),
+        ("user_io.tabular.Tabular", "style=", ANYONE),
     ],
     "the check runs only for a function that has this argument": [
         ("api.arguments._refuse_own_clusters", "groups=", ANYONE),

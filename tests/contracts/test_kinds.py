@@ -20,17 +20,18 @@ from p2p_labeldp import (
     config,
     experiment,
     measure,
+    measuring,
     mechanisms,
     release_labels,
     simulate,
 )
-from p2p_labeldp.api import measuring, own_mechanism
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
+from p2p_labeldp.own_code import own_mechanism
 from p2p_labeldp.reports.explanations import adversary
 from p2p_labeldp.results import central_mechanisms
 
@@ -138,7 +139,7 @@ def _mine(tmp_path, monkeypatch):
     (tmp_path / "work").mkdir()
     (tmp_path / "work" / "mine.py").write_text(MINE)
     monkeypatch.chdir(tmp_path / "work")
-    monkeypatch.setattr("p2p_labeldp.api.measuring.model_quality.ACCURACY_ROUNDS", 2)
+    monkeypatch.setattr("p2p_labeldp.measuring.computing.model_quality.ACCURACY_ROUNDS", 2)
 
 
 def printed(capsys, *words, status=0):

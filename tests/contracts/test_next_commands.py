@@ -16,11 +16,10 @@ from support.settings import workspace
 from support.settings.entries import Call
 from support.settings.stopped_calls import outcome_of
 
-from p2p_labeldp import load
-from p2p_labeldp.api import comparing
+from p2p_labeldp import comparing, load
 from p2p_labeldp.cli import app
+from p2p_labeldp.comparing.output import printed_tables as comparison_table
 from p2p_labeldp.config.origins import default_of
-from p2p_labeldp.reports.terminal import comparison_table
 
 pytestmark = [
     pytest.mark.slow,

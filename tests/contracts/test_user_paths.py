@@ -16,13 +16,13 @@ from support.public_names import ENTRIES
 from support.rounds import five_sites
 
 from p2p_labeldp import ConfigurationError, config, experiment, open_round, take_part
-from p2p_labeldp.api.own_mechanism import Code
 from p2p_labeldp.cli import main
 from p2p_labeldp.config.fields import Text, walk
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.datasets import local_files
 from p2p_labeldp.network import key_state
 from p2p_labeldp.optional.sites import office
+from p2p_labeldp.own_code.own_mechanism import Code
 from p2p_labeldp.user_io.user_paths import resolved
 
 TABLE = "age,ill\n" + "".join(f"{20 + i * 7 % 31},{i % 2}\n" for i in range(40))

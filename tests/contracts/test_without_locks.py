@@ -9,12 +9,12 @@ import pytest
 from support.features import needs
 
 from p2p_labeldp import simulate
-from p2p_labeldp.api.measuring import saved_rows
 from p2p_labeldp.cli import main
 from p2p_labeldp.config.origins import DEFAULTS
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.errors import ConfigurationError, InUse
 from p2p_labeldp.experiment.real_round.learner_start import claim_directory
+from p2p_labeldp.measuring.computing import saved_rows
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.nodes.node_state import open_state_file
 from p2p_labeldp.optional.sites import site_state

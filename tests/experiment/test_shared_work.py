@@ -10,13 +10,13 @@ import pandas as pd
 import pytest
 
 from p2p_labeldp import compare, experiment, load, sweep
-from p2p_labeldp.api import own_mechanism
-from p2p_labeldp.api.sweeping import one_run, order
 from p2p_labeldp.config import from_mapping
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.experiment import configured_data, fitted_clusters, run_experiment, shared_work, training
 from p2p_labeldp.learning import convergence
+from p2p_labeldp.own_code import own_mechanism
+from p2p_labeldp.sweeping.computing import one_run, order
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")  # of settings that some points do not use
 

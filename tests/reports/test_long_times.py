@@ -15,9 +15,9 @@ from p2p_labeldp.engines.phase_lengths import Pace
 from p2p_labeldp.events import Joined, Patient
 from p2p_labeldp.reports.dashboard.page import closing_of
 from p2p_labeldp.reports.html import figures
-from p2p_labeldp.reports.sweep_names import axis_of, value_of
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results.saved_run import Phase
+from p2p_labeldp.sweeping.output.setting_labels import axis_of, value_of
 from p2p_labeldp.user_io.wording import duration, given_time, measured_time
 
 pytestmark = pytest.mark.usefixtures("coarse_accountant")

@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 
 import p2p_labeldp
+from p2p_labeldp.measuring.output.bands import Band
+from p2p_labeldp.measuring.output.figure_layout import bands_against_size, overview_against_size
 from p2p_labeldp.reports import plots, profile_plot
 from p2p_labeldp.reports.plots import save
-from p2p_labeldp.reports.size_bands import Band
-from p2p_labeldp.reports.size_plots import bands_against_size, overview_against_size
 
 ESTIMATED = Band(cluster_size=512, measured=0.2, exact=0.3, shuffle=0.5, local=2.2, estimate=(0.27, 0.33, 0.36))
 BANDS = [

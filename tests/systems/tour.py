@@ -24,11 +24,11 @@ from support.network.free_ports import free_ports
 from support.rounds.five_sites import LocalStudy, on_own_clock, write_description
 
 import p2p_labeldp
-from p2p_labeldp.api.measuring import saved_rows
 from p2p_labeldp.cli.app import COMMANDS, main
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.data.user_tables.findings import quoted
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.measuring.computing import saved_rows
 from p2p_labeldp.network import key_state
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.optional.sites import codes, invitation

@@ -16,7 +16,6 @@ from p2p_labeldp.api import class_values, new_rows
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.fitted_classifier import ResultWithModel
-from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables.cells import cell_text
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats
@@ -29,6 +28,7 @@ from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.plain_values import plain_arguments
+from p2p_labeldp.user_io.tabular import Tabular
 from p2p_labeldp.user_io.unknown_arguments import explains_fields
 from p2p_labeldp.user_io.wording import counted
 

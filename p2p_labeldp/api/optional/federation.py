@@ -10,7 +10,6 @@ from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import Default, DefaultText, check_keys, is_given, own_errors
 from p2p_labeldp.api.chosen_data import DataArguments, Frame, data_arguments, kept_in, without_left_out
 from p2p_labeldp.api.common_arguments import changes_of, one_value
-from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.optional.federated_model import FederatedModel
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config import repeats, sources
@@ -35,6 +34,7 @@ from p2p_labeldp.optional.updates.mechanisms.masked_average import GRID
 from p2p_labeldp.optional.updates.result import FederatedResult
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.user_io.remedies import for_python
+from p2p_labeldp.user_io.tabular import Tabular
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)

@@ -263,7 +263,7 @@ def kind_of(mechanism: str | None) -> Kind | None:
     """Returns the mechanism that the option ``--mechanism`` names, which can be a class in the user's own file."""
     if mechanism is None:
         return None
-    from p2p_labeldp.api import own_mechanism  # only now, because it is slow to import
+    from p2p_labeldp.own_code import own_mechanism  # only now, because it is slow to import
 
     return own_mechanism.kind_of(mechanism)
 

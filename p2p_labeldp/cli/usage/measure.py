@@ -126,7 +126,7 @@ class MeasureOptions(Options):
         configuration = None if is_replaced else self.configuration
         more = self.settings.changes()
         if self.mechanism is not None:
-            from p2p_labeldp.api import own_mechanism  # only now, because it is slow to import
+            from p2p_labeldp.own_code import own_mechanism  # only now, because it is slow to import
 
             with answers.refusing("mechanism"):
                 kind, _ = own_mechanism.audited(self.mechanism)

@@ -5,11 +5,11 @@ A chart of one or two numbers shows less than a sentence does, so such a figure 
 
 import math
 from collections.abc import Iterable, Sequence
+from typing import Protocol
 
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.reports.html import markup, svg_charts
 from p2p_labeldp.reports.html.svg_charts import Row, Series
-from p2p_labeldp.reports.size_bands import Band
 from p2p_labeldp.results import privacy_curves
 from p2p_labeldp.results.adversaries import within_local_epsilon
 from p2p_labeldp.results.leading_score import Score
@@ -116,7 +116,22 @@ def profile(run: SavedRun, found: Profile, *, key: str) -> str:
     return markup.figure(chart, key=f"{key}-profile", title=title, said=description)
 
 
-def measured(bands: Sequence[Band], *, key: str) -> str:
+class MeasuredSize(Protocol):
+    """What the page shows of a cluster size that ``measure`` has saved. ``Band`` of that command has these fields."""
+
+    @property
+    def cluster_size(self) -> int: ...
+    @property
+    def exact(self) -> float: ...
+    @property
+    def local(self) -> float: ...
+    @property
+    def measured(self) -> float: ...
+    @property
+    def estimate(self) -> tuple[float, float, float] | None: ...
+
+
+def measured(bands: Sequence[MeasuredSize], *, key: str) -> str:
     """Plots measured and exact epsilon against cluster size."""
     description = (
         "Epsilon that the best attack reached, with its confidence interval, a lower bound from plain rounds, and the"

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports import privacy_answer, result_warnings, run_differences, summary
 from p2p_labeldp.reports.html import figures, markup, sections
-from p2p_labeldp.reports.size_bands import Band
+from p2p_labeldp.reports.html.figures import MeasuredSize
 from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.results.result import Accuracy
 from p2p_labeldp.results.saved_run import SavedRun
@@ -20,7 +20,7 @@ TRUSTED = {key: kind.trusted for key, kind in kinds.table().items()} | {
 """The party that sees the true labels, by mechanism."""
 
 
-def render(runs: Sequence[SavedRun], measured: Sequence[Sequence[Band]]) -> str:
+def render(runs: Sequence[SavedRun], measured: Sequence[Sequence[MeasuredSize]]) -> str:
     """Returns the HTML report of the runs. ``measured`` has, for each run, the epsilons that ``measure`` saved."""
     title = "Label privacy report: " + ", ".join(run.name for run in runs)
     parts = [comparison(runs)] if len(runs) > 1 else []

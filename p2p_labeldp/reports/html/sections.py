@@ -18,8 +18,8 @@ from p2p_labeldp.reports import (
     summary,
 )
 from p2p_labeldp.reports.html import figures, markup
+from p2p_labeldp.reports.html.figures import MeasuredSize
 from p2p_labeldp.reports.html.svg_charts import Row
-from p2p_labeldp.reports.size_bands import Band
 from p2p_labeldp.results import privacy_curves, worst_cluster
 from p2p_labeldp.results.adversaries import SITE, within_local_epsilon
 from p2p_labeldp.results.result import ClusterResult, Result
@@ -59,7 +59,7 @@ NOT_PROTECTED = (
 )
 
 
-def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> str:
+def section(run: SavedRun, key: str, bands: Sequence[MeasuredSize], *, headed: bool) -> str:
     """Returns the HTML that describes one run: its answer, then warnings, guarantees, accuracy, clusters and settings.
 
     ``key`` is the prefix of the ids of its figures, and ``bands`` are the epsilons that ``measure`` saved. With

@@ -2,7 +2,6 @@
 
 - ``result_table``: a round of labels, with ``privacy_section``, which a planned deployment shares
 - ``followed_peer``: the steps of one peer, for ``run --verbose``
-- ``comparison_table``: ``compare``; ``curves_table``: the same with ``--epsilons``
 - ``answers``: ``account``, ``plan`` and ``audit``
 - ``checks_table``: ``verify``
 

@@ -12,11 +12,11 @@ from support.results.example_runs import IDS, PRIVATE, changed, cluster, kept, r
 
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.events import Accepted, Opened, Rejected, Signed
+from p2p_labeldp.measuring.output.bands import Band
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.reports import chances, explanations, result_warnings
 from p2p_labeldp.reports.html import figures, page
 from p2p_labeldp.reports.html.markup import STYLE
-from p2p_labeldp.reports.size_bands import Band
 from p2p_labeldp.results import masked_rounds
 from p2p_labeldp.results.result import Accuracy, ReportedLabel
 from p2p_labeldp.results.risk_figures import RiskFigures, RiskGroup

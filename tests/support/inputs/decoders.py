@@ -9,13 +9,13 @@ from pathlib import Path
 import msgspec
 
 from p2p_labeldp import config, events
-from p2p_labeldp.api.measuring import row
 from p2p_labeldp.crypto.http_signatures import sign_request, sign_response, verify_request, verify_response
 from p2p_labeldp.crypto.sealing import box_info
 from p2p_labeldp.engines import interface
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, ProtocolError, TransportError
 from p2p_labeldp.legacy import ready_records
 from p2p_labeldp.legacy.sites.votes import Vote
+from p2p_labeldp.measuring import row
 from p2p_labeldp.optional.sites import messages as site_messages
 from p2p_labeldp.optional.updates.engines.interface import TrainedModel
 from p2p_labeldp.optional.updates.protocol import manifest as federation

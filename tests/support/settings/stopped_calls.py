@@ -148,10 +148,10 @@ class _Stops:
         self.replace("experiment.run_round:starting", lambda engine: contextlib.nullcontext())
         self.stop("experiment.run_round:play", self.local_round)
         self.stop("optional.updates.experiment:play", self.local_updates)
-        self.stop("api.comparing.trials:run_trials", self.comparison)
-        self.stop("api.measuring.all_sizes:measure", self.measurement)
-        self.stop("api.measuring.cluster_audit:ClusterAudit.of_resampling", self.audit)
-        self.stop("api.measuring.cluster_audit:ClusterAudit.of_stated", self.audit_of_mechanism)
+        self.stop("comparing.computing.trials:run_trials", self.comparison)
+        self.stop("measuring.computing.all_sizes:measure", self.measurement)
+        self.stop("measuring.computing.cluster_audit:ClusterAudit.of_resampling", self.audit)
+        self.stop("measuring.computing.cluster_audit:ClusterAudit.of_stated", self.audit_of_mechanism)
         # `learner`, `manifest create` and `deploy` all sign the deployed terms of a prepared round.
         signed = experiment.preparation.PreparedRun.deployed_parameters.fget
         self.replace(

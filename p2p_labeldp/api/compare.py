@@ -1,0 +1,162 @@
+"""The function ``compare``."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from pathlib import Path
+from typing import Any, ParamSpec, Protocol, cast, overload
+
+import numpy.typing as npt
+
+from p2p_labeldp import comparing
+from p2p_labeldp.api import array_warnings, python_defaults
+from p2p_labeldp.api.arguments import check_keys, dotted_settings, is_given, own_errors, warn
+from p2p_labeldp.api.chosen_data import Frame, data_arguments
+from p2p_labeldp.api.common_arguments import changes_of, one_value
+from p2p_labeldp.api.seeds import Seed, seed_of
+from p2p_labeldp.common_settings import EPSILON
+from p2p_labeldp.comparing import Comparison, Curves
+from p2p_labeldp.comparing.computing.trials import check_epsilons
+from p2p_labeldp.config import epsilon_list
+from p2p_labeldp.config.epsilon_list import with_epsilon
+from p2p_labeldp.config.sections import LearnerMethod
+from p2p_labeldp.config.uses import Use
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.events import Adversary
+from p2p_labeldp.experiment import configured_data, default_count, own_table
+from p2p_labeldp.learning import convergence
+from p2p_labeldp.own_code import own_mechanism
+
+P = ParamSpec("P")
+
+
+class _Compare(Protocol[P]):
+    @overload
+    def __call__(self, *args: Any, epsilons: Iterable[float], **kwargs: Any) -> Curves: ...  # type: ignore[overload-overlap]  # the first one wins
+    @overload
+    def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Comparison: ...
+
+
+def _typed_by_epsilons(function: Callable[P, Comparison | Curves]) -> _Compare[P]:
+    """Tells type checkers which result a call has, so that a caller needs no cast. It changes nothing at run time."""
+    return cast("_Compare[P]", function)
+
+
+def _checked_epsilons(epsilons: object, epsilon: float, settings: Mapping[str, Any] | None) -> list[float]:
+    """Returns the distinct ``epsilons`` in increasing order; none if that argument was not given."""
+    if epsilons is None:
+        return []
+    if is_given(epsilon) or dotted_settings(settings).get(EPSILON.key) is not None:
+        other = "epsilon" if is_given(epsilon) else f"settings[{EPSILON.key!r}]"
+        raise ConfigurationError(f"given together with {other}; give all values in epsilons", field="epsilons")
+    distinct = epsilon_list.checked(epsilons)
+    check_epsilons(distinct)
+    return distinct
+
+
+@_typed_by_epsilons
+@own_errors
+@configured_data.forgetting_tables()
+def compare(
+    X: Any = None,
+    y: npt.ArrayLike | None = None,
+    *,
+    data: str | Path | Frame | None = None,
+    label: str | None = None,
+    classes: Sequence[Any] | None = None,
+    peers: int | None = None,
+    epsilon: float = python_defaults.EPSILON,
+    epsilons: Iterable[float] | None = None,
+    clusters: int | None = None,
+    cluster_size: int | None = None,
+    minimum_size: int = python_defaults.MINIMUM_SIZE,
+    tolerated_loss: float = python_defaults.TOLERATED_LOSS,
+    test_size: float = python_defaults.TEST_SIZE,
+    model: str = python_defaults.MODEL,
+    method: LearnerMethod | None = None,
+    trials: int = comparing.TRIALS,
+    seed: Seed = None,
+    random_state: Seed = None,
+    mechanism: str | object | None = None,
+    adversary: Adversary | None = None,
+    settings: Mapping[str, Any] | None = None,
+    dask: str | None = None,
+) -> Comparison | Curves:
+    """Returns the accuracy that each mechanism reaches at the same epsilon. **It reads the true labels many times.**
+
+    Use it to choose a mechanism, on data that need no protection. The mechanisms protect against different adversaries,
+    so read each row's guarantee together with its accuracy.
+
+    Args:
+        X: Features, shape (n, d), an array or a frame. Without ``y``, the first argument is taken as ``data``.
+        y: Labels, shape (n,).
+        data: In place of ``X`` and ``y``: a table with a ``label``, or a configuration, as in ``simulate``.
+        label: Name of the table's column that has the labels.
+        classes: The label space. Default: the values in ``y``.
+        peers: Number of rows that become peers. Default: all that are not held out.
+        epsilon: Target of every mechanism. The mechanisms protect against different adversaries.
+        epsilons: Up to 100 targets, in place of ``epsilon``. The result is then ``Curves``, whose ``plot()`` draws the
+            accuracy against them.
+        clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
+        cluster_size: Clusters of this many members or a few more, in place of ``clusters``.
+        minimum_size: Clusters with fewer members are merged.
+        tolerated_loss: Fraction of a cluster's answers that may be lost.
+        test_size: Fraction of rows that are held out to test each model.
+        model: The model to train: ``logistic_regression``, ``linear_svm``, ``naive_bayes``, ``random_forest`` or
+            ``nearest_neighbours``.
+        method: As in ``simulate``. ``risk`` leaves out the mechanisms that cannot give risks. If only resampling
+            gets ``risk`` by default, each other mechanism gets the more accurate of ``means`` and ``plain``. Randomized
+            response gets ``risk`` if that is better still.
+        trials: Number of trials, 2 to 1000, each with other held-out rows.
+        seed: A number or a NumPy generator makes the comparison repeatable.
+        random_state: Another name of ``seed``.
+        mechanism: Your own class or object, which gets the row ``own``. With ``epsilons``, it is drawn in place of
+            masked counts, and so is a key such as ``cluster_rr``.
+        adversary: The learner against which the epsilon of resampling holds, as in ``simulate``.
+        settings: Values of the configuration by their keys: ``{"data.leave_out": ["name"]}``.
+        dask: Address of a Dask scheduler. Its workers run the trials, and get the true labels.
+
+    Raises:
+        ConfigurationError: A value is out of range, or the data are not understood.
+
+    Example:
+        >>> from p2p_labeldp import compare
+        >>> comparison = compare("iris", epsilon=1.0, trials=2, seed=0)
+        >>> comparison.rows[0].key
+        'resampling'
+    """
+    targets = _checked_epsilons(epsilons, epsilon, settings)
+    run_seed = seed_of(one_value(seed=seed, random_state=random_state))
+    source = data_arguments(X, y, data, label)
+    changes = changes_of(
+        source.settings_beside(settings),
+        peers=peers,
+        epsilon=min(targets, default=epsilon),
+        clusters=clusters,
+        cluster_size=cluster_size,
+        minimum_size=minimum_size,
+        tolerated_loss=tolerated_loss,
+        test_size=test_size,
+        model=model,
+        method=method,
+        adversary=adversary,
+    )
+    resolved = source.resolved(changes, "compare()", classes=classes, seed=run_seed)
+    table = source.table(resolved, classes)
+    check_keys(resolved, Use("compare"))
+    configs = [with_epsilon(resolved.config, target) for target in targets] or [resolved.config]
+    if default_count.is_suggested(resolved, engine="population", note=warn):
+        configs = [
+            default_count.with_suggested(one, engine="population", seed=run_seed, table=table) for one in configs
+        ]
+    config = configs[0]
+    array_warnings.warn_of_table(table or own_table(config), names=True)
+    kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
+    result: Comparison | Curves
+    if targets:
+        result = comparing.compare_epsilons(configs, seed=run_seed, trials=trials, table=table, kind=kind, dask=dask)
+    else:
+        result = comparing.compare(config, seed=run_seed, trials=trials, table=table, kind=kind, dask=dask)
+    if result.unconverged:
+        convergence.report(result.unconverged)
+    return result

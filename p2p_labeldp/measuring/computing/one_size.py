@@ -1,0 +1,228 @@
+"""Computes the guarantees of one cluster size, audits its rounds, and measures the accuracy.
+
+Upper bounds come from ``accounting``, the lower bound and the estimate from ``auditing``, which is independent of it.
+Each size has its own round numbers or seeds, so sizes share no random choices.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import itertools
+import math
+from collections.abc import Callable
+from contextlib import nullcontext
+from typing import Any
+
+import msgspec
+import numpy as np
+
+from p2p_labeldp import experiment
+from p2p_labeldp._version import __version__
+from p2p_labeldp.accounting import published_bounds, shuffle
+from p2p_labeldp.accounting.planning import roster_delta
+from p2p_labeldp.auditing.mechanism import Mechanism as OwnMechanism
+from p2p_labeldp.auditing.observations import Array
+from p2p_labeldp.config import config_hash
+from p2p_labeldp.data.clustering import Clustered, Clustering, Ids
+from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
+from p2p_labeldp.data.datasets.split import image_order
+from p2p_labeldp.engines.peer_source import NetworkSource, unwatched
+from p2p_labeldp.experiment import shared_work
+from p2p_labeldp.measuring.computing import colluder, model_quality, suggested_run
+from p2p_labeldp.measuring.computing.cluster_audit import LEAST_TRIALS_OF_PEERS as LEAST_TRIALS_OF_PEERS
+from p2p_labeldp.measuring.computing.cluster_audit import ClusterAudit, silent
+from p2p_labeldp.measuring.computing.settings import POPULATION as POPULATION
+from p2p_labeldp.measuring.computing.settings import TRIALS as TRIALS
+from p2p_labeldp.measuring.computing.settings import MeasureSettings, planned_flip
+from p2p_labeldp.measuring.row import OF_MODELS, TOO_FEW_ROWS, Row
+from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
+from p2p_labeldp.own_code import own_mechanism
+from p2p_labeldp.results import central_mechanisms
+
+Playing = Callable[[int, int], None]
+"""Called when a round of real peers begins, with its number and the number of rounds."""
+
+
+def measure(
+    question: MeasureSettings, size: int, playing: Playing = unwatched, progress: Callable[[str], None] = silent
+) -> Row:
+    """Returns the exact epsilons, the measured epsilon and the accuracy for clusters of ``size`` members.
+
+    ``progress`` gets the state of the work as text, very often.
+
+    Raises:
+        ConfigurationError: The size is out of range, or the configuration is invalid.
+        TransportError: The peer processes could not be started.
+    """
+    question.check_size(size)
+    audit = _cluster_audit(question, size, lambda text: progress(f"size {size}: {text}"))
+    with nullcontext() if question.code is None else own_mechanism.blaming(question.code):
+        record = _of_resampling(question, audit, playing) if question.resamples else _of_stated(question, audit)
+    engine, peers, mechanism = question.measured
+    record |= _of_models(question, size, record.get("flip_probability"), audit.progress)
+    record |= {"cluster_size": size, "trials": audit.trials, "engine": engine, "peers": peers}
+    record["small_clusters"] = audit.small_clusters
+    record |= {"config_hash": config_hash(question.config), "seed": question.seed, "version": __version__}
+    record |= {"mechanism": mechanism, "claim": question.code and kinds.CLAIMED.format(question.code.name)}
+    record |= {
+        "classes": question.classes,
+        "table": question.table_digest,
+        "failed": " ".join(record["failed"]) or None,
+    }
+    values: dict[str, Any] = {name: record.get(name) for name in Row.__struct_fields__}
+    return colluder.completed(question, Row(**values))
+
+
+def with_new_accuracy(settings: MeasureSettings, row: Row, progress: Callable[[str], None] = silent) -> Row:
+    """Returns a saved row with its own audit, and with the models that these settings give."""
+    size = row.cluster_size
+    record = _of_models(settings, size, row.flip_probability, lambda text: progress(f"size {size}: {text}"))
+    renewed = msgspec.structs.replace(row, **{name: record.get(name) for name in OF_MODELS})
+    if settings.divides_equal_rows(size):  # only the version shows that these models are not those of undivided rows
+        renewed = msgspec.structs.replace(renewed, version=__version__)
+    return colluder.completed(settings, renewed)
+
+
+def claimed_flip(question: MeasureSettings, size: int) -> float:
+    """Returns the planned flip probability, or the one that a user's mechanism states."""
+    planned = planned_flip(question.config, size, question.classes)
+    if question.code is None:
+        return planned
+    own = own_mechanism.load_flipping(question.code, flip_probability=planned)
+    return check_flip_probability(own.flip_probability)  # type: ignore[attr-defined]  # it flips
+
+
+def _cluster_audit(settings: MeasureSettings, size: int, progress: Callable[[str], None]) -> ClusterAudit:
+    return ClusterAudit(
+        size=size,
+        trials=settings.trials_at(size),
+        steps=settings.steps,
+        seed=settings.seed,
+        confidence=settings.confidence,
+        pool=settings.pool_at(size),
+        in_sweep=True,
+        small_clusters=settings.small_clusters_at(size),
+        progress=progress,
+    )
+
+
+def _code_to_audit(
+    settings: MeasureSettings, size: int, flip: float, playing: Playing
+) -> NetworkSource | OwnMechanism | None:
+    """Returns the code that resamples: a user's, real peers, or None for the population engine."""
+    if settings.code is not None:
+        return own_mechanism.load_flipping(settings.code, flip_probability=flip)
+    if not settings.has_peers:
+        return None
+    return dataclasses.replace(settings.network(size, flip), playing=playing)
+
+
+def _of_resampling(settings: MeasureSettings, audit: ClusterAudit, playing: Playing) -> dict[str, Any]:
+    size = audit.size
+    flip = claimed_flip(settings, size)
+    delta = roster_delta(size)
+    classes = settings.classes
+    pool = audit.pool
+    with_colluder = colluder.guarantee(settings, size, flip)
+    if classes == 2:
+        audited, record = audit.of_resampling(_code_to_audit(settings, size, flip, playing), flip)
+        record["paper_epsilon"] = published_bounds.paper_epsilon(cluster_size=size, flip_probability=flip)
+        record["shuffle_epsilon"] = shuffle.epsilon(cluster_size=pool or size, flip_probability=flip, delta=delta)
+    else:
+        audited, record = audit.of_classes(flip, classes)
+        record["steps"] = audit.steps  # a saved row is recognised by its settings
+    return record | {
+        "flip_probability": flip,
+        "delta": delta,
+        "local_epsilon": local_epsilon(flip, classes),
+        "mate_epsilon": with_colluder.epsilon,
+        "mate_delta": with_colluder.delta,
+        "counted": audited.trials,
+        "least_p_value": min(audited.conformance.p_values.values()),
+    }
+
+
+def _of_stated(settings: MeasureSettings, audit: ClusterAudit) -> dict[str, Any]:
+    if settings.kind is None:
+        assert settings.code is not None
+        record = audit.of_stated(own_mechanism.load(settings.code))
+        local = math.inf
+    else:
+        mechanism = central_mechanisms.of_labels(settings.kind, settings.config.mechanism, 2)
+        local = central_mechanisms.of_clusters(mechanism, [audit.size])[0].local_epsilon
+        record = audit.of_stated(mechanism)
+    return record | {"local_epsilon": local, "counted": audit.trials, "steps": audit.steps}
+
+
+def _of_models(settings: MeasureSettings, size: int, flip: float | None, show: Callable[[str], None]) -> dict[str, Any]:
+    """Returns the fields ``OF_MODELS`` that have a value. Only a user's mechanism needs the audited ``flip``."""
+    loss = settings.tolerated_loss_at(size)
+    record: dict[str, Any] = {"tolerated_loss": loss, "runs_without_model": 0}
+    with shared_work.sharing():
+        record |= _accuracy(settings, size, flip, show)
+    if record["runs_without_model"]:
+        assert loss is not None  # all peers report unless some leave
+        remedy = suggested_run.remedy_for_losses(settings.config, size, loss)
+        record["no_accuracy"] = f"too many peers left, so that none reported; {remedy}"
+    return record
+
+
+def _accuracy(settings: MeasureSettings, size: int, flip: float | None, show: Callable[[str], None]) -> dict[str, Any]:
+    """Returns the fields of ``Row`` about accuracy and AUC, or the reason why there are none."""
+    if not settings.accuracy:
+        return {}
+    config = settings.config
+    table = settings.table
+    kind = settings.kind
+    peers, held_out = _count_rows(settings)
+    if size > peers:
+        return {"no_accuracy": f"the data have only {peers:,} rows for training, {TOO_FEW_ROWS}"}
+    if size < config.policy.minimum_size:
+        return {"no_accuracy": f"peers refuse a cluster below policy.minimum_size, {config.policy.minimum_size}"}
+    if not held_out:
+        return {"no_accuracy": "no rows are held out to test a model; set data.test_share above 0"}
+    sized = suggested_run.config_for(config, size, settings.tolerated_loss_at(size))
+    has_whole_image_set = config.data.name in IMAGE_SETS and config.data.peers is None
+    image_clusters: Clustered | None = None  # in the order of the published files
+    run_numbers = itertools.count(1)
+
+    def prepare(seed: int) -> experiment.PreparedRun:
+        nonlocal image_clusters
+        show(f"training, run {next(run_numbers)} of {model_quality.ACCURACY_ROUNDS}")
+        known = None if image_clusters is None else _reordered(image_clusters, image_order(peers, seed))
+        prepared = experiment.prepare(
+            sized, engine=suggested_run.ENGINE, seed=seed, table=table, kind=kind, clustered=known
+        )
+        if has_whole_image_set and known is None:  # its split is fixed, so another seed only shuffles the rows
+            clustering = Clustering.from_payload(prepared.parameters.clustering)
+            fitted = Clustered(clustering=clustering, clusters=prepared.clusters)
+            image_clusters = _reordered(fitted, np.argsort(image_order(peers, seed)))
+        return prepared
+
+    return model_quality.measured(prepare, lambda seed: _release(settings, size, flip, seed), seed=settings.seed)
+
+
+def _count_rows(settings: MeasureSettings) -> tuple[int, int]:
+    """Returns the numbers of training rows and of held-out rows."""
+    split = experiment.split_of(settings.config, seed=settings.seed, table=settings.table)
+    return len(split.train_labels), len(split.test_labels)
+
+
+def _reordered(clustered: Clustered, order: Ids) -> Clustered:
+    return Clustered(clustering=clustered.clustering, clusters=clustered.clusters[order])
+
+
+def _release(settings: MeasureSettings, size: int, flip: float | None, seed: int) -> experiment.Release | None:
+    """Returns a function that applies the user's mechanism to one cluster's labels; None without ``sample``."""
+    code = settings.code
+    if code is None or settings.kind is not None:
+        return None
+    own = own_mechanism.load(code, flip_probability=flip)
+    rng = np.random.default_rng([seed, size, 1])
+
+    def release(labels: Array) -> Array:
+        with own_mechanism.blaming(code):
+            return np.asarray(own.sample(labels[None, :].astype(np.int64), rng)[0])
+
+    return release

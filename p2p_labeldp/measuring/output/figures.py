@@ -1,0 +1,124 @@
+"""Turns the rows of a measurement into its figures, and chooses their words."""
+
+import math
+from collections.abc import Sequence
+from typing import Any
+
+from p2p_labeldp.measuring.computing import model_quality
+from p2p_labeldp.measuring.computing.settings import MeasureSettings
+from p2p_labeldp.measuring.output import captions, scores
+from p2p_labeldp.measuring.output import figure_layout as size_plots
+from p2p_labeldp.measuring.output.bands import Band, Estimate
+from p2p_labeldp.measuring.row import Row
+from p2p_labeldp.mechanisms import uniform_rr
+from p2p_labeldp.reports.measurements import percent
+from p2p_labeldp.series.data_names import data_name
+
+
+def detailed(rows: Sequence[Row], subject: str = "") -> Any:
+    """Returns a Matplotlib figure of epsilon and the scores by cluster size, with all values for comparison."""
+    title = _title(rows, subject)
+    return size_plots.bands_against_size(_bands(rows), title=title, scores=scores.drawn(rows), **_names(rows))
+
+
+def overview(rows: Sequence[Row], subject: str = "") -> Any:
+    """Returns a Matplotlib figure of what a cluster size gains and costs: epsilon with delta, and the leading score."""
+    title = _title(rows, subject)
+    return size_plots.overview_against_size(_bands(rows), title=title, score=scores.leading(rows), **_names(rows))
+
+
+def epsilon_panel(rows: Sequence[Row], *, note: str, axes: Any) -> Any:
+    """Draws the left panel of the overview on ``axes``, or on new ones, and returns them."""
+    return size_plots.epsilon_against_size(_bands(rows), note=note, axes=axes, **_names(rows))
+
+
+def subject_of(settings: MeasureSettings) -> str:
+    """Returns the words of a title that name the data and the mechanism."""
+    names = f"{data_name(settings.config)}: {_name_of_mechanism(settings)}"
+    return names if settings.fixed_epsilon is None else f"{names}, planned for ε = {settings.fixed_epsilon:g}"
+
+
+def _name_of_mechanism(settings: MeasureSettings) -> str:
+    """Returns the name of a user's code, or else the glossary's name of the mechanism if it has one."""
+    if settings.code is not None:
+        return settings.code.name
+    if settings.kind is None:
+        return "resampling"
+    return "flipping alone" if settings.kind == uniform_rr.KIND else settings.kind.name
+
+
+def band(row: Row) -> Band:
+    """Returns the values of a row that figures show."""
+    return Band(
+        cluster_size=row.cluster_size,
+        measured=row.epsilon_lower,
+        exact=row.epsilon,
+        shuffle=math.nan if row.shuffle_epsilon is None else row.shuffle_epsilon,
+        local=row.local_epsilon,
+        accuracy=row.accuracy,
+        accuracy_non_private=row.accuracy_non_private,
+        estimate=_estimate(row.epsilon_measured_low, row.epsilon_measured, row.epsilon_measured_high),
+        flip_probability=row.flip_probability,
+        accuracy_estimate=_estimate(row.accuracy_low, row.accuracy, row.accuracy_high),
+        auc_estimate=_estimate(row.auc_low, row.auc, row.auc_high),
+        auc_non_private=row.auc_non_private,
+        paper=row.paper_epsilon,
+        has_single_cluster_runs=bool(row.single_cluster_runs),
+        has_failed=row.verdict == "fail",
+        auc=row.auc,
+        delta=row.delta,
+        accuracy_constant=row.accuracy_majority,
+        colluder=row.colluder_epsilon,
+        real_size=scores.real_size(row),
+        runs=model_quality.ACCURACY_ROUNDS,
+        runs_without_model=row.runs_without_model or 0,
+        runs_without_auc=row.runs_without_auc or 0,
+    )
+
+
+def _bands(rows: Sequence[Row]) -> list[Band]:
+    return [band(row) for row in sorted(rows, key=lambda row: row.cluster_size)]
+
+
+def _estimate(low: float | None, middle: float | None, high: float | None) -> Estimate | None:
+    return None if low is None or middle is None or high is None else (low, middle, high)
+
+
+def _names(rows: Sequence[Row]) -> dict[str, str]:
+    """Returns the names of the line of calculated epsilons, and of the measured points."""
+    first = rows[0]
+    if first.flip_probability is None:
+        stated = f"{'claimed, not proved' if first.claim else 'stated'}, at δ = {first.delta:g}"
+    elif first.claim:
+        stated = "against the learner alone, claimed, not proved"
+    else:
+        stated = f"against the learner alone, {'upper bound' if first.classes > 2 else 'exact'}"
+    estimate = captions.heading(rows, "measured")
+    return {"stated": stated, "measured": f"{estimate}, {percent(first.confidence)} interval"}
+
+
+def _title(rows: Sequence[Row], subject: str) -> str:
+    setting = [subject.replace("$", r"\$")] if subject else []  # a user's name is no formula
+    flips = {row.flip_probability for row in rows}
+    if len(flips) == 1 and None not in flips:
+        setting.append(f"flip probability {rows[0].flip_probability:.5g}")
+    lines = [*_failures(rows), ", ".join(setting), *_what_ran(rows)]
+    return "\n".join(filter(None, lines))
+
+
+def _failures(rows: Sequence[Row]) -> list[str]:
+    failed = [f"FAILED {failure}" for failure in captions.failures(rows)]
+    unclear = [row for row in rows if row.caveat]
+    return [*failed, f"The audit is unclear at {captions.sizes(unclear)}."] if unclear else failed
+
+
+def _what_ran(rows: Sequence[Row]) -> list[str]:
+    """Returns the lines of a title that name the engine, the rule and the pools."""
+    parts = list(captions.what_ran(rows, with_reasons=False))
+    if rows[0].adversary and any(row.accuracy is not None for row in rows):
+        parts.append("the models come from arrays")
+    lines = [" ".join(map(captions.sentence, parts))]
+    if any(row.pool for row in rows):
+        pools = sorted((row.cluster_size, row.pool or row.cluster_size) for row in rows)
+        lines.append(f"Peers leave: ε is for the {', '.join(str(pool) for _, pool in pools)} members that stay.")
+    return lines

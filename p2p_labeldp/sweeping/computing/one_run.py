@@ -1,0 +1,78 @@
+"""Runs one point of a sweep with one seed. It takes the same steps as the command ``run``."""
+
+from collections.abc import Sequence
+from typing import Any
+
+import msgspec
+
+from p2p_labeldp import experiment
+from p2p_labeldp.config.origins import changed
+from p2p_labeldp.config.resolved import Resolved
+from p2p_labeldp.data.thread_limit import one_thread
+from p2p_labeldp.engines import table as engines
+from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, printing_warnings
+from p2p_labeldp.experiment import PreparedRun, Run, default_count, run_experiment, shared_work
+from p2p_labeldp.sweeping import row as columns
+from p2p_labeldp.sweeping.computing import advice, varied_tables
+from p2p_labeldp.sweeping.computing.advice import Advice
+from p2p_labeldp.sweeping.computing.order import Task
+from p2p_labeldp.sweeping.computing.plan import Plan
+
+
+class Outcome(msgspec.Struct):
+    """What a sweep keeps of a run. ``digest`` is that of its point, and ``error`` says why it could not run."""
+
+    digest: str
+    seed: int
+    figures: dict[str, Any] = {}
+    defaults: dict[str, Any] = {}
+    warnings: list[str] = []
+    error: str | None = None
+    advice: list[Advice] = []
+
+
+def run_batch(plan: Plan, batch: Sequence[Task]) -> list[Outcome]:
+    """Runs the tasks that a worker gets together. It keeps nothing of them for its next batch."""
+    with shared_work.sharing():
+        return [run_one(plan, task) for task in batch]
+
+
+def run_one(plan: Plan, task: Task) -> Outcome:
+    """Runs a point with one seed. Warnings are collected, so that each is shown only once."""
+    point, digest, seed = task
+    resolved = plan.grid.at(point)._replace(seed=seed)
+    table = varied_tables.prefix(plan.grid, resolved.config)
+    warnings: list[str] = []
+    try:
+        with printing_warnings(warnings.append), one_thread():  # threads could change the rounding
+            prepared = _prepare(plan, resolved, warnings)
+            # The warnings of weak privacy have other numbers in each run, so `advice` passes them on.
+            done = run_experiment.prepare_and_run(
+                lambda engine: prepared, resolved, engine=plan.engine, warn=False, needs_all_views=False
+            )
+    except (ConfigurationError, ClusterTooSmall) as exc:
+        return Outcome(digest, seed, error=table + str(exc))
+    defaults = _defaults(prepared, done, {*resolved.given, *plan.grid.varied})
+    due = advice.of_run(done.result, done.config.mechanism.tolerated_loss)
+    worded = [table + resolved.entry.reader(warning) for warning in warnings]
+    return Outcome(digest, seed, columns.figures_of(done), defaults, worded, advice=due)
+
+
+def _prepare(plan: Plan, resolved: Resolved, warnings: list[str]) -> PreparedRun:
+    config, seed, engine, kind = resolved.config, resolved.seed, plan.engine, plan.kind
+    table = plan.table_for(config)
+    if default_count.is_suggested(resolved, engine=engine, note=warnings.append, kind=kind, table=table):
+        config = default_count.with_suggested(config, engine=engine, seed=seed, table=table)
+    directory = plan.data_directory
+    return experiment.prepare(config, engine=engine, seed=seed, table=table, data_directory=directory, kind=kind)
+
+
+def _defaults(prepared: PreparedRun, done: Run, given: set[str]) -> dict[str, Any]:
+    """Returns the values that the user did not give and that can follow other settings, by key."""
+    values = changed(done.config) | {"mechanism.tolerated_loss": done.config.mechanism.tolerated_loss}
+    values["learner.method"] = done.result.learner and done.result.learner.method
+    if engines.named(prepared.engine).has_peers:
+        for phase in done.config.exchange.deadlines.__struct_fields__:
+            values[f"exchange.deadlines.{phase}"] = getattr(prepared.pace, phase)
+        values["exchange.patience"] = prepared.parameters.patience
+    return {key: value for key, value in values.items() if key not in given}

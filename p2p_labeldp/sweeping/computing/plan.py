@@ -1,0 +1,102 @@
+"""Checks all points of a sweep before the first one runs, and reads their data."""
+
+import hashlib
+import json
+import sys
+from typing import NamedTuple
+
+from p2p_labeldp import experiment
+from p2p_labeldp.config import Config, Data, config_hash, text_files
+from p2p_labeldp.config.grid import Grid, Point
+from p2p_labeldp.config.origins import with_value
+from p2p_labeldp.data.user_tables import UserTable
+from p2p_labeldp.errors import warn_caller
+from p2p_labeldp.experiment import config_checks, preparation, quicker_engine, suggested_clusters
+from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.mechanisms.kinds import Kind
+from p2p_labeldp.own_code import own_mechanism
+from p2p_labeldp.results.versions import versions
+from p2p_labeldp.sweeping.computing import varied_tables
+
+
+class Plan(NamedTuple):
+    """All that a worker needs to run any point. It has the user's ``tables``, because a worker may lack their files."""
+
+    grid: Grid
+    engine: str
+    kind: Kind | None
+    data_directory: str | None
+    tables: dict[Data, UserTable | None]
+    digests: dict[Data, str]  # of the data, with the code that runs on them
+    training_rows: dict[Data, int]
+
+    def table_for(self, config: Config) -> UserTable | None:
+        """Returns the user's table of a point; None for a built-in data set."""
+        return self.tables[_with_all_rows(config).data]
+
+    def rounds_at(self, point: Point, trials: int) -> quicker_engine.Rounds:
+        """Describes the runs of a point before their clusters are fitted, as if these had equal sizes."""
+        resolved = self.grid.at(point)
+        config = resolved.config
+        peers = config.data.peers or self.training_rows[_with_all_rows(config).data]
+        count = config.clusters.count
+        if config.clusters.size is not None:
+            count = max(1, peers // config.clusters.size)
+        elif resolved.source.is_table and "clusters.count" not in resolved.given:
+            count = suggested_clusters.count_for(peers, config.clusters.minimum_size)
+        count = min(count, peers)
+        return quicker_engine.Rounds(resolved, [peers / count] * count, trials)
+
+    def digest_of(self, point: Point) -> str:
+        """Returns a digest of all that decides the rows of a point but the seed, by which saved runs are recognised."""
+        resolved = self.grid.at(point)
+        config = resolved.config
+        settings = config_hash(config), sorted(resolved.given), resolved.source.is_table  # origins decide the clusters
+        graph = config.topology.path and text_files.read(config.topology.path, field="topology.path")
+        parts = settings, self.digests[_with_all_rows(config).data], graph
+        return hashlib.sha256(json.dumps(parts).encode()).hexdigest()
+
+
+def plan_of(
+    grid: Grid, engine: str | None, *, table: UserTable | None = None, code: str = "", directory: str | None = None
+) -> Plan:
+    """Returns the plan, or refuses a point whose settings do not suit each other.
+
+    ``table`` has a caller's own rows, ``code`` names a mechanism, and ``directory`` has the files of image sets.
+    """
+    engine = grid.default_engine() if engine is None else engine
+    experiment.check_engine(engine)
+    warnings = grid.check_keys(engine)
+    kind = own_mechanism.kind_of(code) if code else None
+    fingerprint = own_mechanism.fingerprint(code) if kind and kind.claim else ""
+    plan = Plan(grid, engine, kind, directory, tables={}, digests={}, training_rows={})
+    classes = {}
+    for point in grid.points():
+        config = grid.at(point).config
+        with varied_tables.naming(varied_tables.prefix(grid, config)):
+            whole = _with_all_rows(config)
+            if whole.data not in plan.tables:
+                plan.tables[whole.data] = table or experiment.own_table(whole)
+                split = experiment.split_of(whole, seed=0, table=table, data_directory=directory)
+                digest = hashlib.sha256(repr((split.feature_names, engine, fingerprint, versions())).encode())
+                for array in (split.train_features, split.train_labels, split.test_features, split.test_labels):
+                    digest.update(array.tobytes())
+                plan.digests[whole.data] = digest.hexdigest()
+                classes[whole.data] = len(split.label_space)
+                plan.training_rows[whole.data] = len(split.train_labels)
+            _check(plan, config, classes[whole.data], plan.training_rows[whole.data])
+    warn_caller(map(grid.first.entry.reader, warnings), UserWarning)
+    return plan
+
+
+def _check(plan: Plan, config: Config, classes: int, rows: int) -> None:
+    peers = config.data.peers or rows
+    config_checks.check_supported(config, plan.engine)
+    config_checks.check_cluster_size(config, config.data.peers or sys.maxsize)  # too few rows fail only this point
+    if plan.table_for(config) is None:
+        config_checks.check_peers(config, peers)
+    preparation.create_mechanism(plan.kind or kinds.named(config.mechanism.kind), config, classes, peers)
+
+
+def _with_all_rows(config: Config) -> Config:
+    return with_value(config, "data.peers", None)

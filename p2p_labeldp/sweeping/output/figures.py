@@ -1,0 +1,273 @@
+"""The figure of a sweep. The first varied setting is the horizontal axis, and the others give the lines."""
+
+import math
+import textwrap
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+import numpy as np
+
+from p2p_labeldp.reports import plots
+from p2p_labeldp.results.leading_score import Score
+from p2p_labeldp.sweeping.output import printed_answer as sweep_answer
+from p2p_labeldp.sweeping.output import printed_tables as sweep_table
+from p2p_labeldp.sweeping.output import score_panel as sweep_score_panel
+from p2p_labeldp.sweeping.output import scores as sweep_scores
+from p2p_labeldp.sweeping.output.printed_answer import GUARANTEES, values_of
+from p2p_labeldp.sweeping.output.score_panel import Line
+from p2p_labeldp.sweeping.output.scores import Record
+from p2p_labeldp.sweeping.output.setting_labels import axis_of, figure_name_of, text_of, value_of
+
+COSTS = {sweep_table.DURATION: "duration ({clock} {unit})", "messages_per_peer": "messages for each peer"}
+_AFTER_SCORES = {
+    "reported_share": "share of the peers that reported",
+    sweep_table.FLIPS: "mean flip probability",
+    **COSTS,
+    "epsilon": "ε against the learner\n(smaller is more private)",
+    "delta": "δ (smaller is more private)",
+}
+"""The panels that follow those of the scores, with the names of their axes."""
+_STYLE = plots.STYLE | {
+    "font.size": 10,
+    "legend.fontsize": 9,
+    "legend.title_fontsize": 9,
+    "text.parse_math": False,  # users' text is no formula
+}
+_MARKERS = "os^DvP"
+_INCOMPLETE = {"marker": "x", "linestyle": "none", "markersize": 6}
+_UNPROVED = {"linestyle": "none", "markerfacecolor": "white"}
+_MOST_LINES = 30
+_MOST_TICKS = 9
+_LONGEST_AXIS_NAME = 36  # letters in one line
+
+
+def figure(record: Record) -> Any:
+    """Returns a Matplotlib figure with a panel for each of the main figures that the runs have, the scores first."""
+    lines = _lines(record)
+    further = [name for name in _AFTER_SCORES if _has_panel(record, name)]
+    names = [*sweep_scores.shown(record), *further] or ["reported_share"]
+    columns = 2 if len(names) == 4 else min(len(names), 3)
+    rows = math.ceil(len(names) / columns)
+    width = 4 + 2 * columns
+    entries = {line.label: line.style for line in lines} | dict(_special_markers(record))
+    legend_columns = max(1, 13 * width // (max([15, *map(len, entries)]) + 8))  # an inch holds about 13 letters
+    caption = textwrap.wrap(" ".join(_caption(record)), 16 * width)
+    below = 0.1 + 0.14 * len(caption)  # inches
+    height = 0.7 + 3 * rows + 0.2 * math.ceil(len(entries) / legend_columns) + below
+    with plots.new_figure((width, height), _STYLE) as made:
+        made.get_layout_engine().set(w_pad=0.1, h_pad=0.07)
+        main, foot = made.subfigures(2, height_ratios=(height - below, below))
+        for number, name in enumerate(names, start=1):
+            _draw_panel(main.add_subplot(rows, columns, number), record, name, lines)
+        main.align_ylabels()
+        main.suptitle(_title(record))
+        handles = [main.axes[0].plot([], [], **style)[0] for style in entries.values()]
+        place = {"loc": "outside lower center", "ncols": legend_columns, "handlelength": 2.6}
+        main.legend(handles, entries, title=_explained_settings(record), **place)
+        foot.text(0.015, 0.95, "\n".join(caption), va="top", fontsize=8, color=plots.LOCAL)
+    return made
+
+
+def _title(record: Record) -> str:
+    trials = record["trials"]
+    runs = f"means of {trials} simulated runs" if trials > 1 else "single simulated runs"
+    return f"{sweep_answer.title(record)}, {runs}"
+
+
+def _count_of_lines(record: Record) -> int:
+    _, *others = record["varied"].values()
+    return math.prod(map(len, others))
+
+
+def _lines(record: Record) -> list[Line]:
+    varied = record["varied"]
+    _, *others = varied
+    is_private = math.inf not in values_of(record["means"], "local_epsilon")
+    only_label = "with privacy" if is_private else "simulated rounds"
+    count = _count_of_lines(record)
+    lines = []
+    for index in range(min(count, _MOST_LINES)):
+        points = record["means"][index::count]
+        texts = {key: value_of(key, points[0][key], varied[key]) for key in others}
+        settings = (f"{_name_and_meaning(record, key)[0]} = {text}" for key, text in texts.items())
+        lines.append(Line(points, ", ".join(settings) or only_label, _style(record, index)))
+    return lines
+
+
+def _name_and_meaning(record: Record, key: str) -> tuple[str, str]:
+    name, _, meaning = figure_name_of(key, record["varied"][key]).partition(" (")
+    return name, meaning.removesuffix(")")
+
+
+def _explained_settings(record: Record) -> str | None:
+    """Returns the heading of the legend, which has the units or meanings of the settings that tell the lines apart."""
+    _, *others = record["varied"]
+    explained = (_name_and_meaning(record, key) for key in others)
+    return "; ".join(f"{name}: {meaning}" for name, meaning in explained if meaning) or None
+
+
+def _special_markers(record: Record) -> Iterator[tuple[str, dict[str, Any]]]:
+    """Yields the label and the style of each marker that some points have in place of that of their line."""
+    means = record["means"]
+    if any(point["accuracy"] is not None and sweep_scores.lacks_models(record, point) for point in means):
+        yield "too optimistic: omits the failed runs", _INCOMPLETE | {"color": plots.LOCAL}
+    if False in values_of(means, "epsilon_proved"):
+        label = sweep_answer.what_is_proved(record).replace("epsilon", "ε")
+        yield label, _UNPROVED | {"color": plots.LOCAL, "marker": "o"}
+
+
+def _draw_panel(axes: Any, record: Record, name: str, lines: Sequence[Line]) -> None:
+    key, values = next(iter(record["varied"].items()))
+    places = _set_horizontal_axis(axes, key, values)
+    if name in GUARANTEES and _coincide(record, name, lines):  # side by side, they would seem to differ
+        lines = [lines[0]._replace(style=lines[0].style | {"color": "black"})]
+        axes.set_title("the same for all lines", fontsize=9)
+    for index, line in enumerate(lines):
+        artists = _draw_line(axes, record, name, places, line)
+        plots.shift(axes, artists, points=(index - (len(lines) - 1) / 2) * min(6, 18 / len(lines)))
+    if isinstance(name, Score):
+        sweep_score_panel.complete(axes, record, name, places, lines)
+    else:
+        _set_vertical_axis(axes, record, name)
+    if name in GUARANTEES:
+        _mark_no_privacy(axes, places, lines)
+    axes.minorticks_off()
+
+
+def _coincide(record: Record, name: str, lines: Sequence[Line]) -> bool:
+    """Returns whether there are several lines, and all would look the same in this panel."""
+
+    def look(point: Record) -> tuple[Any, ...]:
+        return point[name], point["epsilon_proved"], _would_mislead(record, point, name)
+
+    return len(lines) > 1 and len({tuple(map(look, line.points)) for line in lines}) == 1
+
+
+def _mark_no_privacy(axes: Any, places: Any, lines: Sequence[Line]) -> None:
+    """Writes "no privacy" at the points with an infinite epsilon, in the colour of their line if it is the only one."""
+    upright = {"transform": axes.get_xaxis_transform(), "rotation": 90, "ha": "center", "va": "top"}
+    for index, place in enumerate(places):
+        colours = [line.style["color"] for line in lines if line.points[index]["epsilon"] == math.inf]
+        if colours:
+            axes.text(place, 0.98, "no privacy", color=colours[0] if len(colours) == 1 else "black", **upright)
+
+
+def _would_mislead(record: Record, point: Record, name: str) -> bool:
+    """Returns whether a panel leaves out a point. The delta of an infinite epsilon can be 0, but protects nothing."""
+    if isinstance(name, Score):
+        return sweep_scores.is_misleading(record, point, name)
+    return name in GUARANTEES and point["epsilon"] == math.inf
+
+
+def _has_panel(record: Record, name: str) -> bool:
+    values = values_of([point for point in record["means"] if not _would_mislead(record, point, name)], name)
+    must_vary = name in (*GUARANTEES, sweep_table.FLIPS) or (
+        name == "reported_share" and record["engine"] == "population"
+    )
+    has_infinity = name == "epsilon" and math.inf in values_of(record["means"], name)
+    varies = bool(values) and (max(values) > 1.01 * min(values) or has_infinity)
+    return sweep_table.is_shown(record, name) and (varies or not must_vary)
+
+
+def _are_numbers(values: Sequence[Any]) -> bool:
+    return all(isinstance(value, int | float) and not isinstance(value, bool) for value in values)
+
+
+def _style(record: Record, index: int) -> dict[str, Any]:
+    """Returns the look of a line. Its colour shows the second setting, and its marker and dashes any further ones."""
+    first, *others = record["varied"].values()
+    second, further = divmod(index, math.prod(map(len, others[1:])))
+    marker = _MARKERS[(further if others[1:] else second) % len(_MARKERS)]
+    dashes = ("-", "--", (0, (1, 1)))[further % 3] if _are_numbers(first) else "none"  # nothing lies between words
+    return {"color": f"C{second}" if others else plots.MODEL, "marker": marker, "linestyle": dashes, "markersize": 5.5}
+
+
+def _set_horizontal_axis(axes: Any, key: str, values: Sequence[Any]) -> Any:
+    """Names the axis and its values, and returns the place of each. Values such as 10, 20, 40, 80 get a log scale."""
+    name, values = axis_of(key, values)
+    axes.set_xlabel(name if len(name) <= _LONGEST_AXIS_NAME else name.replace(" (", "\n("))
+    texts = [text_of(value, values) for value in values]
+    if not _are_numbers(values):
+        slant = {"rotation": 25, "ha": "right"} if len(texts) * max(map(len, texts)) > 28 else {}
+        axes.set_xticks(range(len(texts)), texts, **slant)
+        axes.set_xlim(-0.5, len(texts) - 0.5)
+        return np.arange(len(texts))
+    drawn = np.sort(values)
+    if drawn[0] > 0 and np.median(drawn) < 0.9 * drawn.mean():
+        axes.set_xscale("log")
+    elif len(drawn) > 2 and np.median(drawn) < 0.6 * drawn.mean():  # a log scale has no place for 0
+        axes.set_xscale("symlog", linthresh=drawn[1], linscale=0.6)
+    axes.xaxis.set_major_formatter("{x:g}")
+    drawn = axes.xaxis.get_transform().transform(drawn.astype(float))
+    if all(np.diff(drawn) > np.ptp(drawn) / _MOST_TICKS):
+        axes.set_xticks(values, texts)
+    axes.update_datalim([(value, 1) for value in values], updatey=False)  # also the values that this panel lacks
+    axes.margins(x=0.1)
+    return np.array(values)
+
+
+def _unit_size(record: Record, name: str) -> int:
+    """Returns the number by which the values of a panel are divided. Only durations have a unit."""
+    return sweep_table.time_unit(record).seconds if name == sweep_table.DURATION else 1
+
+
+def _set_vertical_axis(axes: Any, record: Record, name: str) -> None:
+    """Chooses a range that does not magnify noise."""
+    axes.set_ylabel(_AFTER_SCORES[name].format(clock=record["clock"], unit=sweep_table.time_unit(record).name))
+    low, high = axes.dataLim.intervaly
+    if name in COSTS:  # the interval of a few skewed runs can be vast, and may then leave the panel
+        runs = np.concatenate(values_of(record["means"], f"{name}_runs")) / _unit_size(record, name)
+        low, high = max(low, runs.min() / 2), min(high, 1.5 * runs.max())
+    if name == "reported_share":
+        axes.set_ylim(-0.04, 1.04)
+    elif 0 < 50 * low < high:
+        axes.set(yscale="log", ylim=(low / 1.4, 1.4 * high))
+        axes.yaxis.set_major_formatter("{x:g}")
+    else:
+        axes.set_ylim(-0.04 * high, 1.08 * high)
+
+
+def _draw_line(axes: Any, record: Record, name: str, places: Any, line: Line) -> list[Any]:
+    """Draws the means, their intervals and the single runs, and returns all that it has drawn.
+
+    A mean that leaves out the runs without a model gets a cross, and neither a line nor an interval, so that it does
+    not seem to continue a trend.
+    """
+    points = [{} if _would_mislead(record, point, name) else point for point in line.points]
+    unit_size = _unit_size(record, name)
+    estimates = [[point.get(name + end) for point in points] for end in ("_low", "", "_high")]
+    low, mean, high = np.array(estimates, dtype=float) / unit_size
+    needs_model = isinstance(name, Score) or name == sweep_table.DURATION
+    is_incomplete = np.array([needs_model and sweep_scores.lacks_models(record, point) for point in line.points])
+    is_unproved = np.array([point["epsilon_proved"] is False for point in line.points])
+    complete_mean = np.where(is_incomplete, np.nan, mean)
+    order = np.argsort(places)
+    runs = [point.get(f"{name}_runs", []) for point in points]
+    colour = line.style["color"]
+    dots = {"color": colour, "alpha": 0.35, "markersize": 3.5, "zorder": 1}
+    bars = {"color": colour, "alpha": 0.6, "linewidth": 1, "zorder": 1}
+    return [
+        *axes.plot(places[order], complete_mean[order], **line.style),
+        *axes.plot(places[is_unproved], complete_mean[is_unproved], **line.style | _UNPROVED),
+        *axes.plot(places[is_incomplete], mean[is_incomplete], **line.style | _INCOMPLETE),
+        *axes.plot(np.repeat(places, list(map(len, runs))), np.concatenate(runs) / unit_size, ".", **dots),
+        axes.vlines(places[~is_incomplete], low[~is_incomplete], high[~is_incomplete], **bars),
+    ]
+
+
+def _caption(record: Record) -> Iterator[str]:
+    """Yields what a reader must know to quote the figure. The panels can be read without it."""
+    if record["trials"] > 1:
+        yield "Bars are approximate 95 % intervals, and dots single runs."
+    for sentence in sweep_answer.guarantee(record):
+        yield sentence.replace("epsilon", "ε").replace("delta", "δ")
+    if _count_of_lines(record) > _MOST_LINES:
+        yield f"Only the first {_MOST_LINES} of {_count_of_lines(record):,} lines are drawn."
+    if errors := values_of(record["rows"], "error"):
+        yield f"{len(errors)} of {len(record['rows'])} runs could not start."
+    for entry in record["advice"]:
+        explains_cliff = entry["code"] == sweep_answer.LOST_CLUSTERS and entry["settings"]
+        if explains_cliff and not entry["settings"].keys() & record["varied"].keys():  # or else the lines show it
+            yield f"{sweep_answer.where(record, entry['points'])}, {entry['problem']}."
+    yield from sweep_answer.cautions(record)
+    yield "The simulation itself is not private."
